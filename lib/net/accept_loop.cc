@@ -40,10 +40,10 @@ constexpr absl::Duration kAcceptBackoffMin = absl::Milliseconds(10);
 constexpr absl::Duration kAcceptBackoffMax = absl::Seconds(1);
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Seconds(1);
-// Peers and tools speak at once; a connection over the clients' limit has this long.
+// Peers and tools send their first bytes at once, so a connection over the clients' limit gets only this long.
 constexpr absl::Duration kOverflowTimeout = absl::Seconds(2);
 constexpr size_t kDrainBytesMax = 64u << 10;
-// Of what a client of an unknown protocol said, in the log.
+// The log shows this many bytes of an unknown protocol.
 constexpr size_t kShownBytesMax = 12;
 
 bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS; }
@@ -145,7 +145,7 @@ void AcceptLoop::PollOnce() {
   std::vector<pollfd> set;
   set.reserve(pending_.size() + 2);
   set.push_back({wakeup_.read, POLLIN, 0});
-  // While descriptors are scarce the listening socket is left alone, or poll would return at once for ever.
+  // While descriptors are scarce the listening socket isn't polled, or the loop would spin.
   set.push_back({listening_ && now >= accept_again_ ? listen_fd_ : -1, POLLIN, 0});
   for (const Pending& pending : pending_) {
     set.push_back({pending.fd, static_cast<int16_t>(pending.wants_write ? POLLOUT : POLLIN), 0});
@@ -154,7 +154,7 @@ void AcceptLoop::PollOnce() {
   const int timeout_ms =
       static_cast<int>(absl::ToInt64Milliseconds(absl::Ceil(PollTimeout(now), absl::Milliseconds(1))));
   if (::poll(set.data(), set.size(), timeout_ms) < 0 && errno != EINTR) {
-    // ENOMEM is all that is left; there is nobody to tell, and trying again is right.
+    // Only ENOMEM can cause this, so wait briefly and retry.
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
     return;
   }
@@ -197,7 +197,7 @@ void AcceptLoop::AcceptSome() {
       continue;
     }
     if (errno == EAGAIN || errno == EWOULDBLOCK) return;
-    // The others concern one connection that died in the queue, or a signal: the next may be fine.
+    // Other errors concern one queued connection or a signal, so the next accept may succeed.
     if (IsScarcity(errno)) return OnAcceptFailure(errno);
   }
 }
@@ -260,7 +260,7 @@ void AcceptLoop::ReleaseSlot(Pending* pending) {
   }
 }
 
-// The oldest one goes, so that silent connections can't keep a peer from being heard.
+// Drops the oldest one, so that silent connections can't lock out a peer.
 void AcceptLoop::DropOldestOverflow() {
   const auto oldest = std::find_if(pending_.begin(), pending_.end(),
                                    [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
@@ -274,8 +274,8 @@ void AcceptLoop::DropOldestOverflow() {
   pending_.erase(oldest);
 }
 
-// Descriptors are short. The reserve lets us take the caller out of the queue and hang up on it, so that it
-// fails now instead of in its connect timeout; then the listening socket rests for a while.
+// Handles a shortage of descriptors. The reserve descriptor accepts and closes the queued connection, so that the
+// client fails now instead of timing out. Then accepting backs off.
 void AcceptLoop::OnAcceptFailure(int error) {
   ++accept_failures_;
   if ((error == EMFILE || error == ENFILE) && reserve_fd_ >= 0) {
@@ -306,7 +306,7 @@ bool AcceptLoop::AdvancePlain(Pending* pending) {
     pending->bytes.append(buffer, static_cast<size_t>(n));
   } while (pending->bytes.size() < kSniffBytesMax && Sniff(pending->bytes) == WireProtocol::kUndecided);
   if (options_.tls == nullptr) return Dispatch(pending);
-  // A plain client gets no alert: Kafka's would take it for the length of a huge frame, and run out of memory.
+  // A plaintext client gets no TLS alert, because Kafka's client would read it as a huge length and run out of memory.
   return Sniff(pending->bytes) == WireProtocol::kTls ? BeginHandshake(pending)
                                                      : Refuse(pending, "plain_on_tls_port", "");
 }
@@ -343,7 +343,7 @@ bool AcceptLoop::FailHandshake(Pending* pending, const absl::Status& why) {
   // A probe that hangs up after its handshake is no failure.
   if (pending->secured && absl::IsUnavailable(why)) return GiveUp(pending);
   ++failed_handshakes_;
-  // Clients choose their subjects, so only the text around a quoted one tells the kinds of failure apart.
+  // Clients choose their subjects, so the throttle's key leaves out the quoted subject.
   const absl::string_view text = why.message();
   const size_t quote = text.find(" '");
   Log(quote == absl::string_view::npos ? std::string(text)
@@ -412,7 +412,7 @@ bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_vi
   Log(why, absl::StrCat("event=connection_refused port=", port_, " peer=", pending->peer, " reason=", why,
                         " first_bytes=\"", shown, "\""));
   if (pending->secured && !answer.empty()) answer = pending->tls->Encrypt({answer}).value_or("");
-  // A fresh socket has room for this; if not, the caller gets no answer.
+  // A new socket's buffer has space for this. Otherwise the client gets no response.
   if (answer.empty() || ::send(pending->fd, answer.data(), answer.size(), MSG_NOSIGNAL) < 0) {
     Close(pending);
     return false;
@@ -421,7 +421,7 @@ bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_vi
   return BeginDraining(pending);
 }
 
-// Closing with unread input sends a reset, which may overtake the answer. So half-close and read the rest.
+// Closing with unread input sends a reset, which may overtake the response. So half-close and read the rest.
 bool AcceptLoop::BeginDraining(Pending* pending) {
   ::shutdown(pending->fd, SHUT_WR);
   pending->tls = nullptr;
@@ -463,7 +463,7 @@ void AcceptLoop::TakeReserve() {
   if (reserve_fd_ < 0) reserve_fd_ = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-// A flood of bad connections must not become a flood of log lines; each kind has a line of its own now and then.
+// Throttles each kind of line separately, so that a flood of bad connections doesn't flood the log.
 void AcceptLoop::Log(absl::string_view kind, absl::string_view line) {
   if (options_.log_sink->Enabled(LogLevel::kWarning) && throttle_.Allow(std::string(kind), MonotonicNow()))
     options_.log_sink->Write(LogLevel::kWarning, "net", line);

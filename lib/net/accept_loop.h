@@ -1,21 +1,17 @@
 // File: net/accept_loop.h
 //
-// A listening port of our own: accepts connections, looks at their first bytes and hands them to whoever speaks
-// that protocol.
+// A listening port. It accepts connections, reads their first bytes, and passes each to its protocol's handler.
 //
-// Why not gRPC's listener: version 1.51 never accepts again once accept() has failed for want of descriptors, even
-// after they are free again, while the process looks healthy (the class of CVE-2023-4785). This loop backs off and
-// recovers; it holds one descriptor in reserve, so that it can turn a caller away instead of letting it hang. It
-// also gives what gRPC's listener can't: caps per address, an answer for HTTP/1 on the wrong port, and a place
-// where another protocol can share the port.
+// gRPC's listener isn't used, because version 1.51 never accepts again once accept() has run out of descriptors (the
+// class of CVE-2023-4785). This loop backs off and recovers. It holds one descriptor in reserve, so that it can refuse
+// a client instead of letting it hang. It also has limits per address, responds to HTTP/1 on the wrong port, and lets
+// several protocols share a port.
 //
-// One thread polls the listening socket, a wake-up eventfd and the few connections whose first bytes haven't come
-// yet; a connection that says nothing costs a descriptor, never a thread (F-X03). On a port that serves Kafka it counts
-// as a Kafka client, and may stay as long as an idle one. Over the clients' limit it gets a short time to show that it
-// is a peer or a tool.
-// TLS handshakes run on this thread too, so a flood of them takes one core at most, and no thread that serves records.
-// After the hand-over the loop has nothing to do with a connection any more but to count it
-// (lib/net/connection_registry.h).
+// One thread polls the listening socket, a wake-up eventfd and the few connections whose first bytes haven't come yet;
+// a connection that says nothing costs a descriptor, never a thread (F-X03). On a port that serves Kafka it counts as a
+// Kafka client, and may stay as long as an idle one. Over the clients' limit it gets a short time to show that it is a
+// peer or a tool. TLS handshakes run on this thread too, so a flood of them takes one core at most, and no thread that
+// serves records. After the hand-over the loop only counts a connection (lib/net/connection_registry.h).
 //
 // Start and Stop from one thread; counters() from any. The consumer is called on the loop's thread.
 #ifndef QUORATE_NET_ACCEPT_LOOP_H_
@@ -53,11 +49,11 @@ class TlsContext;
 // A connection whose protocol is known. The receiver owns `fd` from now on.
 using AcceptedConnection = Connection;
 
-// Thread-safe: several ports may feed one.
+// Thread-safe, because several ports may share one handler.
 class ConnectionHandler {
  public:
   virtual ~ConnectionHandler() = default;
-  // Must not block: the accept loop's thread brings it.
+  // Runs on the accept loop's thread, and must not block.
   virtual void OnConnection(AcceptedConnection connection) = 0;
 
   // Counts a connection of unknown protocol as one of the handler's clients until ReleaseSilent. Returns how long it
@@ -97,13 +93,13 @@ class AcceptLoop {
     uint64_t handed_over = 0;
     uint64_t refused_cap = 0;         // over a cap
     uint64_t refused_protocol = 0;    // garbage, HTTP/1, TLS to a plain port, Kafka where none is served
-    uint64_t handshake_timeouts = 0;  // said too little for too long, or hung up before
+    uint64_t handshake_timeouts = 0;  // sent too little in time, or closed early
     uint64_t accept_failures = 0;     // EMFILE and the like
-    int64_t live = 0;                 // connections now, as of the last look
+    int64_t live = 0;                 // open connections, as of the last check
     uint64_t failed_handshakes = 0;   // of TLS
   };
 
-  // Binds, and refuses connections until Start: a port in use is found out early (kInUse).
+  // Binds, so that a port in use fails early (kInUse). Connections are refused until Start.
   static absl::StatusOr<std::unique_ptr<AcceptLoop>> Create(AcceptLoopOptions options);
   ~AcceptLoop();
   AcceptLoop(const AcceptLoop&) = delete;
@@ -139,7 +135,7 @@ class AcceptLoop {
     bool wants_write = false;         // the handshake waits for the socket
     absl::Duration silence_max;       // before the first byte of the protocol
     Instant deadline;
-    bool draining = false;  // answered; waits for the other side to close, so that the answer isn't lost
+    bool draining = false;  // refused; waits for the client to close, so that the response isn't lost
     size_t drained = 0;
   };
   using PendingList = std::list<Pending>;
@@ -159,7 +155,7 @@ class AcceptLoop {
   bool Register(const Pending& pending);
   void ReleaseSlot(Pending* pending);
   void DropOldestOverflow();
-  // Each returns false when the connection is done with: closed or handed over.
+  // Each returns false once the connection is closed or handed over.
   bool Advance(Pending* pending);
   bool AdvancePlain(Pending* pending);
   bool BeginHandshake(Pending* pending);
@@ -172,7 +168,7 @@ class AcceptLoop {
   bool Drain(Pending* pending);
   bool HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConnection)>& consumer);
   bool HandOverKafka(Pending* pending);
-  // `answer`: what the caller understands. Empty: nothing.
+  // `answer` is the refusal in the client's protocol. If it is empty, nothing is sent.
   bool Refuse(Pending* pending, absl::string_view why, absl::string_view answer);
   static Connection TakeConnection(Pending* pending);
   void Close(Pending* pending);

@@ -4,8 +4,8 @@
 // clients see a slow server instead of a lost one.
 //
 // If partial frames held all the memory, no reader could finish. So one reader at a time may exceed the limit, and the
-// next one only after that reader's request is done: never more than one frame above the limit, apart from
-// the small frames that FrameStream reads without asking.
+// next one only after that reader's request is done: never more than one frame above the limit, apart from the small
+// frames that FrameStream reads outside the budget.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_BYTE_BUDGET_H_

@@ -212,7 +212,7 @@ void DialImpl::FailedWith(absl::string_view problem, bool refused) {
   thread_->Cancel(timer_);
   socket_.reset();
   session_ = nullptr;
-  // An address that did respond says more than one that refused.
+  // Keep the error of an address that responded, because it says more than a refused connection.
   if (!refused || all_refused_ || options_.tls == nullptr) last_problem_ = std::string(problem);
   all_refused_ = all_refused_ && refused;
   TryNext();

@@ -25,7 +25,7 @@ bool FrameReader::Reserve(size_t capacity) {
                     " length=", length_);
   std::shared_ptr<char[]> larger;
   try {
-    // Not filled with zeros: it is written over at once, and untouched pages cost nothing.
+    // The buffer isn't zeroed, because it is overwritten at once, and untouched pages cost nothing.
     larger = std::make_shared_for_overwrite<char[]>(capacity);
   } catch (const std::bad_alloc&) {
     return false;

@@ -46,7 +46,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
     std::error_code error;
     socket_.emplace(io_->context).assign(connection.fd, error);
     if (!error) return;
-    // The kernel has no memory to watch it. Start reports that.
+    // The kernel has no memory to watch the socket. Start reports the error.
     ::close(connection.fd);
     not_watched_ = absl::ResourceExhaustedError(absl::StrCat("epoll_ctl: ", error.message()));
   }
@@ -89,7 +89,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
 
   std::shared_ptr<StreamImpl> Self() { return std::static_pointer_cast<StreamImpl>(shared_from_this()); }
 
-  // With mutex_ held, so that the thread is still there.
+  // Holding mutex_ guarantees that the I/O thread still exists.
   void PostLocked(Task task) QUORATE_REQUIRES(mutex_) {
     if (!closed_) thread_->Post(std::move(task));
   }
@@ -133,7 +133,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   const FrameStreamOptions options_;
   const std::shared_ptr<TlsSession> tls_;  // null: plain
 
-  // The I/O thread's alone.
+  // Only the I/O thread uses these.
   std::shared_ptr<FrameReceiver> receiver_;
   FrameReader reader_;
   BudgetShare partial_;     // of the partly received frame
@@ -294,7 +294,7 @@ void StreamImpl::Finish(absl::Status why) {
     const MutexLock lock(mutex_);
     if (closed_) return;
     closed_ = true;
-    // After dropped output it would land in the middle of a record, and the other side sees an error either way.
+    // Skip close_notify if output is dropped: it would land inside a record, and the peer sees an error anyway.
     if (tls_ != nullptr && output_.bytes() == 0 && not_watched_.ok()) tls_->SendCloseNotify(socket_->native_handle());
     std::swap(unsent, output_);
     charge_.Set(0);

@@ -64,8 +64,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void Start(std::shared_ptr<FrameReceiver> receiver) { Start(std::move(receiver), ""); }
   // Whole frames, length included. In the order of the calls. No-op once the connection is closed.
   virtual void Send(std::vector<BufferSlice> slices) = 0;
-  // Replaces `frame_bytes_max` from the next frame on, such as after a login. From any thread, but only from inside
-  // OnFrame, or between an OnFrame that returned false and Resume, is the next frame certainly affected.
+  // Replaces `frame_bytes_max`, for example after a login. Any thread may call it. The limit certainly applies to the
+  // next frame only if the call is made inside OnFrame, or between an OnFrame that returned false and Resume.
   virtual void SetFrameBytesMax(size_t bytes) = 0;
   // Resumes delivery after OnFrame returned false.
   virtual void Resume() = 0;

@@ -25,7 +25,7 @@ struct IoThread::Impl {
   asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
   // This thread's streams read into this buffer before the frame boundaries are known. Only this thread uses it.
   static constexpr size_t kScratchBytes = 64u << 10;
-  // A TLS session reads one record less than there is room for, and returns only whole records. With this much, a
+  // A TLS session leaves one record's worth of its buffer unused, and returns only whole records. With this size, a
   // large frame's buffer grows in the same steps as on a plain connection.
   static constexpr size_t kTlsScratchBytes = kScratchBytes + (32u << 10);
   const std::unique_ptr<char[]> scratch{new char[kTlsScratchBytes]};

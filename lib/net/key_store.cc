@@ -44,7 +44,7 @@ struct StoreContents {
 
 absl::Status BadStore(absl::string_view problem) { return absl::InvalidArgumentError(problem); }
 
-// A path with a line break or PEM's dashes is a key that was given for a file's name.
+// A path with a line break or PEM's dashes is probably a key given instead of a file name, so it isn't shown.
 std::string ShownPath(absl::string_view path) {
   if (absl::StrContains(path, kPemDashes)) return "(PEM text where a file's name belongs)";
   return absl::Utf8SafeCHexEscape(path);
@@ -87,8 +87,8 @@ absl::Status AddKey(const PKCS8_PRIV_KEY_INFO* info, StoreContents* contents) {
   return absl::OkStatus();
 }
 
-// Older tools encrypt with RC2 or DES, which only OpenSSL's legacy provider has. It is loaded apart, so that neither
-// TLS nor the application gets these ciphers.
+// Older tools encrypt with RC2 or DES, which only OpenSSL's legacy provider has. It is loaded into a separate context,
+// so that neither TLS nor the application gets these ciphers.
 OSSL_LIB_CTX* LegacyAlgorithms() {
   static OSSL_LIB_CTX* const library = [] {
     OSSL_LIB_CTX* const made = OSSL_LIB_CTX_new();
@@ -260,7 +260,7 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
                                              : "doesn't open: the store's password is wrong, or the file is damaged");
   };
   if (PKCS12_mac_present(store) == 1 && PKCS12_verify_mac(store, password, -1) != 1) {
-    // The format tells an empty password from none.
+    // PKCS12 distinguishes an empty password from no password.
     if (!request.password.empty() || PKCS12_verify_mac(store, nullptr, 0) != 1) return locked();
     password = nullptr;
   }
@@ -279,7 +279,7 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
       if (!added.ok()) return added;
     }
   }
-  // A store with keytool's marks is trusted as far as Java trusts it. OpenSSL's tool sets none.
+  // As in Java, only the marked certificates of a keytool store are trusted. OpenSSL's tool sets no marks.
   if (has_marks && !request.wants_keys) return absl::OkStatus();
   for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
   return absl::OkStatus();

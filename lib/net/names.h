@@ -31,7 +31,7 @@ class Names {
   static constexpr size_t kLookupsMax = 64;
 
   explicit Names(LookUp look_up);
-  // The instance that uses the system's resolver; one for the whole process, and never destroyed.
+  // The process-wide instance, which uses the system's resolver. It is never destroyed.
   static Names* System();
 
   // Looks `host` up, or joins a lookup in flight. `done` runs once, perhaps before this returns, and with a lock held:

@@ -94,7 +94,7 @@ struct ReplacementPart {
   int group = -1;  // -1: none
 };
 
-// Consumes what follows a '$'. As in Kafka, a number that is no group's is left as text: -1.
+// Consumes the group reference after a '$'. Returns -1 for an unknown number, which stays text, as in Kafka.
 absl::StatusOr<int> ConsumeGroup(absl::string_view* text, const RE2& regex) {
   if (const size_t end = text->find('}'); absl::StartsWith(*text, "{") && end != absl::string_view::npos) {
     const auto found = regex.NamedCapturingGroups().find(std::string(text->substr(1, end - 1)));

@@ -3,8 +3,8 @@
 // Copies bytes both ways between a connection, which may have TLS, and a plain local socket. Through it a library that
 // wants a descriptor of its own, as gRPC does, gets quorate's TLS and limits.
 //
-// A side isn't read while the other hasn't taken its last bytes, so a relay holds one read's worth in each direction.
-// It closes both sockets when either side closes, or takes nothing for 30 s.
+// A side isn't read until the other has accepted its previous bytes, so a relay holds one read's worth in each
+// direction. It closes both sockets when either side closes, or accepts no bytes for 30 s.
 //
 // Thread-safe. Close every relay before its thread is destroyed.
 #ifndef QUORATE_NET_RELAY_H_

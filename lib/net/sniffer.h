@@ -1,10 +1,10 @@
 // File: net/sniffer.h
 //
-// Tells protocols apart by the first bytes of a connection. This is where a port that speaks several protocols
-// branches: a further one is one more enumerator here and one more consumer in the accept loop.
+// Identifies a connection's protocol by its first bytes. A new protocol needs an enumerator here and a consumer in the
+// accept loop.
 //
-// Kafka's begins with four bytes of length and two of an API's number. No text and no TLS can look like that: taken as
-// a length, their first four bytes are 350 MiB and more.
+// A Kafka request begins with a four-byte length and a two-byte API key. Text and TLS can't be mistaken for that: read
+// as a length, their first four bytes are 350 MiB or more.
 //
 // Pure functions of the bytes so far; any thread.
 #ifndef QUORATE_NET_SNIFFER_H_
@@ -18,16 +18,16 @@
 namespace quorate::net {
 
 enum class WireProtocol : uint8_t {
-  kUndecided,  // what is there fits more than one protocol: read on
+  kUndecided,  // the bytes so far fit several protocols: read on
   kHttp2,      // the client preface of HTTP/2 (RFC 9113, section 3.4): gRPC
   kKafka,      // a request of Kafka's protocol
   kTcp,        // the preamble of quorate's own protocol between nodes (lib/transport/tcp_frames.h)
   kHttp1,      // a request line of HTTP/1: a browser or curl on the wrong port
   kTls,        // a TLS ClientHello
-  kUnknown,    // nothing that we speak
+  kUnknown,    // no supported protocol
 };
 
-// No more than this is ever needed to decide.
+// This many bytes always suffice to decide.
 inline constexpr size_t kSniffBytesMax = 24;
 
 // One more byte completes the preamble. Its first byte makes releases without this protocol close the connection at

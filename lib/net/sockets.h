@@ -28,7 +28,7 @@ absl::StatusOr<uint16_t> LocalPort(int fd);
 // silently.
 void PrepareConnection(int fd);
 
-// Caps `connections` at half of the process's descriptor limit. The other half is for the log, snapshots and our own
+// Caps `connections` at half of the process's descriptor limit. The other half is for the log, snapshots and outgoing
 // calls.
 int CapByDescriptors(int connections);
 

@@ -88,7 +88,7 @@ absl::StatusOr<Versions> ParseProtocols(const std::vector<std::string>& protocol
     } else if (absl::EqualsIgnoreCase(name, "TLSv1.3")) {
       versions.tls13 = true;
     } else if (name != "TLSv1.1" && name != "TLSv1" && name != "SSLv3" && name != "SSLv2Hello") {
-      // Old files still list those four, which Java disables too.
+      // Old files still list the four obsolete versions. They are skipped, as in Java.
       return BadTlsOptions(
           absl::StrCat("ssl.enabled.protocols has '", ShownSubject(name), "': allowed are TLSv1.2 and TLSv1.3"));
     }
@@ -125,7 +125,7 @@ absl::Status SetSuites(SSL_CTX* context, const std::vector<std::string>& suites,
   return BadTlsOptions("ssl.cipher.suites has no suite that encrypts, authenticates and fits ssl.enabled.protocols");
 }
 
-// A client that offers other protocols gets none, and not a failure.
+// If the client doesn't offer h2, the handshake continues without ALPN.
 int SelectHttp2(SSL*, const unsigned char** selected, unsigned char* size, const unsigned char* offered,
                 unsigned int offered_size, void*) {
   absl::string_view rest(reinterpret_cast<const char*>(offered), offered_size);
@@ -152,7 +152,7 @@ absl::Status SetProtocol(SSL_CTX* context, const TlsOptions& options) {
       SSL_CTX_set_max_proto_version(context, versions->tls13 ? TLS1_3_VERSION : TLS1_2_VERSION) != 1) {
     return BadTlsOptions(absl::StrCat("OpenSSL refuses ssl.enabled.protocols: ", TakeOpenSslError()));
   }
-  // Without resumption, every connection is checked against the trust store of its time.
+  // Resumption is off, so that every connection is checked against the current trust store.
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
                                    SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
@@ -374,7 +374,7 @@ absl::Status TlsContext::Reload(const TlsOptions& options) {
 }
 
 absl::Status TlsContext::ReloadLocked(const TlsOptions& options) {
-  // The stamp comes first, so that a change during the load is noticed later.
+  // Take the stamp before loading, so that a change during the load is noticed later.
   std::string stamp = StampOf(options);
   const auto previous = Current();
   const auto loaded = Load(options, previous.ok() ? previous->get() : nullptr);

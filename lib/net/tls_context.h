@@ -47,7 +47,7 @@ class TlsContext {
   absl::Status Reload(const TlsOptions& options);
   // The result that Reload would have.
   [[nodiscard]] absl::Status CheckReload(const TlsOptions& options) const;
-  // Reloads if a file has changed. It looks at the files at most once a second, and new sessions call it too.
+  // Reloads if a file has changed. It checks the files at most once a second, and new sessions call it too.
   void ReloadIfChanged();
   [[nodiscard]] TlsOptions options() const;
 

@@ -148,7 +148,7 @@ struct TlsCallbacks {
     return method;
   }
 
-  // It only takes notes; OpenSSL's verdict stands.
+  // Only records the failure; OpenSSL's verdict stays unchanged.
   static int OnVerified(int ok, X509_STORE_CTX* store) {
     if (ok == 1) return ok;
     auto* const ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
@@ -266,7 +266,7 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   if (!QUORATE_INVARIANT(room >= kReadRoomMin, "room=", room)) return absl::InternalError("no room for a TLS record");
   char* const buffer = ReadAheadBuffer();
   if (buffer == nullptr) return absl::ResourceExhaustedError("there is no memory for reading");
-  // OpenSSL may hold the start of one record. The text of that and of all that arrives now must fit.
+  // OpenSSL may hold the start of one record. Its plaintext must fit in addition to that of the new bytes.
   const ssize_t n = ::recv(socket, buffer, std::min(kReadAheadBytes, room - kRecordBytes), MSG_DONTWAIT);
   if (n < 0 && IsTemporary(errno)) return Received{};
   if (n < 0) return absl::UnavailableError(absl::StrCat("read: ", std::strerror(errno)));

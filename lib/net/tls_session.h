@@ -57,7 +57,7 @@ class TlsSession {
   // Joins `parts` into full records. The result is valid until this thread's next call, for any session. The caller
   // must write all of it, in the order of the calls.
   absl::StatusOr<absl::string_view> Encrypt(absl::Span<const absl::string_view> parts);
-  // Tries once to tell the other side that the output is complete. Only if all encrypted bytes were written.
+  // Tries once to send close_notify. Call it only if all encrypted bytes were written.
   void SendCloseNotify(int socket);
 
  private:
@@ -71,7 +71,7 @@ class TlsSession {
 
   const std::shared_ptr<const PrincipalMapper> mapper_;
   std::string principal_ = kAnonymousPrincipal;
-  bool ended_ = false;  // the reader's alone
+  bool ended_ = false;  // only the reading thread uses it
 
   Mutex mutex_;
   ssl_st* const ssl_ QUORATE_PT_GUARDED_BY(mutex_);
