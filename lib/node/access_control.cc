@@ -18,7 +18,7 @@ std::optional<double> ConnectionRateMax(const NodeOptions& options) {
   return static_cast<double>(rate);
 }
 
-// As in Kafka, the inter-broker listener counts only if clients have another one.
+// As in Kafka, the inter-broker listener is exempt from connection rates only if clients have another listener.
 std::set<std::string> ListenersOfNodes(const NodeOptions& options) {
   std::set<std::string> names(options.controller_listener_names.begin(), options.controller_listener_names.end());
   const auto is_of_broker = [&](const Endpoint& endpoint) { return !options.IsControllerListener(endpoint.listener); };

@@ -25,7 +25,7 @@ class AccessControl {
   AccessControl(const NodeOptions& options, Clock* clock, std::shared_ptr<LogSink> log_sink);
 
   void OnImage(const MetadataImage& image, const MetadataDelta& delta);
-  // The image has all that was committed when the node started.
+  // Call it once the image has everything that was committed when the node started.
   void OnCaughtUp();
   void CollectMetrics(MetricsBuilder* out) const;
 

@@ -12,11 +12,11 @@ namespace {
 
 // Each broker is probed by as many others, so two witnesses remain when two of them fail with it.
 constexpr size_t kProbeTargetsMax = 4;
-// A report may be in flight to a controller that hangs itself.
+// The timeout is short, because the controller that gets the report may hang, too.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
 constexpr absl::Duration kShortLagTimeMax = absl::Seconds(5);
-// The reports of the first of them have had an interval to get their responses.
+// By the second check, the reports of the first have had one interval to get their responses.
 constexpr int kLonelyChecksUntilIsolated = 2;
 
 }  // namespace
@@ -70,8 +70,8 @@ bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();
 }
 
-// Leaders notice a hung disk only where records are on their way, and not a broker that has stopped following the
-// metadata.
+// Returns false if this broker's disk hangs. Leaders notice that only on partitions with records in flight, and never
+// notice a broker that has stopped applying the metadata.
 bool BrokerProbes::CheckOwnDisk(bool has_witnesses) {
   const bool hangs = has_witnesses && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
@@ -90,7 +90,7 @@ void BrokerProbes::Check(Instant due) {
   if (stopped_ || epoch_ == kNoBrokerEpoch) return parts_.contact->SetIsolated(false);
   const Instant now = parts_.clock->Now();
   ScheduleCheck(now);
-  // Repeated pauses raise the timeout step by step. One long pause, after which all is well, mustn't blind a witness.
+  // Repeated pauses raise the timeout step by step. The cap keeps one long pause from delaying later detection.
   own_timeout_.Observe(now, std::min(now - due, own_timeout_.Get(now, parts_.bounds) / 2));
   std::erase_if(targets_, [&](const auto& target) {
     return std::none_of(chosen.begin(), chosen.end(), [&](const BrokerInfo* broker) {

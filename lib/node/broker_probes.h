@@ -4,7 +4,7 @@
 // (docs/internals/failure-detection.md). A probe is a ListOffsets request without partitions: it needs no disk and no
 // partition, and works over any channel.
 //
-// A broker whose own disk hangs neither answers probes in time nor sends any, so the others take it for silent.
+// A broker whose own disk hangs neither responds to probes in time nor sends any, so the others report it as silent.
 //
 // Each broker probes the next few active brokers by id, so the idle cost grows neither with the cluster nor with the
 // partitions. At most one probe and one report are in flight for each of them.

@@ -65,7 +65,7 @@ class BrokerRole {
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;
   std::shared_ptr<BrokerProbes> probes_;
   int16_t noted_version_ = 0;  // strand only
-  // Executor only: our registration, while we may lead; and why we leave.
+  // Executor only: the registration under which this broker may lead, and the reason why it shuts down.
   BrokerEpoch leading_epoch_ = kNoBrokerEpoch;
   absl::Status leaves_because_;
 };

@@ -8,7 +8,7 @@ namespace {
 // The active controller may be the one that died. A report that broke off is repeated at once, with its age, and then
 // waits for the next controller.
 constexpr int kReportRepeatsMax = 2;
-// After other failures the port is tried again first.
+// After other failures, the broker's port is probed again before the next report.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 
 }  // namespace

@@ -37,7 +37,7 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
 
   // Sets the client whose connections are used. Null: stops watching, and the previous client is no longer used.
   void SetClient(kafka::ReplicaClient* client);
-  // Of our registration.
+  // The epoch of this broker's registration.
   void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   // This broker can't register, because its previous process still counts as alive, as may others that died with it.

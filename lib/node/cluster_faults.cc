@@ -167,7 +167,7 @@ void ClusterFaults::ClosePorts(NodeId node) {
 
 // ---- Kafka's requests ----------------------------------------------------------------------------------
 
-// Stands between a handler and the connection.
+// Applies faults to a handler's response on its way to the connection.
 class ClusterFaults::FaultyExchange final : public kafka::Exchange {
  public:
   FaultyExchange(ClusterFaults* faults, NodeId node, std::shared_ptr<kafka::Exchange> inner, RequestFailure failure)

@@ -97,7 +97,7 @@ std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bo
   GroupSurvey survey;
   std::vector<std::vector<PartitionOffset>> commits;  // of each group in the survey
   std::set<TopicPartition> partitions;
-  std::set<NodeId> failed;  // each of their groups would take a whole timeout
+  std::set<NodeId> failed;  // coordinators to skip, because each group would time out
   for (const GroupDescription& group : *described) {
     if (stop) return std::nullopt;
     if (!group.status.ok() || failed.contains(group.coordinator)) continue;

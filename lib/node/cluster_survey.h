@@ -1,6 +1,6 @@
 // File: node/cluster_survey.h
 //
-// Asks a cluster, through an AdminClient, for what the metadata doesn't hold: the brokers' disks and the groups' lag.
+// Queries a cluster through an AdminClient for facts that the metadata lacks: the brokers' disks and the groups' lag.
 // The same file implements CheckHealth.
 //
 // Blocking; any thread.

@@ -127,7 +127,8 @@ void DataPlane::Fail(absl::Status why) {
   if (!failed_.exchange(true) && given_.on_disk_failed) given_.on_disk_failed(std::move(why));
 }
 
-// An older controller would leave the directory's idle replicas in their ISRs, where a reassignment could trust them.
+// Below kQuorateVersionOfflineReplicas the whole broker fails. An older controller would leave the directory's idle
+// replicas in their ISRs, where a reassignment could trust them.
 void DataPlane::OnDirectoryFailed(absl::Status why) {
   const size_t failed = ++failed_directories_;
   if (quorate_version_ < metadata::kQuorateVersionOfflineReplicas || failed == directories_.size()) {
@@ -331,7 +332,8 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
 std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
   std::vector<http::DiskFacts> disks;
   const std::string& metadata = given_.options->metadata_dir();
-  // The journal lists all partitions with its states. A sole directory needs none, since the node halts with it.
+  // Directories() is costly, because it lists all partitions. With one directory it is needless: a failure halts the
+  // node.
   std::vector<journal::DirectoryState> states;
   if (directories_.size() > 1) states = journal_->Directories();
   for (const LogDirs::Directory& directory : directories_) {

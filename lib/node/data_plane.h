@@ -140,7 +140,7 @@ class DataPlane {
   std::vector<journal::UnlistedPartition> unlisted_;       // for OnMetadata only, until it has caught up
   bool refuses_directories_ = false;                       // likewise
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
-  std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of our registration
+  std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of this broker's registration
   std::vector<std::unique_ptr<File>> locks_;            // of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;
   const std::shared_ptr<broker::PeerContact> contact_ = std::make_shared<broker::PeerContact>();
@@ -152,12 +152,12 @@ class DataPlane {
   std::unique_ptr<net::IoThreads> threads_;               // null: no port speaks Kafka's protocol
   std::shared_ptr<BrokerWatch> watch_;                    // null without sockets
   std::unique_ptr<kafka::ReplicaClient> replica_client_;  // likewise
-  std::unique_ptr<RpcReplicaChannel> rpc_channel_;        // instead
+  std::unique_ptr<RpcReplicaChannel> rpc_channel_;        // used instead without sockets
   std::unique_ptr<ProducerIds> producer_ids_;
   std::unique_ptr<broker::Replicas> replicas_;
   std::shared_ptr<kafka::Server> server_;
   std::atomic<bool> listening_{false};                // on the brokers' ports
-  std::shared_ptr<const kafka::ApiTable> rpc_table_;  // instead, for ports that carry no streams
+  std::shared_ptr<const kafka::ApiTable> rpc_table_;  // replaces the server on ports that carry no streams
   std::atomic<bool> failed_{false};
   std::mutex stop_;  // held during Stop
   std::atomic<bool> stopped_{false};

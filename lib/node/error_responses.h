@@ -1,6 +1,6 @@
 // File: node/error_responses.h
 //
-// Builds the responses for a TestCluster's injected errors. The code stands where a broker would put it, because
+// Builds the responses for a TestCluster's injected errors. The error code goes where a broker would put it, because
 // clients look nowhere else: for Produce, for example, in each partition.
 //
 // Any thread.

@@ -34,8 +34,8 @@ absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::s
   return files->List(path);
 }
 
-// Kafka's meta.properties is like ours, so its other files identify its directory. We write some of them too, but never
-// without our own.
+// Kafka's meta.properties looks like quorate's, so Kafka's directory is recognized by its other files. quorate writes
+// some of those too, but never without files of its own.
 absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -82,7 +82,7 @@ absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
   return storage::HadJournal(files, path);
 }
 
-// Those of `paths` whose metadata log has been used.
+// Returns the elements of `paths` whose metadata log has been used.
 absl::StatusOr<std::vector<std::string>> WithMetadataLog(FileSystem* files, const std::vector<std::string>& paths) {
   std::vector<std::string> found;
   for (const std::string& path : paths) {

@@ -23,7 +23,7 @@ AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& clu
   AccountsByListener accounts;
   for (const auto& [name, listener] : options.security.listeners) {
     if (!listener.sasl.has_value()) continue;
-    // All nodes know the cluster's id, and a SASL listener doesn't reveal it before the login.
+    // The cluster id is the salt key: all nodes know it, and a SASL listener doesn't reveal it before the login.
     accounts[name] = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, cluster.ToString());
   }
   return accounts;

@@ -1,6 +1,6 @@
 // File: node/logins.h
 //
-// The accounts of a node's SASL listeners, and the warning about listeners that let anybody in.
+// The accounts of a node's SASL listeners, and the warning about listeners without authentication.
 //
 // Any thread.
 #ifndef QUORATE_NODE_LOGINS_H_

@@ -16,7 +16,7 @@ namespace quorate::node {
 namespace {
 
 constexpr absl::Duration kWatchInterval = absl::Seconds(2);
-// A problem is logged once so many checks in a row have found it. A start or a failover passes sooner.
+// A problem is logged once this many checks in a row have found it. A start or a failover takes less time.
 constexpr int kChecksBeforeLogging = 2;
 constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
 constexpr absl::Duration kSurveyWait = absl::Seconds(1);     // also the least time between two surveys
@@ -33,7 +33,7 @@ std::vector<http::BrokerFacts> BrokersOf(const MetadataImage& image) {
   return brokers;
 }
 
-// This node's own broker if it serves, or else all that do.
+// This node's own broker if it serves clients, or else all brokers that do.
 std::vector<Endpoint> SurveyServers(const MetadataImage& image, const NodeOptions& options) {
   const std::string listener = config::InterBrokerListener(options);
   std::vector<Endpoint> servers;

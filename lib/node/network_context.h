@@ -26,7 +26,7 @@ struct NetworkContext {
   // By listener; each one with SASL has an entry.
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
   PeerAuthorizer authorize_peer = {};
-  // Each controller listener adds its own, because peers move from one to another when a cluster is secured.
+  // Each controller listener adds its door, because peers change listeners while a cluster is being secured.
   std::vector<std::shared_ptr<transport::PeerDoor>> doors = {};
 };
 

@@ -77,12 +77,13 @@ absl::Status LoadListenerTls(NodeOptions* options, const std::shared_ptr<LogSink
   return LoadOneListener(config::kHttpListenerName, true, log_sink, &options->security.http_tls);
 }
 
-// A request that changes this node's TLS, on its way: validated by the controller, checked here, committed, loaded.
+// A request in flight that changes this node's TLS. The controller validates it, this node checks the stores, the
+// controller commits it, and this node loads the stores.
 struct NodeTls::Alteration {
   requests::Requests* requests = nullptr;
   CallContext context;
   AlterConfigsRequest request;  // without the changes that stay on this node
-  // By resource, for those that change this node's TLS: all ssl.* changes.
+  // All ssl.* changes of the resources that affect this node's TLS, by resource index.
   std::map<size_t, std::vector<AlterConfigsRequest::Change>> changes;
   AlterConfigsResponse response;
   AlterDone done;

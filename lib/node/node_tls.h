@@ -2,9 +2,9 @@
 //
 // The TLS contexts of a node's listeners while it runs: their renewal by AlterConfigs, and their expiry.
 //
-// A store's location may be set for one broker, and is kept in the metadata. The broker that is named loads the store
-// before it lets the change through. A change that went through another node is loaded when it shows in the image, and
-// if that fails, the old certificate stays. Passwords and keys never enter the metadata, where they would be readable.
+// A store's location may be set for one broker, and is kept in the metadata. That broker loads the store before it
+// forwards the change. A change made through another node is loaded when it appears in the image; if that fails, the
+// old certificate stays. Passwords and keys never enter the metadata, where they would be readable.
 //
 // Thread-safe. Files are read on a thread of its own, which a node without TLS doesn't have.
 #ifndef QUORATE_NODE_NODE_TLS_H_
@@ -44,7 +44,8 @@ class NodeTls {
   void AlterConfigs(requests::Requests* requests, controller::AlterConfigsRequest request, const CallContext& context,
                     AlterDone done);
 
-  // A listener watches its own files; this is for the contexts that only dial. It may read files on the calling thread.
+  // A listener watches its own files, so this serves the contexts that only dial. It may read files on the calling
+  // thread.
   void ReloadChangedFiles() const;
   [[nodiscard]] std::vector<http::CertificateFacts> Certificates() const;
   // The same as read-only broker configs, through which CheckHealth learns of them.

@@ -135,7 +135,7 @@ absl::Status Import::CheckPlaces() {
       return Bad(absl::StrCat(import_.directory,
                               " lies in this node's own data directory, where it is in the way: move it elsewhere"));
     }
-    // The journal knows no level of quorate.version here, so it creates a partition in its first directory.
+    // The journal doesn't know quorate.version during an import, so it creates a new partition in its first directory.
     const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
                                     [&](const journal::KnownPartition& known) { return known.key == key_; });
     if (target_.empty() || has_it) target_ = directory.path;

@@ -231,8 +231,8 @@ void RecordAccess::RouteToCoordinator(const std::string& key, const Request& req
     }
     const std::optional<TopicInfo> topic = image->FindTopic(name);
     if (!topic.has_value()) {
-      // The client retries whatever the outcome: another broker may have been faster, or this one may soon learn of
-      // the topic.
+      // The client retries after any outcome: another broker may have created the topic, or this one may soon learn of
+      // it.
       return parts_.create_internal_topic(name, [name, done = std::move(*done)]() mutable {
         std::move(done)(NoCoordinator(absl::StrCat(name, " couldn't be created")));
       });

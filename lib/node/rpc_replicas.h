@@ -26,7 +26,7 @@
 
 namespace quorate::node {
 
-// The end of followers, and of consumers in this process. `client` lives until Stop has returned.
+// The client side, for followers and for consumers in this process. `client` lives until Stop has returned.
 class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::ConsumerChannel {
  public:
   RpcReplicaChannel(RpcClient* client, std::string listener, std::function<MetadataImagePtr()> image)

@@ -26,10 +26,10 @@ namespace {
 constexpr absl::string_view kScramUsersName = "scram-users";
 constexpr absl::string_view kScramUsersMagic = "QSCRAM01";
 constexpr uint32_t kUserRecordBytesMax = 8192;
-// They are a part of the cluster's first batch.
+// The formatted users must fit into the cluster's first batch.
 constexpr size_t kFormattedUsersMax = 1000;
 
-// `end` is that of the image which has these users, or 0 for formatted ones.
+// `end` is the end offset of the image that has these users, or 0 for formatted users.
 std::string UsersFileHeader(Offset end) {
   std::string bytes(kScramUsersMagic);
   AppendLittleEndian(end.value(), &bytes);
@@ -116,7 +116,7 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
 
 std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
                                                 absl::string_view name) const {
-  // After a forced recovery the log may end before the file does, so catching up counts, too.
+  // After a forced recovery the log may never reach the file's offset, so the file also stops counting at catch-up.
   const bool is_behind = stored_ != nullptr && !caught_up_.load() &&
                          (!HasFirstBatch(image) || image.provenance().end < stored_->provenance().end);
   const MetadataImage& source = is_behind ? *stored_ : image;

@@ -40,8 +40,8 @@ class ScramUsers final : public MetadataPublisher {
   // The users that the directory was formatted with; none once the node has seen the log.
   [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
 
-  // On the strand, for each new image. True once: it is to be added as a publisher now. A cluster without SCRAM users
-  // is spared the cost of one.
+  // Call it on the strand for each new image. Returns true once, when the caller must add this object as a publisher.
+  // So a cluster without SCRAM users doesn't pay for one.
   [[nodiscard]] bool BeginsPublishing(const MetadataImage& image);
   // Publishers see only images that have caught up with the log.
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;

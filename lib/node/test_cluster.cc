@@ -155,7 +155,7 @@ class HeldPorts final : public NodeNetwork {
   std::map<std::string, std::unique_ptr<NodeListener>> held_;
 };
 
-// Waits until a node's metadata are as wanted.
+// Waits until a node's metadata meets a condition.
 class Watcher final : public MetadataPublisher {
  public:
   using Wanted = std::function<bool(const MetadataImage&)>;
@@ -303,7 +303,7 @@ class Cluster final : public TestCluster {
   absl::Status CheckRunning(int id);
   absl::Status SetIsolated(int id, bool isolated);
   ReachableImages Reachable();
-  // The number of nodes that have their votes, besides `except`.
+  // The number of nodes besides `except` that can still vote.
   int CountVoters(bool reachable_only, int except);
   // Calls `problem` until it returns an empty text.
   absl::Status Await(absl::FunctionRef<std::string()> problem) const;
