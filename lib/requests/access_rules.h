@@ -1,7 +1,7 @@
 // File: requests/access_rules.h
 //
-// The right that each request needs, whichever way it comes. Both the node that receives a request and the controller
-// to which it is forwarded apply the rule, to the client's principal and address. A row without a rule isn't served.
+// The right that each request needs, over any protocol. Both the node that receives a request and the controller to
+// which it is forwarded apply the rule, to the client's principal and address. A row without a rule isn't served.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_REQUESTS_ACCESS_RULES_H_
@@ -20,7 +20,7 @@ namespace quorate::requests {
 
 struct Verdict {
   absl::Status refusal = absl::OkStatus();  // of the whole request
-  // Set if some items are refused. It completes the response to `rest`, or to nothing, with their results.
+  // Set if some items are refused. It adds their results to the response to `rest`, or to an empty response.
   std::function<AnyResponse(AnyResponse)> merge = {};
   AnyRequest rest = {};  // with `merge`: the allowed items, or null if there are none
 

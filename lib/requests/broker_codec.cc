@@ -48,7 +48,7 @@ absl::Status CheckBrokerId(bool is_present, int32_t id) {
   return absl::OkStatus();
 }
 
-// Who asks, and in which registration.
+// Checks the sender's broker id and epoch.
 template <typename Message>
 absl::Status CheckSender(const Message& in) {
   if (absl::Status bad = CheckBrokerId(in.has_broker_id(), in.broker_id()); !bad.ok()) return bad;

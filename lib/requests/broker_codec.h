@@ -51,7 +51,7 @@ absl::StatusOr<controller::ReportLogsResponse> DecodeLogsReported(absl::string_v
 
 // The bytes that precede a forwarded request.
 std::string EncodeEnvelope(const CallContext& client);
-// Takes them off `bytes`. Nullopt: the request has no envelope.
+// Removes the envelope from `bytes`. Nullopt: the request has none.
 absl::StatusOr<std::optional<CallContext>> TakeEnvelope(absl::string_view* bytes);
 
 }  // namespace quorate::requests

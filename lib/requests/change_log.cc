@@ -189,8 +189,8 @@ ChangeLister FindLister(const void* tag) {
 
 // ---- The controller's decisions ----
 
-// No warning: a broker that leads nothing is fenced at once when it stops in order. If it stays away, that is a problem
-// (node/monitor.h).
+// No warning: a broker that leads nothing is fenced at once when it shuts down gracefully. If it stays away, that is a
+// problem (node/monitor.h).
 DecisionLine DescribeFencing(const metadata::BrokerRegistrationChangeRecord& change) {
   const char* state = "shutting_down";
   if (change.fenced.has_value()) state = *change.fenced ? "fenced" : "unfenced";

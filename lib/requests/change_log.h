@@ -1,6 +1,6 @@
 // File: requests/change_log.h
 //
-// Words the log lines about changes of the cluster. The node that receives an admin request logs it, because only that
+// Builds the log lines about changes of the cluster. The node that receives an admin request logs it, because only that
 // node knows the client. The active controller logs the consequences for brokers and partitions, summed per decision.
 //
 // Pure functions; any thread.

@@ -114,12 +114,12 @@ Row Checked(Row row) {
   };
   return row;
 }
-// Release 0.1 doesn't know it.
+// For requests that release 0.1 doesn't know.
 Row FromLevel1(Row row) {
   row.level = [](const void*) { return int16_t{1}; };
   return row;
 }
-// Release 0.2 doesn't know it.
+// For requests that release 0.2 doesn't know.
 Row FromLevel3(Row row) {
   row.level = [](const void*) { return kQuorateVersionElr; };
   return row;
@@ -270,7 +270,7 @@ std::vector<Row> ConfigRows() {
   return rows;
 }
 
-// A client that was just given or denied a right must find it so at the same node.
+// These rows await the image, so that a client's next request at the same node sees the changed rights.
 std::vector<Row> SecurityRows() {
   using Create = controller::CreateAclsRequest;
   using Delete = controller::DeleteAclsRequest;

@@ -164,7 +164,7 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
   call.idempotent = row.repeatable(request.get());
   if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
   call.payload = [this, &row, request, client = call.client] {
-    // A controller of an earlier release refuses the envelope, and so can't run the request with this node's rights.
+    // A controller of an earlier release refuses the envelope, so it never runs the request with this node's rights.
     const bool wraps =
         client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
     return wraps ? EncodeEnvelope(*client) + row.encode(request.get()) : row.encode(request.get());
@@ -239,7 +239,7 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
   const double taken = CountMutations(row, call.request.get(), nullptr, *image, parts_.file);
   if (taken == 0) return absl::OkStatus();
   if (const absl::Duration wait = parts_.quotas->TakeMutations(*call.client, taken); wait > absl::ZeroDuration()) {
-    // The debt may be that of an invalid request in flight, which is about to be returned.
+    // Cap the wait: the debt may come from an invalid request in flight, whose charge is about to be refunded.
     const StatusDetail detail{.reason = Reason::kRefused,
                               .outcome = Outcome::kNotApplied,
                               .retry_after = std::min(wait, absl::Minutes(1)),
@@ -340,7 +340,7 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
     std::move(reply)(request.status());
     return;
   }
-  // An earlier release forwards anybody's request under its own login.
+  // An earlier release forwards requests without an envelope, so they would run with that node's rights.
   if (forwarded && !client.forwarded && parts_.authorizer != nullptr) {
     return std::move(reply)(
         RefuseForwarded("it doesn't name its client; the node that forwarded it needs the authorizer"));

@@ -61,7 +61,7 @@ class Service final : public Requests {
 
   // `active_here`: this node's controller takes requests.
   void OnLeadership(const Leadership& leadership, bool active_here);
-  // As the forwarder's.
+  // See the forwarder's Stop.
   void Stop(Reason reason, const std::string& why) { forwarder_->Stop(reason, why); }
   void Drain() { forwarder_->Drain(); }
 
@@ -101,7 +101,7 @@ class Service final : public Requests {
                  ControllerReply reply);
   void Execute(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                ControllerReply reply);
-  // Sends the call again when the client's quota allows it, for a client that doesn't know the error.
+  // Resends the call once the client's quota allows it, for a client that predates THROTTLING_QUOTA_EXCEEDED.
   void SendWithinQuota(ControllerCall call, ControllerReply reply);
   // Replaces the sender of a forwarded request with the client in its envelope.
   absl::Status Unwrap(const Row& row, absl::string_view* bytes, CallContext* caller) const;
@@ -115,7 +115,7 @@ class Service final : public Requests {
   void Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
   // On the node that leads.
   void Decide(ControllerCall call, ControllerReply reply);
-  // Counts the call against controller_mutation_rate, and makes `done` return the share of the items that fail.
+  // Counts the call against controller_mutation_rate, and makes `done` refund the items that fail.
   absl::Status ChargeMutations(const Row& row, const ControllerCall& call, Done<AnyResponse>* done);
   [[nodiscard]] ImageView View(const requests::FreshImage& now, const security::Access& access) const;
   void ReadFresh(absl::Duration timeout, Done<requests::FreshImage> done);
