@@ -8,7 +8,7 @@
 namespace quorate::security {
 namespace {
 
-// Only an ACL that allows implies further operations.
+// An ALLOW binding implies further operations; a DENY binding doesn't.
 Operations OperationsOf(const AclBinding& acl) {
   if (acl.operation == AclOperation::kAll) return kEveryOperation;
   if (acl.operation < AclOperation::kRead || acl.operation > AclOperation::kTwoPhaseCommit) return 0;
@@ -104,7 +104,7 @@ bool AclIndex::AllowsOnSome(absl::string_view principal, absl::string_view host,
   const auto concerns = [&](const Pattern& pattern) {
     return !pattern.for_everyone.empty() || pattern.by_principal.contains(principal);
   };
-  // This ending makes a name that its prefix covers, and that no literal name or longer prefix does in practice.
+  // Appended to a prefix, this gives a name that the prefix covers, but in practice no literal name or longer prefix.
   constexpr absl::string_view kOtherName = "\x01";
   const OfType& patterns = types_[static_cast<size_t>(type)];
   return allows(kOtherName) ||

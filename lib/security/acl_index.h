@@ -22,7 +22,7 @@
 
 namespace quorate::security {
 
-// Visits a set of ACLs. They stay in place, unchanged, as long as the function exists.
+// Visits a set of ACLs. The ACLs must neither move nor change while the function object exists.
 using AclSource = std::function<void(absl::FunctionRef<void(const AclBinding&)> visit)>;
 
 // Bit n stands for operation n, as in the AuthorizedOperations fields of Kafka's protocol.

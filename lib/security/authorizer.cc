@@ -112,7 +112,7 @@ Operations Access::OperationsOn(Resource resource) const {
 }
 
 bool Access::AllowsOnSome(AclOperation operation, AclResourceType type) const {
-  // Only a wildcard covers the empty name, so this finds the resources that no ACL covers.
+  // Only a wildcard covers the empty name, so it stands for all resources without an ACL of their own.
   if (Allows(operation, {type, ""})) return true;
   return acls_->is_ready && acls_->index().AllowsOnSome(principal_, host_, operation, type);
 }

@@ -1,6 +1,6 @@
 // File: security/authorizer.h
 //
-// A node's authorizer: the super users, the ACLs in force and the audit log. Each request takes an Access from it:
+// A node's authorizer: the super users, the effective ACLs and the audit log. Each request takes an Access from it:
 //
 //   const Access access = authorizer->AccessOf(context, "Fetch");
 //   if (!access.Demand(AclOperation::kRead, Resource::Topic(name))) …   // refused, and logged
@@ -44,7 +44,7 @@ class Access {
   // A retriable error while the node hasn't applied the committed log. Nothing is allowed then.
   [[nodiscard]] absl::Status readiness() const;
 
-  // For filters and alternatives, which Kafka doesn't log either.
+  // Logs no refusal. As in Kafka, it is for filters and for rights that have an alternative.
   [[nodiscard]] bool Allows(AclOperation operation, Resource resource) const {
     return (OperationsOn(resource) & BitOf(operation)) != 0;
   }
@@ -72,7 +72,7 @@ class Access {
 
 class Authorizer {
  public:
-  // Null unless the options enable it. `clock` outlives it and every Access.
+  // Returns null unless the options enable the authorizer. `clock` outlives the authorizer and every Access.
   static std::shared_ptr<Authorizer> Make(const AuthorizerOptions& options, Clock* clock,
                                           std::shared_ptr<LogSink> log_sink);
   Authorizer(const AuthorizerOptions& options, Clock* clock, std::shared_ptr<LogSink> log_sink);

@@ -14,7 +14,7 @@ constexpr absl::string_view kQuotaKeys[] = {kProducerByteRate, kConsumerByteRate
                                             kControllerMutationRate, kConnectionCreationRate};
 
 constexpr absl::Duration kThrottleMax = absl::Milliseconds(INT32_MAX);  // the range of ThrottleTimeMs
-// As in Kafka. A long pause of the process looks like request time, and must not silence a client for long.
+// The cap is Kafka's. A long pause of the process looks like request time, and must not mute a client for long.
 constexpr absl::Duration kRequestThrottleMax = absl::Seconds(1);
 constexpr absl::Duration kConnectionDelayMax = absl::Seconds(5);  // within the time for a login
 constexpr absl::Duration kSweepInterval = absl::Seconds(10);
@@ -118,7 +118,7 @@ Quotas::Found Quotas::BudgetLocked(QuotaKind kind, size_t key, double limit, Ins
   }
   if (budgets_.size() >= kBudgetsMax && !budgets_.contains(key)) key = BudgetKey(kind, limit);
   Budget& budget = budgets_.try_emplace(key).first->second;
-  // Starting anew here keeps the results independent of the sweeps.
+  // Reset an idle budget here, so that results don't depend on when the sweep runs.
   if (budget.idle_at <= now) budget = Budget{.origin = now, .idle_at = now};
   return {&budget, limit};
 }

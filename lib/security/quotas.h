@@ -28,7 +28,7 @@
 
 namespace quorate::security {
 
-// Visits a set of quotas. They stay in place, unchanged, as long as the function exists.
+// Visits a set of quotas. The quotas must neither move nor change while the function object exists.
 using QuotaSource = std::function<void(absl::FunctionRef<void(const ClientQuota&)> visit)>;
 
 // The units are bytes, bytes, hundredths of a second, partitions and connections.
@@ -47,7 +47,7 @@ class Quotas {
     return (kinds_.load(std::memory_order_relaxed) >> static_cast<int>(kind) & 1) != 0;
   }
 
-  // For kProduce and kRequestTime. An amount of 0 only asks.
+  // For kProduce and kRequestTime. An amount of 0 only queries the wait.
   absl::Duration Record(QuotaKind kind, const CallContext& client, double amount);
 
   // The most that one Fetch can return within the client's quota; nullopt: it has none.

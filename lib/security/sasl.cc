@@ -175,7 +175,7 @@ std::vector<std::string> SaslAccounts::mechanism_names() const {
 }
 
 ScramCredential SaslAccounts::CredentialOf(SaslMechanism mechanism, absl::string_view user) const {
-  // It is made up in any case, so that the time doesn't tell whether the user exists.
+  // The fake credential is always derived, so that the timing doesn't reveal whether the user exists.
   ScramCredential made_up;
   made_up.salt = DeriveSalt(salt_key_, mechanism, user);
   if (lookup_ == nullptr) return made_up;

@@ -193,7 +193,7 @@ class ScramServer final : public SaslServer {
     const std::string client_key = ExclusiveOr(*proof, ScramHmac(digest, credential_.stored_key, transcript_));
     const bool matches = SecretsEqual(ScramHash(digest, client_key), credential_.stored_key);
     if (!matches || client_key.empty() || credential_.stored_key.empty()) return WrongCredentials();
-    // The user may have been deleted since the first message. Other keys are no reason to refuse, because a new
+    // The user may have been deleted since the first message. Changed keys are no reason to refuse, because a new
     // cluster's nodes replace their formatted salts with the log's while they log in.
     if (accounts_->CredentialOf(mechanism_, user_).stored_key.empty()) return WrongCredentials();
     state_ = State::kDone;
@@ -335,7 +335,7 @@ ScramCredential MakeScramCredential(SaslMechanism mechanism, absl::string_view s
   ScramCredential credential;
   credential.salt = std::move(salt);
   credential.iterations = iterations;
-  // Anybody could derive the keys of an empty salted password, which is what a failed SaltPassword returns.
+  // Anyone could derive the keys of an empty salted password, which a failed SaltPassword returns.
   if (salted_password.empty()) return credential;
   const EVP_MD* const digest = security::DigestOf(mechanism);
   credential.stored_key = security::ScramHash(digest, security::ScramHmac(digest, salted_password, "Client Key"));
