@@ -33,7 +33,7 @@ grpc::WriteOptions HintFor(bool more_behind) {
   return options;
 }
 
-// Queues `frame`; true in *write when the caller must write it.
+// Queues `frame`. Sets `*write` if the caller must write it.
 SendResult Enqueue(const PeerFrame& frame, Queue* queue, bool* write) {
   switch (queue->Add(WireBuffer(frame), frame.size())) {
     case Queue::Added::kWrite:
@@ -57,7 +57,7 @@ class GrpcOutboundStream final : public OutboundStream,
 
   void Start(absl::Duration connect_timeout) override {
     channel_ = std::make_unique<GrpcChannel>(endpoint(), address(), PeerChannelLimits(connect_timeout), tls_);
-    // A refused connection must fail the stream now, not leave it waiting for a better day.
+    // A refused connection must fail the stream at once, instead of waiting for the peer.
     context_.set_wait_for_ready(false);
     grpc::GenericStub stub(channel_->get());
     stub.PrepareBidiStreamingCall(&context_, kPeerExchangeMethod, {}, this);
@@ -113,7 +113,7 @@ class GrpcInboundStream final : public InboundStream, public grpc::ServerGeneric
                     const GrpcCaller& caller)
       : InboundStream(std::move(door), caller.address, caller.principal), context_(context) {}
 
-  // Begins to read. Once, when the door knows of the stream.
+  // Begins to read. Call it once, after the door has the stream.
   void Start() { StartRead(&incoming_); }
   void Cancel() override {
     const std::lock_guard<std::mutex> lock(mutex_);

@@ -4,10 +4,9 @@
 // thread gRPC read it, and hand it to the hub there; the next read starts after that. Both write through an OutQueue,
 // from the sender's own thread when the stream is idle.
 //
-// Ends, and why nothing is called on a dead call: a reactor's last callback is OnDone, and gRPC gives it only after
-// the call ended and nothing is outstanding. Reading is the only place that notices the end. It closes the OutQueue,
-// whose last user then releases the hold (client) or calls Finish (server); so both happen once, and never while
-// a write is about to begin.
+// Nothing is called on a finished call. A reactor's last callback is OnDone, which gRPC runs only after the call has
+// ended and nothing is outstanding. Only the read path notices the end. It closes the OutQueue, whose last user then
+// releases the hold (client) or calls Finish (server). So both happen once, and never while a write is about to begin.
 //
 // Only the gRPC adapter's own files include this.
 #ifndef QUORATE_LIB_TRANSPORT_GRPC_PEER_STREAM_H_
@@ -22,7 +21,7 @@
 
 namespace quorate::transport {
 
-// The reactor of a new stream, which `door` owns. Null: too many wait there, or the listener stops.
+// Returns the reactor of a new stream, which `door` owns. Null: too many streams wait, or the listener is stopping.
 grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& door,
                                               grpc::GenericCallbackServerContext* context, const GrpcCaller& caller);
 

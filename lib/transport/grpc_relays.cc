@@ -87,7 +87,7 @@ absl::StatusOr<int> GrpcRelays::TryAdd(net::Connection* connection, int descript
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
     return absl::ResourceExhaustedError(absl::StrCat("socketpair: ", std::strerror(errno)));
   }
-  // The count makes it unique here, and the random part on this machine.
+  // The count makes the name unique in this object, and the random part on this machine.
   const std::string name = absl::StrCat("quorate-", ++added_, "-", absl::Hex(platform::Entropy()));
   if (!NameSocket(ends[0], name)) {
     const absl::Status failed = absl::ResourceExhaustedError(absl::StrCat("bind: ", std::strerror(errno)));

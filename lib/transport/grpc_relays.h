@@ -58,7 +58,7 @@ class GrpcRelays {
   std::optional<int> Add(net::Connection connection, int descriptors_max);
   // `peer` is a call's peer in gRPC's words. Nullopt: its connection has closed.
   [[nodiscard]] std::optional<GrpcCaller> Find(const std::string& peer) const;
-  // Closes all connections, and joins the thread. Not together with Add.
+  // Closes all connections, and joins the thread. It must not run concurrently with Add.
   void Stop();
 
  private:

@@ -33,7 +33,7 @@ absl::StatusOr<std::shared_ptr<net::IoThread>> TunnelThread() {
 
 }  // namespace
 
-// The thread's callbacks hold this, and never the thread itself, which can't join itself.
+// The thread's callbacks hold this state but not the thread, because a thread can't join itself.
 struct GrpcTunnel::State : std::enable_shared_from_this<State> {
   void OnDialled(net::IoThread* thread, net::Dialled dialled, int local);
   void FailLocked(absl::string_view why) QUORATE_REQUIRES(mutex) {
@@ -43,7 +43,7 @@ struct GrpcTunnel::State : std::enable_shared_from_this<State> {
   }
 
   std::string address;
-  bool server_spoke = false;  // the thread's alone
+  bool server_spoke = false;  // only the I/O thread uses it
 
   Mutex mutex;
   bool closed QUORATE_GUARDED_BY(mutex) = false;

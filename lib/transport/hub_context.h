@@ -28,7 +28,7 @@ struct HubOptions {
   absl::Duration connect_timeout = {};
   std::shared_ptr<LogSink> log_sink = {};
   PeerAuthorizer authorize_peer = {};
-  absl::Status problem = {};  // with the other options; Start returns it
+  absl::Status problem = {};  // an error in the other options; Start returns it
 };
 
 template <typename Options>

@@ -72,7 +72,7 @@ std::shared_ptr<PeerHub> PeerDoor::HubFor(const Hello& hello) const {
     const TransportIdentity& who = hub->identity();
     int fit = 0;
     if (who.cluster_id == hello.who.cluster_id) {
-      // With two members of one cluster behind one port, a peer that names no target doesn't mean itself.
+      // If a port serves two members of one cluster, a hello without a target is for the member that didn't send it.
       const bool meant = hello.intended > kNoNode ? who.self.id == hello.intended : who.self.id != hello.who.self.id;
       fit = meant ? 2 : 1;
     }

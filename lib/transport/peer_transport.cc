@@ -1,4 +1,4 @@
-// The public face of the peer transports. It owns the openers, because streams keep the hub alive on their own threads.
+// The Transport that applications see. It owns the openers, because streams keep the hub alive on their own threads.
 #include <memory>
 #include <utility>
 

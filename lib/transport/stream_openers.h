@@ -31,11 +31,11 @@ using SecurityOf = std::function<DialSecurity(const Endpoint& to)>;
 
 class StreamOpener {
  public:
-  // After its last stream has ended, and not on a thread of its streams.
+  // Destroy it after its last stream has ended, and not on a thread of its streams.
   virtual ~StreamOpener() = default;
   // Once, before Make.
   virtual absl::Status Start() = 0;
-  // Only constructs: the dialer holds its lock.
+  // Only constructs the stream, because the dialer holds its lock.
   virtual std::shared_ptr<OutboundStream> Make(std::shared_ptr<PeerHub> hub, DialTarget target) = 0;
 };
 

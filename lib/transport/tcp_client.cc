@@ -13,12 +13,12 @@
 namespace quorate::transport {
 namespace {
 
-// A ping follows 1 to 2 s of silence, and the path is given up 2 s later. Checks are counted, not timed, so that a
-// pause of this process isn't blamed on the server.
+// The client pings after 1 to 2 s of silence, and closes the connection 2 s later. Checks are counted, not timed, so
+// that a pause of this process isn't blamed on the server.
 constexpr absl::Duration kLivenessInterval = absl::Seconds(1);
 constexpr int kSilentChecksUntilPing = 1;
 constexpr int kSilentChecksUntilClose = 3;
-// The server must hear from a client that only receives, too.
+// A client that only receives must ping too, or the server closes the connection as silent.
 constexpr int kChecksBetweenPingsMax = 5;
 constexpr absl::Duration kReloginAfterMin = absl::Milliseconds(100);
 

@@ -64,7 +64,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
 
   void Begin(absl::Duration timeout);
   void OnDialled(net::Dialled dialled);
-  // `frame` gets kOpen appended.
+  // Appends kOpen to `frame`, and sends both.
   void SendOpen(WireFrame frame);
   bool Handle(FrameType type, net::Frame body);
   bool OnLoginToken(absl::string_view token);
@@ -81,7 +81,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   User* const user_;
   std::shared_ptr<net::FrameStream> stream_;  // set once
 
-  // The I/O thread's alone.
+  // Only the I/O thread uses these.
   std::shared_ptr<net::Dial> dial_;
   std::unique_ptr<security::SaslClient> login_;  // during a login
   bool opening_ = false;                         // kOpen awaits its kAccept

@@ -54,7 +54,7 @@ enum class FrameType : uint8_t {
 };
 
 inline constexpr size_t kMethodBytesMax = 1024;
-// Until the login, and a peer's hello, are accepted.
+// The frame limit until the login and, for a peer, the hello are accepted.
 inline constexpr size_t kEarlyFrameBytesMax = 16u << 10;
 constexpr size_t FrameBytesMax(TcpPurpose purpose) {
   constexpr size_t kHeaderBytesMax = 16;

@@ -1,4 +1,4 @@
-// The public face of quorate::tcp: a port without gRPC, the transport and the RPC client.
+// The public factories of quorate::tcp: a port without gRPC, the transport and the RPC client.
 #include "transport/tcp_listener.h"
 
 #include <algorithm>

@@ -22,7 +22,7 @@ TcpListener::Counters CountersOf(const net::AcceptLoop& loop);
 
 // `listener` may be null in the next three. The parts still lack their openers.
 PeerTransportParts PartsOf(HubOptions options, TcpListener* listener);
-// Without `tls`, the listener's context, so that a member whose port has TLS never dials without it.
+// Returns the listener's context if `tls` isn't set, so that a member whose port has TLS never dials without it.
 std::shared_ptr<net::TlsContext> OutgoingTls(const std::optional<TlsOptions>& tls, TcpListener* listener,
                                              std::shared_ptr<LogSink> log_sink);
 // OutgoingTls for every endpoint. If the options don't load, the transport that is made of `parts` doesn't start.

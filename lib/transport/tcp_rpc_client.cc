@@ -69,7 +69,7 @@ class TcpRpcClient final : public RpcClient {
   const size_t channels_max_;
   const DialSecurity security_;
 
-  // The thread's alone.
+  // Only the I/O thread uses these.
   std::unique_ptr<RpcClient> fallback_;
   bool stopping_ = false;
   std::map<std::string, Channel*> by_address_;                   // those that take new calls
@@ -85,8 +85,8 @@ class TcpRpcClient final : public RpcClient {
   const std::unique_ptr<net::IoThread> thread_;  // the last member: it is joined first
 };
 
-// One connection and its calls. They are sent once the server has accepted it, and before that are certainly not
-// applied.
+// One connection and its calls. Calls are sent once the server has accepted the connection, so an earlier failure means
+// that they weren't applied.
 class TcpRpcClient::Channel final : private TcpClient::User {
  public:
   Channel(TcpRpcClient* owner, const Endpoint& to)
@@ -99,7 +99,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
 
   void Add(Request request) {
-    // Calls that have timed out may still be waiting there.
+    // The requests of calls that have timed out may still be in the stream's output.
     if (ready_ && client_->stream().unsent_bytes() > kClientBytesMax) {
       return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                                          absl::StrCat(address_, " doesn't read its requests")));

@@ -18,7 +18,7 @@ constexpr uint64_t kUnsentResponseBytesMax = 8 * limits::kRpcMessageBytesMax;
 
 }  // namespace
 
-// The reply as the handler holds it. It responds for a handler that forgot.
+// The reply as the handler holds it. If the handler drops it unused, it responds with an error.
 class TcpServedCalls::Reply {
  public:
   Reply(std::shared_ptr<TcpServedCalls> calls, const net::FrameStream* stream, uint64_t serial)

@@ -65,13 +65,13 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
   std::atomic<bool> accepted_{false};
   std::atomic<bool> got_frame_{false};  // since the last tick
 
-  // The I/O thread's alone.
+  // Only the I/O thread uses these.
   std::unique_ptr<security::SaslServer> exchange_;  // during a login
   SaslMechanism mechanism_ = SaslMechanism::kPlain;
   absl::Duration refusal_delay_;
   std::shared_ptr<TcpInboundStream> peer_;
 
-  // Tick's alone.
+  // Only Tick uses these.
   uint64_t received_bytes_ = 0;
   uint64_t unsent_bytes_ = 0;
   int silent_ticks_ = 0;
@@ -99,7 +99,7 @@ absl::Status TcpServer::Session::Handle(FrameType type, net::Frame body, net::Bu
     if (stream().unsent_bytes() == 0) stream().Send(EncodeFrame(FrameType::kPong));
     return absl::OkStatus();
   }
-  // Logins stay small, and their responses can't pile up, also after the first one.
+  // Bound the size of login frames and the backlog of their responses, also for repeated logins.
   if (body.bytes.size() > kEarlyFrameBytesMax || stream().unsent_bytes() > kLoginBacklogBytesMax)
     return UnexpectedFrame();
   if (type == FrameType::kOpen && exchange_ == nullptr) return OnOpen(body.bytes);
@@ -187,7 +187,7 @@ void TcpServer::Session::Tick(Instant now) {
   silent_ticks_ = has_received || has_sent || is_held_up ? 0 : silent_ticks_ + 1;
   if (silent_ticks_ >= kSilentTicksUntilClose)
     return stream().Close(absl::DeadlineExceededError("the client is silent"));
-  // The client's ping may be waiting behind a long handler or a large frame. This node is alive all the same.
+  // The client's ping may be waiting behind a long handler or a large frame, so show unasked that this node is alive.
   const bool got_frame = got_frame_.exchange(false, std::memory_order_relaxed);
   if (unsent == 0 && (is_held_up || (has_received && !got_frame))) stream().Send(EncodeFrame(FrameType::kPong));
 }

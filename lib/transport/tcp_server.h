@@ -4,7 +4,7 @@
 // peer stream or calls. Each of the two purposes has its own thread, which starts with its first connection, so that a
 // slow call doesn't delay a commit.
 //
-// The port's accept loop calls OnConnection and Tick. It is stopped before BeginStop, and starts after the setters.
+// The port's accept loop calls OnConnection and Tick. Start that loop after the setters, and stop it before BeginStop.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_SERVER_H_
 #define QUORATE_LIB_TRANSPORT_TCP_SERVER_H_
 
@@ -38,7 +38,7 @@ class TcpServer {
 
   // `handler` lives until AwaitStop has returned.
   void Handle(std::string method, RpcHandler* handler) { calls_->Handle(std::move(method), handler); }
-  // The port then serves no gRPC, which has no login.
+  // The port then refuses gRPC, which has no SASL login.
   void RequireLogin(Login login) { login_ = std::move(login); }
   // Connections are closed at once, as by a release without this protocol.
   void Disable() { enabled_ = false; }
