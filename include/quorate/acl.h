@@ -78,7 +78,7 @@ struct AclBinding {
   AclOperation operation = AclOperation::kUnknown;
   AclPermission permission = AclPermission::kAllow;
 
-  // Whether its pattern covers the resource of this name, given the same type.
+  // Whether the binding's pattern covers the resource of this name. The type isn't compared.
   [[nodiscard]] bool Covers(absl::string_view name) const;
   friend auto operator<=>(const AclBinding&, const AclBinding&) = default;
 };
@@ -109,7 +109,7 @@ absl::string_view AclName(AclPermission permission);
 struct AuthorizerOptions {
   bool enabled = false;                       // authorizer.class.name
   std::vector<std::string> super_users = {};  // super.users: principals to which no ACL applies
-  // allow.everyone.if.no.acl.found: opens the resources that no ACL covers, whichever principal it is for.
+  // allow.everyone.if.no.acl.found: allows everything on a resource that has no ACL for any principal.
   bool allow_everyone_if_no_acl_found = false;
 };
 

@@ -115,9 +115,9 @@ struct ConsumerOptions {
   size_t buffer_bytes = 50u << 20;    // fetch.max.bytes: the total that is prefetched for Poll
   std::string group_id = {};          // group.id: the group that Commit and Committed use
   absl::Duration commit_timeout = absl::Minutes(1);  // default.api.timeout.ms: of Commit and Committed
-  // The others apply to Subscribe only.
-  // enable.auto.commit: commit the positions after the records of earlier Polls, periodically and before giving
-  // partitions up. Handle all records of a Poll before the next one, or turn this off.
+  // The remaining options apply to Subscribe only. enable.auto.commit: commit the positions after the records of
+  // earlier Polls, periodically and before giving partitions up. Handle all records of a Poll before the next one, or
+  // turn this off.
   bool auto_commit = true;
   absl::Duration auto_commit_interval = absl::Seconds(5);  // auto.commit.interval.ms
   absl::Duration session_timeout = absl::Seconds(45);      // session.timeout.ms
@@ -154,7 +154,7 @@ class Consumer {
   using CommittedDone = absl::AnyInvocable<void(absl::StatusOr<Positions>) &&>;
   using OffsetDone = absl::AnyInvocable<void(absl::StatusOr<Offset>) &&>;
 
-  // `node` is a broker; it needn't be started yet. kInvalidArgument names what is wrong with it or with the options.
+  // `node` is a broker; it needn't be started yet. kInvalidArgument names the fault of the node or the options.
   static absl::StatusOr<std::unique_ptr<Consumer>> Create(Node* node, ConsumerOptions options);
   // Leaves the group like Unsubscribe, but without a rebalance callback. Then fails pending calls with kShuttingDown
   // before it returns. No callback runs afterwards.
@@ -190,8 +190,8 @@ class Consumer {
   virtual absl::Status Subscribe(const std::vector<std::string>& /*topics*/, const RebalanceCallbacks& /*callbacks*/) {
     return Unimplemented();
   }
-  // Revokes the partitions, completes the commits, and leaves the group. Waits up to five seconds for that, with the
-  // exceptions of Assign.
+  // Revokes the partitions, completes the commits, and leaves the group. Waits up to five seconds for that, except
+  // where Assign doesn't wait either.
   virtual absl::Status Unsubscribe() { return Unimplemented(); }
   // The partitions that Poll reads, including paused ones, ascending.
   [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }

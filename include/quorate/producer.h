@@ -101,7 +101,7 @@ class Producer {
   using Done = absl::AnyInvocable<void(absl::StatusOr<RecordPosition>) &&>;
   using TransactionDone = absl::AnyInvocable<void(absl::Status) &&>;
 
-  // `node` is a broker; it needn't be started yet. kInvalidArgument names what is wrong with it or with the options.
+  // `node` is a broker; it needn't be started yet. kInvalidArgument names the fault of the node or the options.
   static absl::StatusOr<std::unique_ptr<Producer>> Create(Node* node, ProducerOptions options);
   // Fails pending records with kShuttingDown before it returns. No callback runs afterwards. Call Flush first.
   virtual ~Producer() = default;
@@ -131,7 +131,7 @@ class Producer {
   // Send records once `done` has run with OK. The first call fences earlier producers, and aborts their transaction.
   virtual void BeginTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }
   // Waits for the transaction's records, and aborts it if one of them has failed. The transaction is over in any case;
-  // OutcomeOf an error says whether it may have been committed.
+  // after an error, OutcomeOf says whether it may have been committed.
   virtual void CommitTransaction(TransactionOffsets /*offsets*/, TransactionDone done) {
     RefuseTransaction(std::move(done));
   }

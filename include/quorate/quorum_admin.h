@@ -36,8 +36,9 @@ struct QuorumAdminOptions {
   // the two are the same. Called from several threads.
   std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};
   std::unique_ptr<RpcClient> rpc = {};  // null: NewGrpcRpcClient(), which has no TLS
-  // False refuses the call with CLUSTER_AUTHORIZATION_FAILED. A follower that allows one forwards it under its own
-  // principal, so allow the members too. Called from several threads; it must not block. Null: everything is allowed.
+  // Returns false to refuse the call with CLUSTER_AUTHORIZATION_FAILED. A follower forwards an allowed call under its
+  // own principal, so allow the members too. Called from several threads; it must not block. Null: everything is
+  // allowed.
   std::function<bool(const RpcRequest& call)> authorize = {};
 };
 

@@ -49,7 +49,7 @@ struct QuorumMemberOptions {
   std::function<absl::Status(QuorumNode* node, GrpcListener* listener)> attach = {};
   absl::AnyInvocable<void(absl::Status)> on_fault = {};  // QuorumDependencies::on_fault
   std::shared_ptr<LogSink> log_sink = {};                // for all parts that have no sink of their own
-  // As `attach`, for RPC methods alone; OpenTcp takes only this one.
+  // Like `attach`, but only for RPC methods. OpenTcp accepts only this callback.
   std::function<absl::Status(QuorumNode* node, RpcServer* server)> attach_rpc = {};
   // For the port and for the connections to other members. Set client_auth, or every client is User:ANONYMOUS.
   std::optional<TlsOptions> tls = {};

@@ -62,8 +62,8 @@ absl::StatusOr<ScramUser> MakeScramUser(std::string name, ScramMechanism mechani
 absl::StatusOr<ScramUser> ParseScramUser(absl::string_view text, Random* random);
 
 // Stores a new cluster's first users in a node's metadata directory, which it creates if need be. Call it before
-// FormatDirectory. The first active controller writes its own ones to the metadata log, so give all controllers the
-// same. Until a node has caught up with the log, it checks logins against the users in its directory. Blocking.
+// FormatDirectory. The first active controller copies its users into the metadata log, so give all controllers the same
+// users. Until a node has caught up with the log, it checks logins against the users in its directory. Blocking.
 absl::Status FormatScramUsers(FileSystem* files, const std::string& path, const std::vector<ScramUser>& users);
 
 }  // namespace quorate

@@ -1,6 +1,6 @@
 // File: quorate/security.h
 //
-// How connections are encrypted and who logs in on them: TLS (quorate/tls.h), SASL, or both.
+// The encryption and authentication of connections: TLS (quorate/tls.h), SASL, or both.
 //
 //   quorate::AdminClientOptions options;
 //   options.security.tls = …;

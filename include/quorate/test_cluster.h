@@ -48,8 +48,8 @@ struct TestClusterOptions {
   uint16_t first_port = 0;  // node 1's port for clients; the others take the next ones. 0: free ports
   // Keeps the nodes' data here, synced, for a later cluster with as many nodes. Empty: a temporary directory.
   std::string directory = {};
-  // The security of all listeners. With any but PLAINTEXT the cluster makes the certificates and the super user
-  // "admin", and enforces ACLs. They are kept in `directory`. See client_security() and client_properties().
+  // The security of all listeners. Unless it is PLAINTEXT, the cluster enforces ACLs, and creates certificates and the
+  // super user "admin", which it keeps in `directory`. See client_security() and client_properties().
   SecurityProtocol security_protocol = SecurityProtocol::kPlaintext;
 };
 
@@ -80,10 +80,10 @@ enum class KafkaApi : int16_t {
 // Set either `error` or `lose_response`.
 struct RequestFailure {
   KafkaApi api = KafkaApi::kProduce;
-  int16_t error = 0;           // of quorate/kafka_errors.h. The request has no effect, and all its partitions fail
+  int16_t error = 0;           // see quorate/kafka_errors.h. The request has no effect, and all its partitions fail
   bool lose_response = false;  // the request takes effect, and then its connection breaks
-  int count = 1;               // of requests
-  int node = 0;                // that receives them; 0: any
+  int count = 1;               // the number of requests to fail
+  int node = 0;                // the node that receives them; 0: any
 };
 
 class TestCluster {
@@ -115,7 +115,7 @@ class TestCluster {
   [[nodiscard]] virtual std::string client_properties_file() const { return ""; }
   // The same in librdkafka's keys, as for `kcat -F`.
   [[nodiscard]] virtual std::string librdkafka_properties_file() const { return ""; }
-  // Returns the credentials of "User:" and `name`, who has no ACLs yet: a SCRAM login, or with SSL a certificate.
+  // Creates the principal "User:" + `name` without ACLs. Returns its SCRAM login or, with SSL, its certificate.
   virtual absl::StatusOr<ClientSecurity> AddUser(const std::string& /*name*/) { return Unimplemented(); }
 
   // Shuts the node down gracefully: it hands its leaderships over first. No-op while the node is down.
@@ -123,8 +123,9 @@ class TestCluster {
   // Kills the node and deletes its data. After Start it copies its replicas and becomes a voter again. Refused if the
   // other nodes' disks are no majority, except in a cluster of one node, which starts empty.
   virtual absl::Status WipeDisk(int /*id*/) { return Unimplemented(); }
-  // Cuts a running node off from the other nodes and from clients, until Reconnect or its end. Its ports stay open, but
-  // connections break at their next request, so the other nodes notice only after their failure-detection timeout.
+  // Cuts a running node off from the other nodes and from clients, until Reconnect or until it stops. Its ports stay
+  // open, but connections break at their next request, so the other nodes notice only after their failure-detection
+  // timeout.
   virtual absl::Status Isolate(int /*id*/) { return Unimplemented(); }
   virtual absl::Status Reconnect(int /*id*/) { return Unimplemented(); }
 
@@ -134,10 +135,10 @@ class TestCluster {
   // The number of requests that are still to fail.
   [[nodiscard]] virtual int PendingFailures() { return 0; }
   virtual void ClearFailures() {}
-  // Holds back each of a running node's responses, except to ApiVersions, until the next call or the node's end.
+  // Holds back each of a running node's responses, except to ApiVersions, until the next call or until the node stops.
   virtual absl::Status DelayResponses(int /*id*/, absl::Duration /*delay*/) { return Unimplemented(); }
 
-  // Returns when the node leads the partition. If it has no replica, it takes over that of the preferred leader.
+  // Returns when the node leads the partition. If it has no replica, the preferred leader's replica moves to it.
   virtual absl::Status MoveLeader(const TopicPartition& /*partition*/, int /*id*/) { return Unimplemented(); }
   // The same for a coordinator. Other ids in the same partition of the internal topic move, too.
   virtual absl::Status MoveGroupCoordinator(const std::string& /*group_id*/, int /*id*/) { return Unimplemented(); }
