@@ -1,7 +1,7 @@
 // File: requests/rows.h
 //
 // One row for each request that another node may have to handle: its RPC name, its encoding, which node decides it, and
-// whether it may be retried. Every source of requests (gRPC, Kafka's protocol, the node itself) uses these rows
+// whether it may be retried. Every source of requests (RPCs, Kafka's protocol, the node itself) uses these rows
 // (service.h). docs/internals/contributing.md says how to add one.
 //
 // Constants; any thread.
@@ -80,7 +80,7 @@ absl::Span<const Row> Rows();
 const Row* FindRow(const void* tag);
 const Row* FindMethod(absl::string_view method);
 
-// A request that every node serves from its image, to gRPC clients only. Its response is large, and is encoded without
+// A request that every node serves from its image, to RPC clients only. Its response is large, and is encoded without
 // an intermediate struct.
 struct ImageRow {
   absl::string_view method;

@@ -1,6 +1,6 @@
 // File: requests/service.h
 //
-// The single path of all requests, from a gRPC port, Kafka's protocol, this node's broker or the application.
+// The single path of all requests, from an RPC port, Kafka's protocol, this node's broker or the application.
 //
 //   bytes or struct -> row (rows.h) -> access_rules.h -> forwarder -> local:  the decider    -> response as a struct
 //                                                                  -> remote: bytes over RPC -> response in bytes
