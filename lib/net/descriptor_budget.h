@@ -25,7 +25,7 @@ class DescriptorBudget {
   [[nodiscard]] int response_files() const { return Part(32); }
   // Kafka connections of other brokers, and on controller listeners.
   [[nodiscard]] int cluster_connections() const { return Part(16); }
-  // gRPC connections of quorum members, brokers and tools, for each listener of a node.
+  // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
   // Connections over the client limit that may still turn out not to be clients: this many per listener until the
   // protocol is known, and as many again until the first request is read.
