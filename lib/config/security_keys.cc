@@ -16,7 +16,7 @@ namespace {
 
 struct Restriction {
   absl::string_view key;
-  absl::string_view harmless;  // Kafka's default, which restricts nothing; an empty value doesn't either
+  absl::string_view harmless;  // Kafka's default, which restricts nothing, like an empty value
   absl::string_view effect;
 };
 
@@ -24,12 +24,12 @@ constexpr Restriction kUnenforced[] = {
     {"create.topic.policy.class.name", "", "Java classes can't be loaded, so every topic could be created"},
     {"alter.config.policy.class.name", "", "Java classes can't be loaded, so every change would be allowed"},
     {"principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
-     "Java classes can't be loaded, so every client would be anonymous"},
+     "Java classes can't be loaded, so clients would get other principals than it gives them"},
     {"client.quota.callback.class", "", "Java classes can't be loaded, so only the quotas in the metadata would apply"},
     {"max.connections.per.ip.overrides", "", "max.connections.per.ip would apply to every address"},
 };
 
-// Restrictions that work. A misspelt one leaves its default in effect.
+// The restrictions that quorate enforces. A misspelt key would leave the restriction at its default.
 constexpr absl::string_view kEnforced =
     "authorizer.class.name max.connection.creation.rate "
     "listeners listener.security.protocol.map security.inter.broker.protocol max.connections max.connections.per.ip "
