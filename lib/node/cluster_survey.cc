@@ -9,9 +9,9 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "node/node_tls.h"
 #include "quorate/health.h"
+#include "quorate/system.h"
 
 namespace quorate {
 namespace node {
@@ -145,7 +145,7 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin) {
     facts.reached = topics.status();
   }
   node::SurveyBrokers(admin, &facts);
-  facts.now = absl::Now();
+  facts.now = SystemClock()->WallNow();
   return http::FindProblems(facts);
 }
 

@@ -57,7 +57,7 @@ Verdict EachItem(const Petition& petition, std::vector<Item> Request::*items, st
   return verdict;
 }
 
-Verdict CreateTopics(const Petition& p) {
+Verdict JudgeCreateTopics(const Petition& p) {
   if (p.access.Allows(kCreate, Resource::Cluster())) return {};
   return EachItem(p, &CreateTopicsRequest::topics, &controller::CreateTopicsResponse::topics, [&](const auto& topic) {
     controller::CreateTopicsResponse::Topic result;
@@ -94,13 +94,13 @@ controller::DeleteTopicsResponse::Topic JudgeDeletion(const Petition& p, const D
   return result;
 }
 
-Verdict DeleteTopics(const Petition& p) {
+Verdict JudgeDeleteTopics(const Petition& p) {
   if (p.access.Allows(kDelete, Resource::Cluster())) return {};
   return EachItem(p, &DeleteTopicsRequest::topics, &controller::DeleteTopicsResponse::topics,
                   [&](const auto& topic) { return JudgeDeletion(p, topic); });
 }
 
-Verdict CreatePartitions(const Petition& p) {
+Verdict JudgeCreatePartitions(const Petition& p) {
   using Response = controller::CreatePartitionsResponse;
   return EachItem(p, &CreatePartitionsRequest::topics, &Response::topics, [&](const auto& topic) {
     return Response::Topic{topic.name, p.access.Check(kAlter, Resource::Topic(topic.name))};
@@ -111,14 +111,14 @@ Resource ResourceOf(const metadata::ConfigResource& resource) {
   return resource.type == metadata::ConfigResourceType::kTopic ? Resource::Topic(resource.name) : Resource::Cluster();
 }
 
-Verdict AlterConfigs(const Petition& p) {
+Verdict JudgeAlterConfigs(const Petition& p) {
   using Response = controller::AlterConfigsResponse;
   return EachItem(p, &AlterConfigsRequest::resources, &Response::resources, [&](const auto& item) {
     return Response::Resource{item.resource, p.access.Check(kAlterConfigs, ResourceOf(item.resource))};
   });
 }
 
-Verdict DescribeConfigs(const Petition& p) {
+Verdict JudgeDescribeConfigs(const Petition& p) {
   using Response = DescribeConfigsResponse;
   return EachItem(p, &DescribeConfigsRequest::resources, &Response::resources, [&](const auto& item) {
     return Response::Resource{item.resource, p.access.Check(kDescribeConfigs, ResourceOf(item.resource)), {}};
@@ -130,20 +130,20 @@ Verdict OnCluster(const Petition& p) {
   return {p.access.Check(kOperation, Resource::Cluster())};
 }
 
-Verdict DescribeCluster(const Petition& p) { return p.on_controller_listener ? OnCluster<kAlter>(p) : Verdict(); }
+Verdict JudgeDescribeCluster(const Petition& p) { return p.on_controller_listener ? OnCluster<kAlter>(p) : Verdict(); }
 
 // The response leaves out the topics without DESCRIBE, and the configurations without DESCRIBE_CONFIGS.
 Verdict Filtered(const Petition& /*p*/) { return {}; }
 
 constexpr std::pair<absl::string_view, Rule> kRules[] = {
-    {kCreateTopics, &CreateTopics},
-    {kDeleteTopics, &DeleteTopics},
-    {kCreatePartitions, &CreatePartitions},
-    {requests::kAlterConfigs, &AlterConfigs},
-    {requests::kDescribeConfigs, &DescribeConfigs},
+    {kCreateTopics, &JudgeCreateTopics},
+    {kDeleteTopics, &JudgeDeleteTopics},
+    {kCreatePartitions, &JudgeCreatePartitions},
+    {requests::kAlterConfigs, &JudgeAlterConfigs},
+    {requests::kDescribeConfigs, &JudgeDescribeConfigs},
     {kListTopics, &Filtered},
     {kDescribeTopics, &Filtered},
-    {kDescribeCluster, &DescribeCluster},
+    {kDescribeCluster, &JudgeDescribeCluster},
     {kDescribeQuorum, &OnCluster<kDescribe>},
     {kAlterClientQuotas, &OnCluster<AclOperation::kAlterConfigs>},
     {kCreateAcls, &OnCluster<kAlter>},

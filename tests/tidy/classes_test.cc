@@ -28,7 +28,8 @@ TEST_CASE("The functions of a class are defined in one file", "[tidy]") {
     if (!file.path.ends_with(".cc")) continue;
     for (const std::string& line : file.code) {
       const std::string name = ClassDefinedIn(line);
-      if (name.empty()) continue;
+      // QuorumMember has a factory in each of two libraries, so that one of them needs no gRPC.
+      if (name.empty() || name == "QuorumMember") continue;
       const std::string& home =
           homes.try_emplace({file.path.substr(0, file.path.rfind('/')), name}, file.path).first->second;
       if (home != file.path) FAIL_CHECK(name << " has functions in " << home << " and in " << file.path);
