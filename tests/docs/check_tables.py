@@ -9,7 +9,8 @@ from dataclasses import dataclass
 from pages import MANUAL, ROOT, code_words, differences, finish, read, rows
 
 CONFIGURATION = MANUAL / "configuration.md"
-KEY_ROW = re.compile(r'((?:(?:ClusterWide|PerBroker|Idle)\(\s*)*)(?:Int|Short|Long|Double|Boolean|Text|List|Replicas)\('
+KEY_ROW = re.compile(r'((?:(?:ClusterWide|PerBroker|Idle)\(\s*)*)'
+                     r'(?:(?:Int|Short|Long|Double|Boolean|Text|List|Replicas)\(|Number\(KeyType::kPassword, )'
                      r'"([a-z0-9.]+)",\s*(kNone|kEndless|"[^"]*")')
 # A node computes these defaults from its descriptor limit.
 COMPUTED_DEFAULTS = {"max.connections", "max.connections.per.ip"}
