@@ -170,9 +170,8 @@ absl::Status SettlerRound::SettleSnapshots(Visit* visit) {
   for (const ProducerSnapshot& snapshot : snapshots) {
     if (snapshot.position == 0) continue;
     const absl::StatusOr<std::string> text = reader_->ReadSnapshot(visit->key, visit->topic, snapshot);
-    if (ErrnoOf(text.status()) == EIO) return text.status();
     visit->snapshots.push_back(snapshot);
-    if (!text.ok()) continue;  // a damaged producer snapshot is skipped
+    if (!text.ok()) continue;  // without this snapshot, a start replays the log instead
     const std::string path = JoinPath(directories_.PathOf(visit->key, visit->topic),
                                       OffsetFileName(snapshot.offset, kProducerSnapshotSuffix));
     if (absl::Status status = visit->writer->WriteSnapshot(path, *text); !status.ok()) return status;

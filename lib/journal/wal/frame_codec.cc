@@ -31,6 +31,7 @@ std::string EncodeSegmentHeader(DirectoryId directory, const SegmentHeader& head
   AppendLittleEndian(directory.value().low(), &out);
   AppendLittleEndian(header.position, &out);
   AppendLittleEndian(header.cancels_from, &out);
+  AppendLittleEndian(static_cast<uint8_t>(header.has_trailing_block), &out);
   out.resize(kSegmentSumAt);
   AppendLittleEndian(Crc32c(out), &out);
   return out;
@@ -49,6 +50,7 @@ std::optional<SegmentHeader> ParseSegmentHeader(absl::string_view block, Directo
   SegmentHeader header;
   header.position = reader.Take<uint64_t>();
   header.cancels_from = reader.Take<uint64_t>();
+  header.has_trailing_block = reader.Take<uint8_t>() != 0;
   const bool ours = magic == kSegmentMagic && version == kSegmentVersion && Uuid(high, low) == directory.value();
   if (!ours || header.position != position || header.cancels_from > position) return std::nullopt;
   return header;
@@ -283,10 +285,13 @@ bool IsOnlyHeaderDamaged(const FrameCodec& codec, uint64_t position, absl::strin
 
 std::optional<SegmentHeader> CorrectSegmentHeader(absl::string_view block, DirectoryId directory, uint64_t position) {
   if (block.size() != kBlockBytes) return std::nullopt;
-  // Every field but cancels_from is known in advance.
-  const std::string expected =
-      EncodeSegmentHeader(directory, {position, ReadLittleEndian<uint64_t>(block.data() + kCancelsFromAt)});
-  if (CountDifferentBytes(expected, block) <= 1) return ParseSegmentHeader(expected, directory, position);
+  // Every field but cancels_from and the flag is known in advance.
+  const auto cancels_from = ReadLittleEndian<uint64_t>(block.data() + kCancelsFromAt);
+  std::string expected;
+  for (const bool has_trailing_block : {true, false}) {
+    expected = EncodeSegmentHeader(directory, {position, cancels_from, has_trailing_block});
+    if (CountDifferentBytes(expected, block) <= 1) return ParseSegmentHeader(expected, directory, position);
+  }
   if (block.substr(0, kCancelsFromAt) != expected.substr(0, kCancelsFromAt)) return std::nullopt;
   std::string bytes(block);
   for (size_t byte = kCancelsFromAt; byte < kCancelsFromAt + sizeof(uint64_t); ++byte) {

@@ -35,6 +35,8 @@ struct SegmentHeader {
   uint64_t position = 0;  // of the segment's first byte
   // Frames from here up to this segment are void: a crash left them, and those worth keeping were copied.
   uint64_t cancels_from = 0;
+  // At least one block follows each group, unless the segment is full. Release 0.2 doesn't ensure that.
+  bool has_trailing_block = false;
 };
 std::string EncodeSegmentHeader(DirectoryId directory, const SegmentHeader& header);
 // nullopt: not the header of a segment of this directory that begins at `position`.

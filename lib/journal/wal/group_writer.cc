@@ -107,7 +107,8 @@ absl::Status GroupWriter::BeginSegment() {
   }
   if (!next.ok()) return next.status();
   active_ = *std::move(next);
-  segment_header_ = EncodeSegmentHeader(directory_, SegmentHeader{active_->position, written_end_});
+  segment_header_ =
+      EncodeSegmentHeader(directory_, SegmentHeader{active_->position, written_end_, /*has_trailing_block=*/true});
   position_ = active_->position + kBlockBytes;
   return absl::OkStatus();
 }
@@ -170,21 +171,25 @@ uint64_t GroupWriter::Encode(uint64_t position) {
 
 // Syncing a file that has grown commits the file system's own journal, and takes twice as long. So a new segment is
 // zero-filled ahead in steps; a recycled one already has its blocks. At least one block follows each group, so that
-// recovery notices a file that was cut short.
+// recovery notices a file that was cut short. That block is written first, because a kill may come between the two.
 absl::Status GroupWriter::WritePieces(uint64_t from) {
   uint64_t end = from;
   for (absl::string_view slice : slices_) end += slice.size();
+  uint64_t filled = std::max(active_->filled, end);
+  if (end == filled && end < active_->capacity) {
+    const bool is_large = end - from > kFillBytes / 4;  // don't make its sync even longer
+    uint64_t fill = std::min(is_large ? kBlockBytes : kFillBytes, active_->capacity - end);
+    const auto zero_fill = [&] { return ExplainFull(files_, path_, fill, active_->file->ZeroFill(end, fill)); };
+    absl::Status status = zero_fill();
+    if (ReasonOf(status) == Reason::kDiskFull && std::exchange(fill, kBlockBytes) > kBlockBytes) status = zero_fill();
+    if (!status.ok()) return status;
+    filled += fill;
+  }
   if (absl::Status status = active_->file->WriteAt(from, slices_); !status.ok()) {
     return ExplainFull(files_, path_, end - from, std::move(status));
   }
-  if (end < active_->filled) return absl::OkStatus();
-  active_->filled = end;
-  const bool is_large = end - from > kFillBytes / 4;  // don't make its sync even longer
-  const uint64_t fill = std::min(is_large ? kBlockBytes : kFillBytes, active_->capacity - end);
-  if (fill == 0) return absl::OkStatus();
-  const absl::Status filled = ExplainFull(files_, path_, fill, active_->file->ZeroFill(end, fill));
-  if (filled.ok()) active_->filled += fill;
-  return ReasonOf(filled) == Reason::kDiskFull ? absl::OkStatus() : filled;
+  active_->filled = filled;
+  return absl::OkStatus();
 }
 
 absl::Status GroupWriter::Write() {

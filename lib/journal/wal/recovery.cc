@@ -426,7 +426,7 @@ bool Recovery::DropTorn() {
 
 // The writer extends a file beyond its last synced group unless it is full, so a file that ends there has lost its end.
 bool Recovery::IsCutShort(uint64_t end) const {
-  if (last_ == nullptr) return false;
+  if (last_ == nullptr || !last_->header.has_value() || !last_->header->has_trailing_block) return false;
   const JournalSegment& file = last_->file;
   return file.filled < file.capacity &&
          file.position + file.filled <= RoundUp(std::max(end, file.position + 1), kBlockBytes);
