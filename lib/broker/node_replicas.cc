@@ -141,7 +141,7 @@ class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
  public:
   using Respond = ResponseCallback<wire::ListOffsetsResponse>;
 
-  void Hold(const BrokerContext& context, NodeId sender, Respond respond) {
+  void Hold(const std::shared_ptr<BrokerContext>& context, NodeId sender, Respond respond) {
     RelockableLock lock(mutex_);
     if (has_ended_) {
       lock.Unlock();
@@ -151,8 +151,7 @@ class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
     Probe previous = std::exchange(held_[sender], {number, std::move(respond)});
     lock.Unlock();
     if (previous.respond != nullptr) std::move(previous.respond)({});
-    context.executor->PostAt(context.clock->Now() + context.options.silence.max,
-                             [self = shared_from_this(), sender, number] { self->Release(sender, number); });
+    ReleaseWhenDue(context, sender, number, context->clock->Now() + context->options.silence.max);
   }
 
   void End() {
@@ -168,6 +167,17 @@ class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
     uint64_t number = 0;
     Respond respond = nullptr;
   };
+
+  // A probe that stayed after the disk has recovered would make a healthy broker look silent.
+  void ReleaseWhenDue(const std::shared_ptr<BrokerContext>& context, NodeId sender, uint64_t number, Instant deadline) {
+    const Instant now = context->clock->Now();
+    if (now >= deadline || !context->contact->disk_hangs()) return Release(sender, number);
+    context->executor->PostAt(now + absl::Milliseconds(50),
+                              [self = shared_from_this(), weak = std::weak_ptr(context), sender, number, deadline] {
+                                if (const std::shared_ptr<BrokerContext> alive = weak.lock())
+                                  self->ReleaseWhenDue(alive, sender, number, deadline);
+                              });
+  }
 
   void Release(NodeId sender, uint64_t number) {
     RelockableLock lock(mutex_);
@@ -329,7 +339,7 @@ void NodeReplicas::ListOffsets(const CallContext& /*context*/, int16_t version, 
   const NodeId sender(request.replica_id);
   if (request.topics.empty() && table_->image()->FindBroker(sender) != nullptr) {
     context_->contact->OnProbe(sender, dependencies_.clock->Now());
-    if (context_->contact->disk_hangs()) return held_probes_->Hold(*context_, sender, std::move(respond));
+    if (context_->contact->disk_hangs()) return held_probes_->Hold(context_, sender, std::move(respond));
   }
   HandleListOffsets(*table_, dependencies_.journal, version, request, std::move(respond));
 }
