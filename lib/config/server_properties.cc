@@ -90,7 +90,7 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
   if (const Property* property = reader.Find("security.inter.broker.protocol")) {
     SecurityProtocol protocol;
     if (!options.inter_broker_listener.empty()) {
-      reader.Refuse(*property, "must not be set together with inter.broker.listener.name; keep that one");
+      reader.Refuse(*property, "must not be set together with inter.broker.listener.name; remove this line");
     } else if (!ParseProtocol(absl::AsciiStrToUpper(absl::StripAsciiWhitespace(property->value)), &protocol)) {
       reader.Refuse(*property, "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
     } else if (protocol != SecurityProtocol::kPlaintext) {
@@ -162,8 +162,8 @@ void WarnOfShellSyntax(PropertiesReader& reader, const NodeOptions& options) {
   check("metadata.log.dir", options.metadata_log_dir);
 }
 
-// A file from the time of ZooKeeper lacks several keys at once. One message with the lines to write replaces their
-// errors.
+// A file from the time of ZooKeeper lacks several keys at once. The user gets a single error, which lists the lines
+// to add.
 absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& file_name) {
   const auto value_of = [&](const char* key, absl::string_view fallback) {
     std::string value;
@@ -177,7 +177,7 @@ absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& fi
   absl::Status status = MakeError(
       Reason::kInvalidArgument, Outcome::kNotApplied,
       absl::StrCat(
-          file_name, " has zookeeper.connect, and quorate needs no ZooKeeper. Write these lines instead:",
+          file_name, " has zookeeper.connect, and quorate needs no ZooKeeper. Replace that line with these:",
           "\n  process.roles=broker,controller\n  node.id=", id, "\n  listeners=", listeners, ",CONTROLLER://:", port,
           "\n  controller.listener.names=CONTROLLER",
           protocols.empty() ? ""
@@ -208,7 +208,7 @@ void ReadAuthorizer(PropertiesReader& reader, AuthorizerOptions& options) {
 // All keys that are one plain value each.
 void ReadFields(PropertiesReader& reader, NodeOptions& options) {
   for (const Field& field : FieldsOf(options)) reader.Into(field);
-  // A short fetch timeout also caps the silence after which a follower gives up on the leader.
+  // Unless it is configured, silence_min is capped at the fetch timeout.
   if (!reader.Has("quorate.quorum.silence.min.ms")) {
     options.timeouts.silence_min = std::min(options.timeouts.silence_min, options.timeouts.fetch);
   }

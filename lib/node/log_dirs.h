@@ -2,7 +2,7 @@
 //
 // Checks and locks a broker's log.dirs.
 //
-// Blocking; once per incarnation, with the metadata directory's lock held.
+// Blocks. Call it once for each start of the node, while holding the metadata directory's lock.
 #ifndef QUORATE_NODE_LOG_DIRS_H_
 #define QUORATE_NODE_LOG_DIRS_H_
 

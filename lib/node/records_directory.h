@@ -2,7 +2,7 @@
 //
 // Opens a broker's log.dirs, and the journal over them. One of them may also hold the metadata.
 //
-// Blocking; once per incarnation, with the metadata directory's lock held.
+// Blocks. Call it once for each start of the node, while holding the metadata directory's lock.
 #ifndef QUORATE_NODE_RECORDS_DIRECTORY_H_
 #define QUORATE_NODE_RECORDS_DIRECTORY_H_
 
@@ -29,22 +29,23 @@ struct RecordsDirectory {
   std::vector<journal::UnlistedPartition> unlisted;
 };
 
-// Pointers outlive the journal.
+// The objects that these fields point to must outlive the journal.
 struct RecordsEnvironment {
   FileSystem* files = nullptr;
   ExecutorFactory* executors = nullptr;
   Clock* clock = nullptr;
   std::shared_ptr<LogSink> log_sink;
-  std::function<void(absl::Status)> on_offline = {};          // as the journal's, once for each directory
-  std::function<void(journal::PartitionKey)> on_damage = {};  // likewise
-  LatencyHistogram* flush_duration = nullptr;                 // likewise
+  // These three are passed to each directory's journal.
+  std::function<void(absl::Status)> on_offline = {};
+  std::function<void(journal::PartitionKey)> on_damage = {};
+  LatencyHistogram* flush_duration = nullptr;
 };
 
 // `metadata_directory`: the id of options.metadata_dir().
 absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, ClusterId cluster,
                                              DirectoryId metadata_directory, const RecordsEnvironment& environment);
 
-// Fails if one of the directories belongs to a partition of `image`. The broker would begin that partition anew, and
+// Fails if a directory in `unlisted` belongs to a topic in `image`. The broker would begin that partition anew, and
 // overwrite the records.
 absl::Status CheckUnlisted(const std::vector<journal::UnlistedPartition>& unlisted, const MetadataImage& image);
 

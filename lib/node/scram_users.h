@@ -1,7 +1,7 @@
 // File: node/scram_users.h
 //
-// The SCRAM credentials against which a node checks logins. They are in the metadata, but controllers must log in to
-// each other before any of it counts as committed. So a node keeps a copy in the file `scram-users` of its metadata
+// The SCRAM credentials against which a node checks logins. They are stored in the metadata log, but controllers need
+// them to form the quorum that commits that log. So a node keeps a copy in the file `scram-users` of its metadata
 // directory, and uses it until it has caught up with the log. `storage format --add-scram` writes the first copy. The
 // node replaces it whenever the users change, so a deleted user doesn't come back with a restart.
 //
@@ -29,7 +29,7 @@ namespace quorate::node {
 
 class ScramUsers final : public MetadataPublisher {
  public:
-  // Blocking. With an empty `directory` nothing is stored. kCorruption names the file and the remedy.
+  // Blocking. With an empty `directory` nothing is stored. A damaged file gives kCorruption.
   static absl::StatusOr<std::shared_ptr<ScramUsers>> Open(FileSystem* files, std::string directory,
                                                           std::shared_ptr<LogSink> log_sink);
   ScramUsers(FileSystem* files, std::string directory, std::shared_ptr<LogSink> log_sink);
@@ -40,8 +40,8 @@ class ScramUsers final : public MetadataPublisher {
   // The users that the directory was formatted with; none once the node has seen the log.
   [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
 
-  // Call it on the strand for each new image. Returns true once, when the caller must add this object as a publisher.
-  // So a cluster without SCRAM users doesn't pay for one.
+  // Call it on the strand for each new image. If it returns true, the caller must add this object as a publisher. That
+  // happens at most once, and never in a cluster without SCRAM users.
   [[nodiscard]] bool BeginsPublishing(const MetadataImage& image);
   // Publishers see only images that have caught up with the log.
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;

@@ -254,7 +254,7 @@ void AddEntityOptions(CLI::App* command, ConfigsArgs* args, EntityOptions* entit
   command->add_option("--entity-name", entities->names, "And which; with --describe, all when it isn't given")
       ->type_name("NAME")
       ->allow_extra_args(false);
-  command->add_flag("--entity-default", "Or the defaults of that type");
+  command->add_flag("--entity-default")->description("Or the defaults of that type");
 }
 
 }  // namespace

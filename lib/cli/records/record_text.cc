@@ -45,7 +45,7 @@ absl::Status SetDeserializer(const ClientProperty& property, Deserializer* targe
     *target = deserializer;
     return absl::OkStatus();
   }
-  return Bad(absl::StrCat(property.where, ": '", property.value, "' isn't a deserializer of Kafka's own; there are ",
+  return Bad(absl::StrCat(property.where, ": '", property.value, "' isn't a supported deserializer; use one of ",
                           "String, ByteArray, Short, Integer, Long, Float, Double, Boolean and UUID"));
 }
 
@@ -60,7 +60,7 @@ std::string FloatText(absl::string_view bytes) {
   const Bits bits = static_cast<Bits>(BigEndian(bytes));
   Float number;
   std::memcpy(&number, &bits, sizeof(number));
-  // The shortest text that round-trips, as Java writes it except for exponents.
+  // This gives the shortest text that parses back to the same number. Java writes the same, except for exponents.
   std::array<char, 64> text;
   const auto end = std::to_chars(text.data(), text.data() + text.size(), number).ptr;
   const absl::string_view digits(text.data(), static_cast<size_t>(end - text.data()));
@@ -128,7 +128,7 @@ absl::Status RecordFormat::Set(const std::vector<ClientProperty>& properties) {
   const std::array<std::pair<absl::string_view, Deserializer*>, 3> deserializers = {
       {{"key.deserializer", &key}, {"value.deserializer", &value}, {"headers.deserializer", &header}}};
   for (const ClientProperty& property : properties) {
-    bool known = property.key == "print.delivery";  // of share groups
+    bool known = property.key == "print.delivery";  // ignored: it applies only to share groups
     for (const auto& [name, target] : switches) {
       if (property.key != name) continue;
       known = true;
