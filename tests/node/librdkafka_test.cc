@@ -14,6 +14,7 @@
 #include "quorate/status.h"
 #include "quorate/test_cluster.h"
 #include "support/catch.h"
+#include "support/wait.h"
 
 namespace quorate::with_librdkafka {
 namespace {
@@ -206,7 +207,7 @@ TEST_CASE("librdkafka retries injected errors, and reports those that are final"
   fail(KafkaApi::kOffsetFetch, kafka_errors::kCoordinatorLoadInProgress);
   fail(KafkaApi::kListOffsets, kafka_errors::kNotLeaderOrFollower);
   fail(KafkaApi::kFetch, kafka_errors::kNotLeaderOrFollower, 2);
-  OrderReader reader(*cluster);
+  OrderReader reader(*cluster, {{"enable.auto.commit", "false"}});
   REQUIRE(reader.Receives("stored twice", 2));
   CHECK(reader.values == std::multiset<std::string>{"retried", "stored once", "stored twice", "stored twice"});
   CHECK(cluster->PendingFailures() == 0);
@@ -220,8 +221,9 @@ TEST_CASE("librdkafka retries injected errors, and reports those that are final"
 
 TEST_CASE("A delayed response makes librdkafka time out on a record that was stored") {
   const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(1, 1);
-  OrderWriter writer(*cluster, {{"retries", "0"}, {"socket.timeout.ms", "1000"}});
-  REQUIRE(writer.Write("prompt") == 0);
+  OrderWriter writer(*cluster,
+                     {{"retries", "0"}, {"socket.timeout.ms", std::to_string(2000 * quorate::testing::kSlowdown)}});
+  REQUIRE(RepeatUntil([&] { return writer.Write("prompt") == 0; }));
   REQUIRE_DONE(cluster->DelayResponses(1, absl::Milliseconds(100)));
   const auto before = std::chrono::steady_clock::now();
   CHECK(writer.Write("slow") == 0);

@@ -24,7 +24,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import yaml
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from nodes import IDS, TIMEOUT_S, Nodes, free_ports, require, three_nodes, wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -80,7 +80,17 @@ def produce(nodes: Nodes, topic: str, count: int, size: int = 100) -> None:
 
 def commit(nodes: Nodes, group: str, topic: str, offset: int) -> None:
     consumer = Consumer({"bootstrap.servers": nodes.servers, "group.id": group, "enable.auto.commit": False})
-    consumer.commit(offsets=[TopicPartition(topic, partition, offset) for partition in range(3)], asynchronous=False)
+    offsets = [TopicPartition(topic, partition, offset) for partition in range(3)]
+
+    def is_committed() -> bool:
+        """The client retries only twice, and a new coordinator may load for longer."""
+        try:
+            return not any(each.error for each in consumer.commit(offsets=offsets, asynchronous=False))
+        except KafkaException as error:
+            print(error, file=sys.stderr)
+            return False
+
+    wait_until("the offsets are committed", is_committed)
     consumer.close()
 
 
@@ -133,7 +143,8 @@ def quick(nodes: Nodes) -> None:
                lambda: total(nodes, 'quorate_group_lag_records{group="billing",topic="orders"}') == 18)
     wait_until("the page has the lag", lambda: [row["lag"] for row in status(nodes, 1)["groups"]["rows"]] == [18])
     for histogram in ("request", "journal_flush", "quorum_commit", "quorum_append"):
-        require(total(nodes, f"quorate_{histogram}_duration_seconds_count") > 0, f"{histogram} has no latencies")
+        series = f"quorate_{histogram}_duration_seconds_count"
+        wait_until(f"{histogram} has latencies", lambda series=series: total(nodes, series) > 0)
 
     nodes.tool("configs", "--alter", "--topic", "orders", "--add-config", "max.message.bytes=1000")
     wait_until("a large record is refused", lambda: produce(nodes, "orders", 1, 2000) or total(

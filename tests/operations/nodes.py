@@ -1,5 +1,7 @@
 """Three real nodes on loopback, each controller and broker, and an operator's actions on them."""
 
+import fcntl
+import os
 import shutil
 import signal
 import socket
@@ -8,7 +10,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 
 IDS = (1, 2, 3)
@@ -29,10 +31,25 @@ def wait_until(what: str, condition: Callable[[], bool], timeout_s: float = TIME
         backoff_s = min(1.5 * backoff_s, 1.0)
 
 
+def reserve_ports() -> Iterator[int]:
+    """Yields ports below the kernel's ephemeral range, each locked until the process ends, as FreePorts in C++ does."""
+    first, span = 12_000, 18_000
+    locks = os.open(Path(tempfile.gettempdir()) / "quorate-test-ports", os.O_RDWR | os.O_CREAT, 0o666)
+    for step in range(span):
+        port = first + (os.getpid() * 61 + step) % span
+        try:
+            fcntl.lockf(locks, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+            socket.create_server(("127.0.0.1", port)).close()
+        except OSError:
+            continue
+        yield port
+
+
+PORTS = reserve_ports()
+
+
 def free_ports(count: int) -> list[int]:
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
-        return [each.getsockname()[1] for each in sockets]
+    return [next(PORTS) for _ in range(count)]
 
 
 class Nodes:

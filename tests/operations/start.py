@@ -22,6 +22,7 @@ from nodes import TIMEOUT_S, Nodes, free_ports, require, wait_until
 
 PACKAGING = Path(__file__).resolve().parents[2] / "cmake/packaging"
 PROGRAM = sys.argv[1]
+READY = r"\] ready after"  # a slow start also logs "not ready after"
 
 
 @contextmanager
@@ -130,7 +131,7 @@ def check_compose(folder: Path) -> None:
             processes[name] = stack.enter_context(
                 running(folder / f"{name}.log", *command, "--shutdown-timeout-ms", 0, **variables))
         for name, process in processes.items():
-            await_line(process, folder / f"{name}.log", "ready after")
+            await_line(process, folder / f"{name}.log", READY)
         for host, port in (("127.0.0.1", 19092), ("localhost", 9092)):
             wanted = {f"{host}:{ports[f'{name}:{port}']}" for name in services}
             wait_until(f"clients learn of {wanted}", lambda wanted=wanted: advertised(min(wanted)) == wanted)
@@ -160,14 +161,14 @@ def check_containers(folder: Path) -> None:
     }
     noise = {"KAFKA_PORT": "tcp://10.0.0.1:9092", "KAFKA_SERVICE_HOST": "10.0.0.1", "KAFKA_HEAP_OPTS": "-Xmx1G"}
     with running(log, "server", "--env", CLUSTER_ID="shop", **apache, **noise) as node:
-        await_line(node, log, r"(?s)cluster shop.*ready after")
+        await_line(node, log, f"(?s)cluster shop.*{READY}")
         require(advertised(f"127.0.0.1:{inner}") == {f"127.0.0.1:{inner}"}, "the inner listener has a wrong address")
         require(advertised(f"127.0.0.1:{outer}") == {f"localhost:{outer}"}, "the outer listener has a wrong address")
         require(not re.search("WARN|warning", log.read_text()), "a healthy start warns")
         write(f"localhost:{outer}", b"first")
     bitnami = {name.replace("KAFKA_", "KAFKA_CFG_"): value for name, value in apache.items()}
     with running(log, "server", "--env", **bitnami) as node:
-        await_line(node, log, r"(?s)cluster shop.*ready after")
+        await_line(node, log, f"(?s)cluster shop.*{READY}")
         require(read_first(f"localhost:{outer}") == b"first", "the directory was formatted again")
     require("belong to cluster shop" in refusal("server", "--env", CLUSTER_ID="other", **apache), "the id may change")
     require("can't enforce" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache), "it runs open")
@@ -178,7 +179,7 @@ def check_containers(folder: Path) -> None:
     require("first voters" in refusal("server", "--env", **dynamic), "a controller founds a second cluster")
     voter = f"1@127.0.0.1:{controller}:{Nodes.run(PROGRAM, 'storage', 'random-uuid').strip()}"
     with running(log, "server", "--env", KAFKA_INITIAL_CONTROLLERS=voter, **dynamic) as node:
-        await_line(node, log, "ready after")
+        await_line(node, log, READY)
 
 
 def check_samples(folder: Path) -> None:
@@ -209,7 +210,7 @@ def check_unit(folder: Path) -> None:
         with running(log, *command, NOTIFY_SOCKET=str(folder / "notify"), WATCHDOG_USEC="300000", JOURNAL_STREAM="",
                      KAFKA_NUM_PARTITIONS="5", KAFKA_OPTS="-Dx") as node:
             await_message(b"READY=1")
-            require("ready after" in log.read_text(), "READY=1 comes before the node is ready")
+            require("] ready after" in log.read_text(), "READY=1 comes before the node is ready")
             await_message(b"WATCHDOG=1")
             await_message(b"WATCHDOG=1")
             node.terminate()

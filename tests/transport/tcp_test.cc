@@ -21,6 +21,7 @@
 #include "quorate/tls.h"
 #include "quorate/transport_adapters.h"
 #include "support/catch.h"
+#include "support/process.h"
 #include "transport/grpc_node.h"
 #include "transport/tcp_frames.h"
 #include "transport/tcp_listener.h"
@@ -58,6 +59,9 @@ std::string WayOfThisThread() {
   pthread_getname_np(pthread_self(), name, sizeof(name));
   return name == std::string("quorate-peer") || name == std::string("quorate-rpc") ? "tcp" : "grpc";
 }
+
+// For a port that is closed and then bound or dialled again: no other socket gets its number meanwhile.
+uint16_t ReservedPort() { return static_cast<uint16_t>(testing::FreePorts(1).at(0)); }
 
 enum class Speaks { kTcp, kGrpc, kBoth };
 
@@ -224,14 +228,13 @@ class TcpHost final : public testing::TransportHost {
   }
   void BringUp() override {
     port_.emplace(PortSettings{.port = number_, .tls = tls_});
-    number_ = port_->listener->port();
     transport_ = NewTcpTransport({.listener = port_->listener.get()});
     port_->Start();
   }
 
  private:
   const std::optional<TlsOptions> tls_;
-  uint16_t number_ = 0;
+  const uint16_t number_ = ReservedPort();
   std::optional<Port> port_;
   std::unique_ptr<Transport> transport_;
 };
@@ -275,7 +278,7 @@ TEST_CASE("a peer without TCP is reached over gRPC, and over TCP once it has it"
   Peer a(1, {.speaks = Speaks::kBoth, .tls = tls});
   const auto client = ClientOf({.tls = net::TlsContext::Of(tls)}, /*falls_back=*/true);
   std::optional<Peer> b;
-  b.emplace(2, PortSettings{.speaks = Speaks::kGrpc, .tls = tls});
+  b.emplace(2, PortSettings{.speaks = Speaks::kGrpc, .port = ReservedPort(), .tls = tls});
   const Endpoint endpoint = b->port.endpoint();
   a.Dial(*b);
   REQUIRE(WaitFor([&] { return a.sink.connects == 1; }));
@@ -386,7 +389,7 @@ TEST_CASE("calls over TCP", "[transport][tcp]") {
 }
 
 TEST_CASE("a TCP call ends once when either side goes away", "[transport][tcp]") {
-  auto port = std::make_unique<Port>();
+  auto port = std::make_unique<Port>(PortSettings{.port = ReservedPort()});
   port->Start();
   const Endpoint to = port->endpoint();
   auto client = ClientOf();
@@ -417,7 +420,7 @@ TEST_CASE("a TCP call ends once when either side goes away", "[transport][tcp]")
 }
 
 TEST_CASE("every TCP call is answered once, from many threads, while both sides stop", "[transport][tcp]") {
-  auto port = std::make_unique<Port>();
+  auto port = std::make_unique<Port>(PortSettings{.port = ReservedPort()});
   port->Start();
   const Endpoint to = port->endpoint();
   auto client = ClientOf({}, /*falls_back=*/true);
