@@ -13,7 +13,7 @@ namespace quorate::raft {
 namespace {
 
 TEST_CASE("a follower asks piece by piece, verifies the whole, and puts it in the place of its log (M-22)") {
-  Follower one;
+  SnapshotFollower one;
   one.Offer();
   REQUIRE(one.Count<SnapshotRequest>() == 1);
   CHECK(one.Last<SnapshotRequest>()->snapshot == At(4, 40));
@@ -59,7 +59,7 @@ TEST_CASE("a follower asks piece by piece, verifies the whole, and puts it in th
 }
 
 TEST_CASE("F-N16: a lost question is asked again, a lost leader is noticed, a working one isn't given up") {
-  Follower one;
+  SnapshotFollower one;
   one.Offer();
   one.Wait(absl::Milliseconds(101));
   CHECK(one.Count<SnapshotRequest>() == 2);
@@ -78,7 +78,7 @@ TEST_CASE("F-N16: a lost question is asked again, a lost leader is noticed, a wo
 }
 
 TEST_CASE("F-N06, F-N17: pieces that make no sense are not written") {
-  Follower one;
+  SnapshotFollower one;
   one.Offer();
   const auto refused = [&one](SnapshotResponse piece) {
     one.Answer(std::move(piece));
@@ -105,10 +105,10 @@ TEST_CASE("F-N06, F-N17: pieces that make no sense are not written") {
 }
 
 TEST_CASE("M-23: a partial snapshot is gone on with after a restart, if it is the same file") {
-  OneCoreSetup setup = Follower::Default();
+  OneCoreSetup setup = SnapshotFollower::Default();
   setup.partial = Info(At(4, 40));
   setup.partial_bytes = 10;
-  Follower one(setup);
+  SnapshotFollower one(setup);
   one.Offer();
   CHECK(one.Last<SnapshotRequest>()->position == 10);
   CHECK(one.Last<SnapshotRequest>()->digest == kDigest);
@@ -148,10 +148,10 @@ TEST_CASE("M-23: a partial snapshot is gone on with after a restart, if it is th
 }
 
 TEST_CASE("M-23: all of it was there before the restart: it is opened again and verified") {
-  OneCoreSetup setup = Follower::Default();
+  OneCoreSetup setup = SnapshotFollower::Default();
   setup.partial = Info(At(4, 40));
   setup.partial_bytes = 25;
-  Follower one(setup);
+  SnapshotFollower one(setup);
   one.Offer();
   CHECK(one.Count<SnapshotRequest>() == 0);
   REQUIRE(one.write_snapshot.has_value());
@@ -164,10 +164,10 @@ TEST_CASE("M-23: all of it was there before the restart: it is opened again and 
 }
 
 TEST_CASE("a partial snapshot that the log has overtaken is removed") {
-  OneCoreSetup setup = Follower::Default();
+  OneCoreSetup setup = SnapshotFollower::Default();
   setup.partial = Info(At(4, 40));
   setup.partial_bytes = 10;
-  Follower one(setup);
+  SnapshotFollower one(setup);
   one.Receive(one.From(2, one.Push({OneCore::Data(10, 5)}, 11)));
   CHECK(one.abandoned == 1);
 
@@ -178,7 +178,7 @@ TEST_CASE("a partial snapshot that the log has overtaken is removed") {
 }
 
 TEST_CASE("F-N16: a new leader with the same file goes on where the old one stopped") {
-  Follower one;
+  SnapshotFollower one;
   one.Offer();
   one.Answer(one.Piece(0, 10));
   one.Follow(3, 6);  // while the piece is being written
@@ -197,7 +197,7 @@ TEST_CASE("F-N16: a new leader with the same file goes on where the old one stop
 }
 
 TEST_CASE("F-D03: a file that doesn't verify is loaded anew, after a wait that grows") {
-  Follower one;
+  SnapshotFollower one;
   one.LoadAll();
   one.Verified(absl::DataLossError("digest"));
   CHECK(one.installed.empty());
@@ -212,7 +212,7 @@ TEST_CASE("F-D03: a file that doesn't verify is loaded anew, after a wait that g
 }
 
 TEST_CASE("F-P12: a snapshot of a later version stops the node that loads it, and isn't loaded again and again") {
-  Follower f;
+  SnapshotFollower f;
   f.LoadAll();
   f.Verified(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "x.checkpoint: format version 9"));
   REQUIRE(f.halt.has_value());
@@ -223,7 +223,7 @@ TEST_CASE("F-P12: a snapshot of a later version stops the node that loads it, an
 }
 
 TEST_CASE("F-D11: a full disk while a snapshot arrives costs the snapshot, not the node") {
-  Follower one;
+  SnapshotFollower one;
   one.Offer();
   one.Answer(one.Piece(0, 10));
   one.Written(absl::ResourceExhaustedError("ENOSPC"));
@@ -236,7 +236,7 @@ TEST_CASE("F-D11: a full disk while a snapshot arrives costs the snapshot, not t
 }
 
 TEST_CASE("M-23: what is here already is not loaded again") {
-  Follower one(WithSnapshot());
+  SnapshotFollower one(WithSnapshot());
   one.Offer(At(3, 20));
   one.Offer(At(3, 22));
   one.Offer(At(3, 15));
@@ -248,10 +248,10 @@ TEST_CASE("M-23: what is here already is not loaded again") {
 }
 
 TEST_CASE("an observer loads snapshots as a voter does") {
-  OneCoreSetup setup = Follower::Default();
+  OneCoreSetup setup = SnapshotFollower::Default();
   setup.self = 9;
   setup.may_vote = false;
-  Follower one(setup);
+  SnapshotFollower one(setup);
   one.LoadAll();
   one.Verified();
   CHECK(one.installed.size() == 1);

@@ -17,11 +17,11 @@ inline const std::string& File() {
 }
 
 // Node 1 follows node 2 in epoch 5 with ten records of epoch 3, and is offered the snapshot up to 40, epoch 4.
-struct Follower : OneCore {
+struct SnapshotFollower : OneCore {
   static OneCoreSetup Default() {
     return {.log = OneCore::Log(0, 10, 3), .election = ElectionState{Epoch(4), ReplicaKey(), kNoNode}};
   }
-  explicit Follower(OneCoreSetup setup = Default()) : OneCore(std::move(setup)) { Follow(2, 5); }
+  explicit SnapshotFollower(OneCoreSetup setup = Default()) : OneCore(std::move(setup)) { Follow(2, 5); }
 
   void Offer(LogPosition id = At(4, 40)) {
     FetchResponse answer = Push({}, 45);

@@ -9,7 +9,7 @@ namespace quorate::raft {
 namespace {
 
 TEST_CASE("M-17: what answers the session from before an installation is dropped") {
-  Follower one;
+  SnapshotFollower one;
   const FetchResponse late = one.Push({OneCore::Data(40, 5)}, 41);
   one.LoadAll();
   const uint64_t generation = one.log_generation;
@@ -22,7 +22,7 @@ TEST_CASE("M-17: what answers the session from before an installation is dropped
 }
 
 TEST_CASE("I-12: what was acknowledged of the old log doesn't leave behind its replacement") {
-  Follower one({.log = OneCore::Log(0, 60, 3), .election = ElectionState{Epoch(4), ReplicaKey(), kNoNode}});
+  SnapshotFollower one({.log = OneCore::Log(0, 60, 3), .election = ElectionState{Epoch(4), ReplicaKey(), kNoNode}});
   one.Offer();
   one.Answer(one.Piece(0, 25));
   one.Written();
@@ -41,7 +41,7 @@ TEST_CASE("I-12: what was acknowledged of the old log doesn't leave behind its r
 }
 
 TEST_CASE("M-25: a snapshot that contradicts a committed record stops the node") {
-  Follower one(WithSnapshot());
+  SnapshotFollower one(WithSnapshot());
   REQUIRE(one.core->high_watermark() == Offset(20));
   one.Offer(At(4, 20));
   REQUIRE(one.halt.has_value());
@@ -49,9 +49,9 @@ TEST_CASE("M-25: a snapshot that contradicts a committed record stops the node")
 }
 
 TEST_CASE("C-12: a snapshot takes the place of a longer log that was never committed") {
-  OneCoreSetup setup = Follower::Default();
+  OneCoreSetup setup = SnapshotFollower::Default();
   setup.log = OneCore::Log(0, 60, 3);
-  Follower one(setup);
+  SnapshotFollower one(setup);
   one.LoadAll();
   one.Verified();
   REQUIRE(one.installed.size() == 1);
@@ -60,7 +60,7 @@ TEST_CASE("C-12: a snapshot takes the place of a longer log that was never commi
 }
 
 TEST_CASE("M-03: a node that stands for election keeps its log until it follows again") {
-  Follower one;
+  SnapshotFollower one;
   one.LoadAll();
   REQUIRE(one.verify_snapshot.has_value());
   REQUIRE(one.WaitForRole(ReplicaRole::kProspective));
@@ -77,7 +77,7 @@ TEST_CASE("M-03: a node that stands for election keeps its log until it follows 
 }
 
 TEST_CASE("M-23: a leader never installs a snapshot") {
-  Follower one;
+  SnapshotFollower one;
   one.LoadAll();
   REQUIRE(one.WaitForRole(ReplicaRole::kProspective));
   one.Elect(3);
@@ -89,7 +89,7 @@ TEST_CASE("M-23: a leader never installs a snapshot") {
 }
 
 TEST_CASE("a log that came another way makes the verified snapshot needless") {
-  Follower one;
+  SnapshotFollower one;
   one.LoadAll();
   std::vector<Batch> rest = OneCore::Log(10, 29, 4);
   rest.push_back(OneCore::Data(39, 4));
@@ -102,7 +102,7 @@ TEST_CASE("a log that came another way makes the verified snapshot needless") {
 
 TEST_CASE("M-40: a snapshot whose voter set lies behind its end, or is none, stops the node") {
   for (const RecoveredState::VotersAt& bad : {SetAt(40), SetAt(7, {})}) {
-    Follower one;
+    SnapshotFollower one;
     one.LoadAll();
     one.Verified(bad);
     CHECK(one.installed.empty());
