@@ -107,8 +107,14 @@ absl::Status GroupWriter::BeginSegment() {
   }
   if (!next.ok()) return next.status();
   active_ = *std::move(next);
-  segment_header_ =
-      EncodeSegmentHeader(directory_, SegmentHeader{active_->position, written_end_, /*has_trailing_block=*/true});
+  // The flag protects the broker epoch, so a journal without one keeps the header of release 0.2.
+  const auto sets_epoch = [](const Frame& frame) {
+    const auto* change = std::get_if<Change>(&frame.effect);
+    return change != nullptr && change->type == Change::Type::kBrokerEpoch;
+  };
+  const bool has_epoch = std::any_of(frames_.begin(), frames_.end(), sets_epoch) ||
+                         catalog_->With([](const Catalog& catalog) { return catalog.broker_epoch.has_value(); });
+  segment_header_ = EncodeSegmentHeader(directory_, SegmentHeader{active_->position, written_end_, has_epoch});
   position_ = active_->position + kBlockBytes;
   return absl::OkStatus();
 }

@@ -494,7 +494,8 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   absl::StatusOr<std::unique_ptr<File>> file = files_->Open(temporary, OpenMode::kCreate);
   if (!file.ok()) return file.status();
   target->file = *std::move(file);
-  const std::string header = EncodeSegmentHeader(options_.directory_id, {target->position, out_.durable_end});
+  const std::string header =
+      EncodeSegmentHeader(options_.directory_id, {target->position, out_.durable_end, /*has_trailing_block=*/true});
   if (absl::Status status = target->file->WriteAt(0, {header}); !status.ok()) return status;
   uint64_t at = kBlockBytes;
   std::string frame;
