@@ -171,7 +171,7 @@ def check_containers(folder: Path) -> None:
         await_line(node, log, f"(?s)cluster shop.*{READY}")
         require(read_first(f"localhost:{outer}") == b"first", "the directory was formatted again")
     require("belong to cluster shop" in refusal("server", "--env", CLUSTER_ID="other", **apache), "the id may change")
-    require("can't enforce" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache), "it runs open")
+    require("Java classes" in refusal("server", "--env", KAFKA_AUTHORIZER_CLASS_NAME="A", **apache), "it runs open")
     require("\n  process.roles=" in refusal("server", "--env", KAFKA_ZOOKEEPER_CONNECT="127.0.0.1:1"), "no remedy")
 
     dynamic = apache | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "", "KAFKA_LOG_DIRS": str(folder / "dynamic"),
