@@ -42,6 +42,7 @@ void ProducerClient::InitProducerId(int broker) {
         if (generation != generation_) return;
         if (response == nullptr || response->error_code != wire::kNone) return SendLater();
         producer_id_ = response->producer_id;
+        id_attempts_ = 0;
         sequence_ = 0;
         Send();
       });
@@ -52,8 +53,13 @@ void ProducerClient::Send() {
   if (!info.has_value()) return Abandon();
   last_error_ = wire::kLeaderNotAvailable;
   if (info->leader == kNoNode) return SendLater();
-  // A random broker may be the faulty one several times in a row, which would count against the failover.
-  if (producer_id_ < 0) return InitProducerId(info->leader.value());
+  if (producer_id_ < 0) {
+    // A leader that can't reach the controller may have no ids left, so a client tries the other replicas in turn. A
+    // random broker could be the faulty one several times in a row, which would count against the failover.
+    const NodeId broker = id_attempts_ == 0 ? info->leader : info->replicas[id_attempts_ % info->replicas.size()];
+    ++id_attempts_;
+    return InitProducerId(broker.value());
+  }
 
   if (std::exchange(leader_epoch_, info->leader_epoch) != info->leader_epoch) {
     // A new leader may make followers truncate the copies of earlier attempts, which the disks can't see.

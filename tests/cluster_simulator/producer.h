@@ -36,6 +36,7 @@ class ProducerClient {
   std::vector<RecordId> records_;  // the batch in flight
   int64_t timestamp_ = 0;
   int64_t producer_id_ = -1;
+  size_t id_attempts_ = 0;
   int32_t sequence_ = 0;
   int32_t leader_epoch_ = -1;  // of the last attempt
   int16_t last_error_ = 0;
