@@ -78,19 +78,50 @@ void FillLogin(const std::vector<security::LoginModule>& modules, SaslOptions* l
   }
 }
 
+// Java replaces ${name} in a JAAS file by the value of -Dname. Left as it is, the reference would become the password.
+absl::Status ExpandJavaProperties(const std::map<std::string, std::string>& properties,
+                                  security::JaasSections* sections) {
+  for (auto& [section, modules] : *sections) {
+    for (security::LoginModule& module : modules) {
+      for (auto& [option, value] : module.options) {
+        for (size_t at = 0; (at = value.find("${", at)) != std::string::npos;) {
+          const size_t end = value.find('}', at);
+          if (end == std::string::npos) break;
+          const auto property = properties.find(value.substr(at + 2, end - at - 2));
+          if (property == properties.end()) {
+            return absl::InvalidArgumentError(
+                absl::StrCat(Shown(option), " has a ${...} that no -D option in KAFKA_OPTS defines"));
+          }
+          value.replace(at, end + 1 - at, property->second);
+          at += property->second.size();
+        }
+      }
+    }
+  }
+  return absl::OkStatus();
+}
+
 // Reads the file of -Djava.security.auth.login.config in KAFKA_OPTS. Without the option there are no sections.
 absl::StatusOr<security::JaasSections> ReadJaasFile() {
   const char* const variable = std::getenv("KAFKA_OPTS");
   std::string path;
+  std::map<std::string, std::string> properties;
   for (absl::string_view word : absl::StrSplit(variable == nullptr ? "" : variable, absl::ByAnyChar(" \t\r\n"))) {
-    if (!absl::ConsumePrefix(&word, "-Djava.security.auth.login.config=")) continue;
+    if (!absl::ConsumePrefix(&word, "-D")) continue;
+    const std::pair<std::string, std::string> property = absl::StrSplit(word, absl::MaxSplits('=', 1));
+    properties[property.first] = property.second;
+    if (!absl::ConsumePrefix(&word, "java.security.auth.login.config=")) continue;
     // Java also takes a second '=' and a URL.
     path = std::string(absl::StripPrefix(absl::StripPrefix(word, "="), "file:"));
   }
   if (path.empty()) return security::JaasSections();
   const absl::StatusOr<std::string> text = ReadSecretFile(path);
   absl::StatusOr<security::JaasSections> sections = text.ok() ? security::ParseJaasFile(*text) : text.status();
-  if (sections.ok()) return sections;
+  if (sections.ok()) {
+    absl::Status expanded = ExpandJavaProperties(properties, &*sections);
+    if (expanded.ok()) return sections;
+    sections = std::move(expanded);
+  }
   return MakeError(
       Reason::kInvalidArgument, Outcome::kNotApplied,
       absl::StrCat("KAFKA_OPTS names the JAAS file ", text.ok() ? path + ": " : "", sections.status().message()));

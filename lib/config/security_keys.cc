@@ -97,7 +97,12 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value) {
     return absl::StrCat("is not known; did you mean '", nearest,
                         "'? That key restricts access, so correct this one or take it out");
   }
-  if (!absl::StartsWith(lower, "ssl.") && !absl::StartsWith(lower, "sasl.")) return "";
+  const bool has_wrong_listener_prefix =
+      absl::StartsWith(lower, "listener") && (absl::StrContains(lower, ".ssl.") || absl::StrContains(lower, ".sasl."));
+  if (!has_wrong_listener_prefix && !absl::StartsWith(lower, "ssl.") && !absl::StartsWith(lower, "sasl.") &&
+      !absl::StartsWith(lower, "authorizer.class")) {
+    return "";
+  }
   return "is not known, and may be meant to restrict access: correct it or take it out";
 }
 

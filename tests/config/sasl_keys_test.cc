@@ -127,6 +127,19 @@ TEST_CASE("The JAAS file of KAFKA_OPTS has a section for each listener") {
   CHECK(client.value_or(ClientSecurity()).sasl == SaslOptions{SaslMechanism::kScramSha256, "k", "l"});
 }
 
+TEST_CASE("A JAAS file may refer to the -D options of KAFKA_OPTS") {
+  const cli::TempDir dir;
+  const std::string file = dir.Write(
+      "jaas.conf", absl::StrCat("KafkaServer {", kPlainModuleText, "username=p password=q user_p=\"a${secret}\"; };"));
+  const std::string option = "-Djava.security.auth.login.config=" + file;
+  {
+    const ScopedVariable variable("KAFKA_OPTS", option);
+    CHECK(absl::StrContains(ParseSaslNode("").status().message(), "user_p has a ${...}"));
+  }
+  const ScopedVariable variable("KAFKA_OPTS", option + " -Dsecret=b=${c}");
+  CHECK(ParseSaslNode("").value().security.Of("CLIENT").sasl->plain_accounts.at("p") == "ab=${c}");
+}
+
 TEST_CASE("Config providers supply secrets") {
   const cli::TempDir dir;
   const std::string file = dir.Write("secrets", "other=x\nkey = from-file\n");

@@ -490,6 +490,9 @@ TEST_CASE("A key that restricts access and wouldn't work stops the start") {
       {"listener.name.inner.ssl.client.aut", "did you mean 'ssl.client.auth'?"},
       {"listener.name.inner.plain.sasl.jass.config", "did you mean 'sasl.jaas.config'?"},
       {"ssl.require.certificates", "may be meant to restrict access"},
+      {"authorizer.class", "may be meant to restrict access"},
+      {"listeners.name.inner.ssl.client.auth", "may be meant to restrict access"},
+      {"listener.inner.ssl.client.auth", "may be meant to restrict access"},
   };
   for (const auto& [key, cause] : refused) {
     const Result result = Parse(absl::StrCat(kCombined, key, "=4711\n"));
