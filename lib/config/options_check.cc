@@ -363,12 +363,6 @@ std::vector<OptionProblem> QuestionableOptions(const NodeOptions& options) {
                                   ": with less, a node can't delete a topic or restart on a full disk"),
                      {}});
   }
-  if (options.log_dirs.size() > 1) {
-    found.push_back({"log.dirs",
-                     absl::StrCat("names ", options.log_dirs.size(),
-                                  " directories: records are kept in one of them, and not spread over the others"),
-                     {}});
-  }
   if (!options.is_controller && options.controller_listener_names.size() > 1) {
     found.push_back({"controller.listener.names",
                      absl::StrCat("names several listeners: ", options.controller_listener_names[0],
