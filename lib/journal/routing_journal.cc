@@ -12,6 +12,9 @@
 namespace quorate::journal {
 namespace {
 
+// A directory counts as hung when a write has waited for this long.
+constexpr absl::Duration kHungAfter = absl::Seconds(5);
+
 // Returns a callback that must be called `count` times. The last call completes `done`, with the first error.
 std::function<void(absl::Status)> AfterAll(size_t count, Journal::Done done) {
   struct Results {
@@ -119,9 +122,10 @@ absl::Status RoutingJournal::CheckAppendTo(PartitionKey key) const {
 // ---- Routes ----
 
 void RoutingJournal::Create(PartitionKey key, std::string topic, Done done) {
-  std::vector<int> obstacles;  // of each directory; a full one is better than one that is offline
+  std::vector<int> obstacles;  // of each directory; a full one is better than one that hangs or is offline
   for (size_t i = 0, places = CountPlaces(); i < places; ++i) {
-    obstacles.push_back(journals_[i]->is_offline() ? 2 : static_cast<int>(!journals_[i]->CheckAppendTo(key).ok()));
+    const bool is_unusable = journals_[i]->is_offline() || journals_[i]->WriteAge() > kHungAfter;
+    obstacles.push_back(is_unusable ? 2 : static_cast<int>(!journals_[i]->CheckAppendTo(key).ok()));
   }
   const MutexLock lock(mutex_);
   size_t best = 0;
@@ -185,7 +189,12 @@ std::vector<KnownPartition> RoutingJournal::Partitions() const {
 std::vector<DirectoryState> RoutingJournal::Directories() const {
   std::vector<DirectoryState> all;
   all.reserve(journals_.size());
-  for (const auto& journal : journals_) all.push_back(std::move(journal->Directories().front()));
+  for (const auto& journal : journals_) {
+    DirectoryState& state = all.emplace_back(std::move(journal->Directories().front()));
+    if (state.status.ok() && journal->WriteAge() > kHungAfter) {
+      state.status = MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "a write hangs");
+    }
+  }
   return all;
 }
 

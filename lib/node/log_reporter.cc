@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "metadata/image_state.h"
+#include "quorate/status.h"
 
 namespace quorate::node {
 namespace {
@@ -95,7 +96,8 @@ void LogReporter::WatchOfflineReplicas() {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (stopped_) return;
   for (const journal::DirectoryState& directory : journal_->Directories()) {
-    if (directory.status.ok()) continue;
+    // A directory that only hangs may come back.
+    if (directory.status.ok() || ReasonOf(directory.status) == Reason::kDeadlineExceeded) continue;
     for (const journal::KnownPartition& known : directory.partitions) {
       offline_.insert({TopicId(known.key.topic), known.key.partition});
     }

@@ -99,6 +99,27 @@ TEST_CASE("A directory that fails takes only its own partitions offline", "[jour
   CHECK_FALSE(machine.journal->Directories().front().status.ok());
 }
 
+TEST_CASE("A directory whose write hangs is named, and gets no new partition", "[journal]") {
+  TwoDirectories two;
+  Machine& machine = two.machine;
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.Fill(0, 2);
+  absl::Status while_hung;
+  machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (call.call != testing::FileCall::kSync || !while_hung.ok()) return absl::OkStatus();
+    machine.clock.Advance(absl::Seconds(6));
+    while_hung = machine.journal->Directories().front().status;
+    machine.journal->Create(Key(2), "orders", [](const absl::Status& /*status*/) {});
+    return absl::OkStatus();
+  });
+  REQUIRE(machine.Append(Key(0), MakeBatch(1, 1, 1, 10)) == absl::OkStatus());
+  machine.files.SetHook(nullptr);
+  REQUIRE(machine.Append(Key(2), MakeBatch(0, 1, 1, 10)) == absl::OkStatus());
+  CHECK(while_hung.message() == "a write hangs");
+  CHECK(two.In("/more") == std::vector<int>{1, 2});
+  CHECK(machine.journal->Directories().front().status == absl::OkStatus());
+}
+
 TEST_CASE("Every directory must have the broker's last epoch, and no partition is in two", "[journal]") {
   TwoDirectories two;
   REQUIRE(two.Start({kPath}) == absl::OkStatus());
