@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/file_errors.h"
 #include "base/response_budget.h"
 #include "broker/damage_relay.h"
 #include "config/fields.h"
@@ -26,6 +27,7 @@
 #include "quorate/broker_options.h"
 #include "quorate/cluster_name.h"
 #include "quorate/kafka_errors.h"
+#include "quorate/storage_adapters.h"
 
 namespace quorate::node {
 namespace {
@@ -324,10 +326,14 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
   const auto known = [](const absl::StatusOr<uint64_t>& bytes) {
     return bytes.ok() ? static_cast<int64_t>(*bytes) : -1;
   };
-  return {.node = given_.options->id,
-          .path = path,
-          .free_bytes = known(given_.files->FreeBytes(path)),
-          .total_bytes = known(given_.files->TotalBytes(path))};
+  http::DiskFacts disk{.node = given_.options->id,
+                       .path = path,
+                       .free_bytes = known(given_.files->FreeBytes(path)),
+                       .total_bytes = known(given_.files->TotalBytes(path))};
+  // The journal doesn't notice the failure of a disk that nobody uses.
+  const absl::Status read = ReadDirectoryIdentity(given_.files, path).status();
+  if (ErrnoOf(read) == EIO) disk.status = read;
+  return disk;
 }
 
 std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
@@ -341,7 +347,7 @@ std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
     http::DiskFacts& disk = disks.emplace_back(DescribeDisk(directory.path));
     disk.reserve_bytes = static_cast<int64_t>(std::max(given_.options->broker.reserve_bytes, config::kReserveBytesMin));
     for (const journal::DirectoryState& state : states) {
-      if (state.path == directory.path) disk.status = state.status;
+      if (state.path == directory.path) disk.status.Update(state.status);
     }
   }
   if (std::none_of(disks.begin(), disks.end(), [&](const http::DiskFacts& disk) { return disk.path == metadata; })) {
@@ -392,6 +398,7 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
       const http::DiskFacts disk = DescribeDisk(state.path);
       directory.usable_bytes = disk.free_bytes;
       directory.total_bytes = disk.total_bytes;
+      if (!disk.status.ok()) directory.status = MakeKafkaError(kafka_errors::kKafkaStorageError, disk.status.message());
     }
   }
   const auto online = std::find_if(all.begin(), all.end(), [](const kafka::LogDir& one) { return one.status.ok(); });

@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "metadata/version_gate.h"
 #include "node/records_fixture.h"
 #include "quorate/metadata_directory.h"
@@ -243,6 +244,22 @@ TEST_CASE("a broker that replays a topic's whole life deletes its records, and k
     const std::vector<std::string> names = cluster.At(3).files.List(directory).value();
     for (const std::string& name : names) CHECK_FALSE(absl::StartsWith(name, "orders"));
   }
+}
+
+TEST_CASE("a directory that can't be read is a health problem, even if nobody uses it") {
+  SecondDirectory cluster;
+  const auto count_offline = [&] {
+    const Metrics metrics = cluster.At(3).node->CollectMetrics();
+    const MetricSample* sample = FindSample(metrics, "quorate_health_problems", {{"kind", "disk_offline"}});
+    return sample == nullptr ? 0 : static_cast<int>(sample->value);
+  };
+  CHECK(count_offline() == 0);
+  cluster.At(3).files.SetHook([](const testing::FileCallInfo& call) {
+    const bool fails = call.call == testing::FileCall::kRead && absl::StartsWith(call.path, "/more");
+    return fails ? ErrnoError("read", call.path, EIO) : absl::OkStatus();
+  });
+  cluster.executor().RunFor(absl::Seconds(2));
+  CHECK(count_offline() == 1);
 }
 
 TEST_CASE("a sole replica in a failed directory has no leader until the directory is back") {
