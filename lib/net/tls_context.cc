@@ -221,6 +221,19 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   return absl::OkStatus();
 }
 
+// Whether a node with these settings accepts its own certificate, from a server and from a client.
+bool TrustsItself(SSL_CTX* context) {
+  X509* const own = SSL_CTX_get0_certificate(context);
+  STACK_OF(X509)* chain = nullptr;
+  if (own == nullptr || SSL_CTX_get0_chain_certs(context, &chain) != 1) return false;
+  const auto verifies = [&](int purpose) {
+    const Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
+    return check != nullptr && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context), own, chain) == 1 &&
+           X509_STORE_CTX_set_purpose(check.get(), purpose) == 1 && X509_verify_cert(check.get()) == 1;
+  };
+  return verifies(X509_PURPOSE_SSL_SERVER) && verifies(X509_PURPOSE_SSL_CLIENT);
+}
+
 bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
   // A link-local address is followed by its interface, and a name perhaps by the root's dot.
   const std::string host(absl::StripSuffix(dialled.substr(0, dialled.find('%')), "."));
@@ -287,6 +300,13 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Load(const
     set = CheckRenewal(previous->certificate.get(), own->chain.empty() ? nullptr : own->chain[0].get(), options);
   }
   if (!set.ok()) return set;
+  // Nodes with mutual TLS would refuse each other, and open connections would hide that until the next restart.
+  if (previous != nullptr && options.client_auth == TlsClientAuth::kRequired && TrustsItself(previous->context.get()) &&
+      !TrustsItself(context)) {
+    return BadTlsOptions(
+        "this listener's trust store would refuse its own certificate: trust the authority first, and use a "
+        "certificate for both serverAuth and clientAuth");
+  }
 
   const auto ends_earlier = [](const CertificatePtr& a, const CertificatePtr& b) {
     return TimeOf(X509_get0_notAfter(a.get())) < TimeOf(X509_get0_notAfter(b.get()));

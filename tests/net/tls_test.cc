@@ -370,5 +370,25 @@ TEST_CASE("A changed file is loaded for new connections, and a bad one keeps the
   CHECK(open->Await(1) == "still there");
 }
 
+TEST_CASE("With mutual TLS, a reload must leave the listener's own certificate trusted", "[net]") {
+  const TestAuthority authority;
+  const TestAuthority successor("successor");
+  const auto options_of = [](const TestAuthority& issuer, const std::string& trust_pem) {
+    const TlsCertificate own = issuer.Issue({"node", {"127.0.0.1"}});
+    TlsOptions options;
+    options.key_pem = own.key_pem;
+    options.certificate_pem = own.certificate_pem;
+    options.trust_pem = trust_pem;
+    options.client_auth = TlsClientAuth::kRequired;
+    return options;
+  };
+  const std::string old_pem = authority.own().certificate_pem;
+  const std::string new_pem = successor.own().certificate_pem;
+  const std::shared_ptr<TlsContext> context = TlsContext::Create(options_of(authority, old_pem)).value();
+  CHECK_THAT(context->Reload(options_of(successor, old_pem)).ToString(), Contains("refuse its own certificate"));
+  CHECK_THAT(context->Reload(options_of(authority, new_pem)).ToString(), Contains("refuse its own certificate"));
+  CHECK(context->Reload(options_of(successor, old_pem + new_pem)) == absl::OkStatus());
+}
+
 }  // namespace
 }  // namespace quorate::net
