@@ -9,6 +9,8 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/status.h"
 
 namespace quorate::http {
 namespace {
@@ -47,9 +49,9 @@ void CheckVoters(const QuorumDescription& quorum, Problems* problems) {
     const std::string name = absl::StrCat("voter ", voter.key.id.value());
     const bool is_silent = IsSilent(quorum, voter);
     const bool has_new_disk = std::any_of(quorum.observers.begin(), quorum.observers.end(), [&](const auto& observer) {
-      return observer.key.id == voter.key.id && !IsSilent(quorum, observer);
+      return observer.key.id == voter.key.id && !IsSilent(quorum, observer) && observer.last_fetch > voter.last_fetch;
     });
-    if (is_silent && has_new_disk) {
+    if (has_new_disk) {
       problems->push_back(
           {"voter_lost", name + " runs on a new directory, which doesn't vote",
            absl::StrCat("If that lasts, remove the voter with the directory id ", voter.key.directory.ToString(),
@@ -222,9 +224,14 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
     problems.push_back({"unreachable", absl::StrCat("no node responds: ", Cause(facts.reached)),
                         "Check the addresses, and that the nodes run; without a quorum, try --bootstrap-controller"});
   }
+  if (KafkaErrorOf(facts.leader) == kafka_errors::kClusterAuthorizationFailed) {
+    return {{"unreachable", "this user may not describe the cluster",
+             "Allow it DESCRIBE on the cluster and on all topics"}};
+  }
   if (!facts.leader.ok()) {
     problems.push_back({"no_quorum", absl::StrCat("the quorum has no leader: ", Cause(facts.leader)),
-                        "Start a majority of the controllers, and check that they can reach each other"});
+                        "Start a majority of the controllers, and check that they can reach each other; if a majority "
+                        "has lost its disks, use quorate storage recover-quorum"});
   }
   if (facts.quorum.has_value()) CheckVoters(*facts.quorum, &problems);
   CheckBrokers(facts.brokers, &problems);

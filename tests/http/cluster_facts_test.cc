@@ -9,6 +9,8 @@
 #include "base/metrics.h"
 #include "http/prometheus_text.h"
 #include "http/status_json.h"
+#include "quorate/kafka_errors.h"
+#include "quorate/status.h"
 #include "support/catch.h"
 
 namespace quorate::http {
@@ -84,6 +86,17 @@ TEST_CASE("A voter is judged by the leader's clock", "[http]") {
   CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 doesn't fetch"));
   quorum.observers = {replica(2, 22, now)};
   CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 runs on a new directory"));
+  // The old directory may have fetched a moment ago.
+  quorum.voters[1] = replica(2, 2, now - absl::Milliseconds(300));
+  CHECK(KindsOf(facts) == Kinds{"voter_lost"});
+}
+
+TEST_CASE("A user without rights learns of that, and not of an outage", "[http]") {
+  ClusterFacts facts;
+  facts.leader = MakeKafkaError(kafka_errors::kClusterAuthorizationFailed, "Cluster authorization failed.");
+  facts.brokers = {{NodeId(1)}};
+  facts.brokers[0].reached = facts.leader;
+  CHECK(KindsOf(facts) == Kinds{"unreachable"});
 }
 
 TEST_CASE("A disk is low within 5 % of its reserve, and full at the reserve", "[http]") {

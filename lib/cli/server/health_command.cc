@@ -22,6 +22,7 @@ using Json = nlohmann::ordered_json;
 // A probe must name a hung broker soon, so it waits less than the other commands do.
 constexpr int64_t kHealthTimeoutMs = 3000;
 constexpr absl::Duration kHealthInterval = absl::Milliseconds(250);
+constexpr absl::Duration kReseatingTime = absl::Seconds(2);
 
 struct HealthArgs {
   ConnectionArgs connection;
@@ -55,6 +56,10 @@ int RunHealth(const HealthArgs& args, const Context& context) {
       *context.err << "waiting: " << Sentence(problems.front().message) << '\n';
     }
     absl::SleepFor(kHealthInterval);
+    problems = CheckHealth(**admin);
+    if (!problems.empty() || awaited != "voter_lost") continue;
+    // A voter with a new disk is removed and then added, and nothing looks wrong in between.
+    absl::SleepFor(kReseatingTime);
     problems = CheckHealth(**admin);
   }
   PrintHealth(problems, args.format, *context.out);
