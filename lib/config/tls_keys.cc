@@ -173,6 +173,10 @@ void ReadTls(PropertiesReader& reader, NodeOptions& options) {
     options.security.listeners[listener].tls = ReadListenerTls(reader, listener, protocol == SecurityProtocol::kSsl);
     has_tls = true;
   }
+  constexpr absl::string_view kHttp = "http://";
+  if (absl::StartsWithIgnoreCase(options.http_listener, kHttp) && options.http_listener.size() > kHttp.size()) {
+    options.http_listener.erase(0, kHttp.size());
+  }
   constexpr absl::string_view kHttps = "https://";
   if (absl::StartsWithIgnoreCase(options.http_listener, kHttps) && options.http_listener.size() > kHttps.size()) {
     options.http_listener.erase(0, kHttps.size());
