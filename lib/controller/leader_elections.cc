@@ -40,8 +40,10 @@ absl::Status ElectOne(const PartitionId& id, const PartitionInfo& current, bool 
   const MetadataImage& image = draft.image();
   const PartitionTarget target{current.isr, unclean ? ElectionMode::kUnclean : ElectionMode::kPreferred, std::nullopt,
                                kNoNode, reports.BestActive(image, id, current)};
-  auto record = BuildPartitionChange(
-      id, current, target, [&](NodeId replica) { return IsActive(image, replica); }, RulesOf(image, id.topic));
+  const auto can_lead = [&](NodeId replica) {
+    return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
+  };
+  auto record = BuildPartitionChange(id, current, target, can_lead, RulesOf(image, id.topic));
   if (record.has_value() && record->leader.has_value()) {
     draft.Add(*std::move(record));
     return absl::OkStatus();

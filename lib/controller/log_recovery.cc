@@ -70,7 +70,9 @@ std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& 
   PartitionTarget target{partition.isr, mode, std::nullopt};
   if (partition.replicas.size() > 1) target.distrusted = broker;
   target.best_log = reports.BestActive(image, id, partition);
-  const auto can_lead = [&](NodeId replica) { return replica != broker && IsActive(image, replica); };
+  const auto can_lead = [&](NodeId replica) {
+    return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
+  };
   auto record = BuildPartitionChange(id, partition, target, can_lead, RulesOf(image, id.topic));
   // A new leader epoch makes the leader forget the replica's last fetch, which would admit it to the ISR again.
   if (record.has_value() && !record->leader.has_value()) record->leader = partition.leader;
@@ -90,6 +92,13 @@ bool LogReports::Add(NodeId broker, BrokerEpoch epoch, const ReportLogsRequest::
 
 void LogReports::ForgetTopic(const TopicId& topic) {
   reports_.erase(reports_.lower_bound({topic, 0}), reports_.upper_bound({topic, INT32_MAX}));
+  offline_.erase(offline_.lower_bound({{topic, 0}, kNoNode}), offline_.lower_bound({{topic, INT32_MAX}, kNoNode}));
+}
+
+bool LogReports::IsOffline(const MetadataImage& image, const PartitionId& id, NodeId replica) const {
+  const auto reported = offline_.find({id, replica});
+  const BrokerInfo* broker = reported == offline_.end() ? nullptr : image.FindBroker(replica);
+  return broker != nullptr && broker->epoch == reported->second;
 }
 
 const ReplicaLog* LogReports::Find(const MetadataImage& image, const PartitionId& id, const PartitionInfo& partition,
@@ -139,6 +148,7 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
       continue;
     }
     if (reported.offline) {
+      reports.AddOffline(request.broker, request.epoch, id);
       if (auto record = TakeOffline(image, reports, id, *current, request.broker, unclean.ModeOf(id.topic))) {
         failed.Add(image, id, absl::StrCat("a data directory of broker ", request.broker.value(), " has failed"));
         draft.Add(*std::move(record));

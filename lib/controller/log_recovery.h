@@ -15,6 +15,7 @@
 #define QUORATE_CONTROLLER_LOG_RECOVERY_H_
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -32,7 +33,14 @@ class LogReports {
   bool Add(NodeId broker, BrokerEpoch epoch, const ReportLogsRequest::Partition& reported);
   void Forget(const PartitionId& id) { reports_.erase(id); }
   void ForgetTopic(const TopicId& topic);
-  void Clear() { reports_.clear(); }
+  void Clear() {
+    reports_.clear();
+    offline_.clear();
+  }
+  void AddOffline(NodeId broker, BrokerEpoch epoch, const PartitionId& id) { offline_[{id, broker}] = epoch; }
+
+  // Whether the replica's broker has reported, under its current broker epoch, that the replica's directory has failed.
+  [[nodiscard]] bool IsOffline(const MetadataImage& image, const PartitionId& id, NodeId replica) const;
 
   // Null unless the replica has reported under its current broker epoch and the partition's current leader epoch.
   [[nodiscard]] const ReplicaLog* Find(const MetadataImage& image, const PartitionId& id,
@@ -51,6 +59,7 @@ class LogReports {
   };
 
   absl::btree_map<PartitionId, std::vector<Report>> reports_;  // at most one for each replica
+  absl::btree_map<std::pair<PartitionId, NodeId>, BrokerEpoch> offline_;
 };
 
 absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, const ControllerConfig& config,

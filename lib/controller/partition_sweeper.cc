@@ -107,8 +107,10 @@ class PartitionSweeper::Scan {
     target_.mode = unclean_.ModeOf(id.topic);
     target_.distrusted = sweep.kind == Kind::kIsDropped ? sweep.broker : kNoNode;
     target_.best_log = reports_.BestActive(image_, id, current_);
-    auto record = BuildPartitionChange(
-        id, current_, target_, [this](NodeId replica) { return active_.contains(replica); }, RulesOf(image_, id.topic));
+    const auto can_lead = [&](NodeId replica) {
+      return active_.contains(replica) && !reports_.IsOffline(image_, id, replica);
+    };
+    auto record = BuildPartitionChange(id, current_, target_, can_lead, RulesOf(image_, id.topic));
     return !record.has_value() || take(slot, *std::move(record));
   }
 

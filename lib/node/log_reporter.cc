@@ -16,9 +16,9 @@ bool NeedsLogReport(const metadata::PartitionState& partition, NodeId self) {
   return partition.replica_count() > 1 && partition.HasReplica(self);
 }
 
-bool HasRole(const PartitionInfo& partition, NodeId self) {
-  if (partition.replicas.size() == 1) return partition.leader == self;
-  return partition.InIsr(self) || std::find(partition.elr.begin(), partition.elr.end(), self) != partition.elr.end();
+bool HasRoleOrMayGetOne(const PartitionInfo& partition, NodeId self) {
+  return partition.leader == kNoNode || partition.InIsr(self) ||
+         std::find(partition.elr.begin(), partition.elr.end(), self) != partition.elr.end();
 }
 
 }  // namespace
@@ -139,7 +139,8 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
     if (!partition.has_value()) continue;
     const journal::PartitionKey key{at->topic.value(), at->partition};
     if (offline_.contains(*at)) {
-      if (HasRole(*partition, self_)) batch_->request.partitions.push_back({*at, partition->leader_epoch, {}, true});
+      if (HasRoleOrMayGetOne(*partition, self_))
+        batch_->request.partitions.push_back({*at, partition->leader_epoch, {}, true});
     } else if (journal_->Has(key)) {
       ++batch_->unread;
       journal_->Open(

@@ -68,7 +68,7 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   MetadataImagePtr image_ = MetadataImage::Empty();
   BrokerEpoch epoch_ = kNoBrokerEpoch;
   absl::btree_set<PartitionId> watched_;  // without a leader, with this broker in the ELR, or offline
-  // The replicas of failed directories. They stay watched, because the controller forgets them and may elect one again.
+  // The replicas of failed directories. They stay watched, because a new controller doesn't know them.
   absl::btree_set<PartitionId> offline_;
   std::optional<Batch> batch_;  // set during a round
   Backoff backoff_{absl::Milliseconds(100), absl::Seconds(8)};

@@ -212,6 +212,22 @@ TEST_CASE("an unclean election takes the best log that was reported") {
   CHECK(c.At(c.id).lossy_leader_epoch == c.At(c.id).leader_epoch);
 }
 
+TEST_CASE("a replica in a failed directory loses its roles, and wins no unclean election") {
+  ProofCluster c("2");
+  const ReportLogsRequest offline{NodeId(1), c.Beat(1).epoch, {{c.id, c.At(c.id).leader_epoch, {}, true}}};
+  REQUIRE(c.Take(c.controller().ReportLogs(offline, c.ctx())).ok());
+  CHECK(c.At(c.id).leader == NodeId(2));
+  CHECK(c.At(c.id).isr == Nodes({2, 3}));
+
+  c.Stop({3, 2});
+  ElectLeadersRequest request;
+  request.unclean = true;
+  REQUIRE(c.Take(c.controller().ElectLeaders(request, c.ctx())).ok());
+  CHECK(c.At(c.id).leader == kNoNode);
+  c.Restart(2, true);
+  CHECK(c.At(c.id).leader == NodeId(2));
+}
+
 TEST_CASE("a broker without proof leaves many ELRs in slices") {
   ControllerConfig config = TestConfig();
   config.slice_records = 4;
