@@ -34,13 +34,29 @@ int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* fac
   return reserve;
 }
 
-void AddTopicFacts(const TopicDescription& topic, http::PartitionFacts* facts) {
+// The replicas that reassignments are adding, by topic and partition.
+using AddingReplicas = std::map<std::pair<std::string, int32_t>, std::vector<NodeId>>;
+
+// A server without reassignments has none.
+AddingReplicas ListAddingReplicas(AdminClient& admin) {
+  AddingReplicas adding;
+  const absl::StatusOr<std::vector<ReassignmentDescription>> moves = admin.ListReassignments();
+  if (!moves.ok()) return adding;
+  for (const ReassignmentDescription& move : *moves)
+    adding[{move.partition.topic, move.partition.partition}] = move.adding;
+  return adding;
+}
+
+void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, http::PartitionFacts* facts) {
   int32_t min_isr = 1;
   const auto set = topic.configs.find("min.insync.replicas");
   if (set != topic.configs.end() && !absl::SimpleAtoi(set->second, &min_isr)) min_isr = 1;
   for (const PartitionDescription& partition : topic.partitions) {
-    facts->Add(topic.name, partition.partition,
-               {.replicas = partition.replicas, .isr = partition.isr, .leader = partition.leader}, min_isr);
+    PartitionInfo info{.replicas = partition.replicas, .isr = partition.isr, .leader = partition.leader};
+    if (const auto move = adding.find({topic.name, partition.partition}); move != adding.end()) {
+      info.adding_replicas = move->second;
+    }
+    facts->Add(topic.name, partition.partition, info, min_isr);
   }
 }
 
@@ -140,7 +156,8 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin) {
   if (quorum.ok()) facts.quorum = *std::move(quorum);
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
   if (topics.ok()) {
-    for (const TopicDescription& topic : *topics) node::AddTopicFacts(topic, &facts.partitions);
+    const auto adding = facts.leader.ok() ? node::ListAddingReplicas(admin) : node::AddingReplicas();
+    for (const TopicDescription& topic : *topics) node::AddTopicFacts(topic, adding, &facts.partitions);
   } else if (facts.leader.ok()) {
     facts.reached = topics.status();
   }

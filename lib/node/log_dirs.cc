@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/file_errors.h"
 #include "base/null_argument.h"
 #include "journal/names.h"
 #include "quorate/cluster_name.h"
@@ -24,6 +25,12 @@ namespace {
 template <typename... Parts>
 absl::Status RefuseDirectory(Reason reason, const Parts&... parts) {
   return MakeError(reason, Outcome::kNotApplied, absl::StrCat(parts...));
+}
+
+absl::Status WithDiskRemedy(const absl::Status& error) {
+  if (ErrnoOf(error) != EIO && ErrnoOf(error) != EROFS) return error;
+  return RefuseDirectory(Reason::kStorage, error.message(),
+                         ": repair that disk, or take the directory out of log.dirs, which gives up its replicas");
 }
 
 // A path that is no directory has no names.
@@ -115,9 +122,9 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
     if (*place != *metadata_place) {
       // Check first, so that a foreign directory gets no lock file.
       id = CheckLogDir(files, path, cluster, options.id);
-      if (!id.ok()) return id.status();
+      if (!id.ok()) return WithDiskRemedy(id.status());
       absl::StatusOr<std::unique_ptr<File>> lock = storage::LockDirectory(files, *place, clock);
-      if (!lock.ok()) return lock.status();
+      if (!lock.ok()) return WithDiskRemedy(lock.status());
       result.locks.push_back(*std::move(lock));
     }
     const absl::StatusOr<bool> has_records = HasRecords(files, path);

@@ -122,6 +122,14 @@ TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
     expected = "belongs to node 2";
   }
   SECTION("a missing one") { expected = "missing or isn't formatted"; }
+  SECTION("an unreadable one") {
+    node.Add("/other", identity);
+    node.At(1).files.SetHook([](const testing::FileCallInfo& call) {
+      const bool fails = call.call == testing::FileCall::kRead && absl::StartsWith(call.path, "/other");
+      return fails ? ErrnoError("read", call.path, EIO) : absl::OkStatus();
+    });
+    expected = "repair that disk";
+  }
   SECTION("Kafka's") {
     REQUIRE(node.files()->CreateDirectories("/other/__cluster_metadata-0").ok());
     expected = "Apache Kafka";

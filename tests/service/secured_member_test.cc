@@ -65,8 +65,9 @@ class SecuredMembers {
       ProposalServiceOptions service{.node = node, .listener = listener};
       service.authorize = [i, authorize](const ProposalAccess& access) { return authorize(i, access); };
       auto made = ProposalService::Create(std::move(service));
-      if (made.ok()) services_[i] = *std::move(made);
-      return made.status();
+      if (!made.ok()) return made.status();
+      services_[i] = *std::move(made);
+      return absl::OkStatus();
     };
     Keep(i, QuorumMember::Open(std::move(options)));
   }
@@ -161,7 +162,8 @@ TEST_CASE("TLS options that don't load are refused at once") {
   const TlsOptions broken{.key_store_file = "/nonexistent/keys.p12"};
   QuorumMemberOptions options = members.OptionsOf(0);
   options.tls = broken;
-  CHECK_FALSE(QuorumMember::OpenTcp(std::move(options)).ok());
+  const auto opened = QuorumMember::OpenTcp(std::move(options));
+  CHECK_FALSE(opened.ok());
   CHECK_FALSE(ProposalClient::Create({.servers = {members.endpoint(0)}, .tls = broken}).ok());
   CHECK_FALSE(NewTcpRpcClient({.tls = broken}).ok());
 }

@@ -400,7 +400,7 @@ TEST_CASE("a TCP call ends once when either side goes away", "[transport][tcp]")
     const absl::Status lost = result.get().status();
     CHECK(ReasonOf(lost) == Reason::kUnreachable);
     CHECK(OutcomeOf(lost) == Outcome::kUnknown);
-    std::move(reply)("too late");
+    std::exchange(reply, nullptr)("too late");
     const absl::Status refused = Begin(*client, to, "/t/Echo").get().status();
     CHECK(OutcomeOf(refused) == Outcome::kNotApplied);
     CHECK(refused.message() == absl::StrCat("can't connect to ", to.Address(), ": Connection refused"));
@@ -408,7 +408,7 @@ TEST_CASE("a TCP call ends once when either side goes away", "[transport][tcp]")
   SECTION("the server, with a grace") {
     std::thread stopper([&] { port->listener->Stop(absl::Seconds(60)); });
     CHECK(WaitFor([&] { return ReasonOf(Begin(*client, to, "/t/Echo").get().status()) == Reason::kShuttingDown; }));
-    std::move(reply)("in time");
+    std::exchange(reply, nullptr)("in time");
     stopper.join();
     CHECK(result.get() == Result("in time"));
   }
