@@ -148,5 +148,28 @@ TEST_CASE("An offsets file may have a header and tabs, but no partition twice", 
   CHECK(ParseOffsetFile(OffsetsAsCsv(odd, true), "f", {}).value_or(GroupOffsets()) == odd);
 }
 
+TEST_CASE("consumer-groups --list escapes the characters that reorder text", "[cli]") {
+  FakeCluster cluster;
+  const std::string name = {'a', '\xe2', '\x80', '\xae', 'z', '\xe2', '\x81', '\xa6'};
+  cluster.groups = {{name + "…", "Empty", "classic", ""}};
+  CHECK(Run(&cluster, {"kafka-consumer-groups.sh", "--bootstrap-server", "h:1", "--list"}).out ==
+        "a\\u202ez\\u2066…\n");
+}
+
+TEST_CASE("consumer-groups --list fails while some groups have no coordinator", "[cli]") {
+  FakeCluster cluster;
+  cluster.groups = {{"g", "Empty", "classic", ""}};
+  std::vector<PartitionDescription>& partitions = cluster.topics["__consumer_offsets"].partitions;
+  partitions.resize(2);
+  partitions[0].leader = NodeId(1);
+  const std::vector<std::string> args = {"kafka-consumer-groups.sh", "--bootstrap-server", "h:1", "--list"};
+  const CommandResult partial = Run(&cluster, args);
+  CHECK(partial.exit_code == 1);
+  CHECK(partial.out == "g\n");
+  CHECK_THAT(partial.err, Contains("1 partition(s) of __consumer_offsets have no leader"));
+  partitions[1].leader = NodeId(2);
+  CHECK(Run(&cluster, args).exit_code == 0);
+}
+
 }  // namespace
 }  // namespace quorate::cli

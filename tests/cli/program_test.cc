@@ -216,5 +216,12 @@ TEST_CASE("A bootstrap server may begin with a listener's name", "[cli]") {
   CHECK_THAT(list("PLAINTEXT://:9092").err, Contains("has no host"));
 }
 
+TEST_CASE("dev refuses a directory whose ~ the shell didn't expand", "[cli]") {
+  FakeCluster cluster;
+  const CommandResult result = Run(&cluster, {"quorate", "dev", "--port", "0", "--dir", "~/x"});
+  CHECK(result.exit_code == 1);
+  CHECK_THAT(result.err, Catch::Contains("'~' isn't expanded"));
+}
+
 }  // namespace
 }  // namespace quorate::cli

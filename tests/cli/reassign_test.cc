@@ -54,7 +54,71 @@ TEST_CASE("the warning of an unregistration names the stranded partitions, and t
                           {2, NodeId(2), 0, 0, {NodeId(2)}, {NodeId(2)}}};
   CHECK_THAT(DescribeStranded(NodeId(1), topics),
              Catch::Contains("a replica of t-0, t-1. No other replica is in sync for t-1. "));
+  CHECK_THAT(DescribeStranded(NodeId(1), topics),
+             Catch::Contains("only replica of t-1: start it again, or delete these topics. Then run: quorate"));
   CHECK(DescribeStranded(NodeId(3), topics).empty());
+}
+
+// A cluster in which t-0 moves from broker 1 to broker 2, until that is cancelled.
+class MovingAdmin final : public AdminClient {
+ public:
+  explicit MovingAdmin(FakeCluster* cluster) : fake_(cluster) {}
+
+  absl::StatusOr<std::vector<ReassignmentDescription>> ListReassignments() override { return moves_; }
+  absl::StatusOr<std::vector<ReassignmentResult>> AlterReassignments(const std::vector<NewReassignment>&,
+                                                                     bool) override {
+    moves_.clear();
+    return std::vector<ReassignmentResult>();
+  }
+  absl::StatusOr<std::vector<TopicDescription>> DescribeTopics(std::optional<std::vector<std::string>> names) override {
+    return fake_.DescribeTopics(std::move(names));
+  }
+  absl::StatusOr<ClusterDescription> DescribeCluster() override { return fake_.DescribeCluster(); }
+  absl::StatusOr<std::vector<ResourceDescription>> DescribeConfigs(std::vector<ConfigResource> resources) override {
+    return fake_.DescribeConfigs(std::move(resources));
+  }
+  absl::StatusOr<std::vector<ResourceResult>> AlterConfigs(std::vector<ResourceChange> changes, bool) override {
+    return fake_.AlterConfigs(std::move(changes), false);
+  }
+  absl::StatusOr<std::vector<TopicResult>> CreateTopics(std::vector<NewTopic>, bool) override { return Unused(); }
+  absl::StatusOr<std::vector<TopicResult>> DeleteTopics(std::vector<std::string>) override { return Unused(); }
+  absl::StatusOr<TopicList> ListTopics() override { return Unused(); }
+  absl::StatusOr<QuorumDescription> DescribeQuorum() override { return Unused(); }
+  absl::Status AddController(const Voter&, const QuorumChangeOptions&) override { return Unused(); }
+  absl::Status RemoveController(const ReplicaKey&, const QuorumChangeOptions&) override { return Unused(); }
+  absl::Status TransferLeadership(std::optional<NodeId>, const QuorumChangeOptions&) override { return Unused(); }
+
+ private:
+  static absl::Status Unused() { return absl::UnimplementedError("unused"); }
+
+  FakeAdmin fake_;
+  std::vector<ReassignmentDescription> moves_ = {
+      ReassignmentDescription{PartitionName{"t", 0}, {NodeId(2), NodeId(1)}, {NodeId(2)}, {NodeId(1)}}};
+};
+
+TEST_CASE("decommission --cancel clears the throttles of its moves", "[cli]") {
+  FakeCluster cluster;
+  cluster.topics["t"].name = "t";
+  auto& of_topic = cluster.configs[{ConfigResource::Type::kTopic, "t"}];
+  auto& of_broker = cluster.configs[{ConfigResource::Type::kBroker, "2"}];
+  of_topic["leader.replication.throttled.replicas"] = "0:1";
+  of_broker["follower.replication.throttled.rate"] = "20000";
+  std::ostringstream out;
+  Context context;
+  context.out = &out;
+  context.err = &out;
+  context.files = PosixFileSystem();
+  context.random = SystemRandom();
+  context.clock = SystemClock();
+  context.make_admin = [&cluster](AdminClientOptions) -> absl::StatusOr<std::unique_ptr<AdminClient>> {
+    return std::make_unique<MovingAdmin>(&cluster);
+  };
+  const std::vector<std::string> args = {"quorate",    "brokers", "decommission", "1", "--cancel", "--bootstrap-server",
+                                         "localhost:1"};
+  CHECK(RunProgram(args, &context) == 0);
+  CHECK_THAT(out.str(), Catch::Contains("Cancelled 1 move(s)"));
+  CHECK(of_topic.empty());
+  CHECK(of_broker.empty());
 }
 
 }  // namespace

@@ -231,7 +231,16 @@ TEST_CASE("console-consumer refuses the properties that it can't honour", "[cli]
   CHECK_THAT(error("auto.offset.reset=none"), Contains("needs --group or --offset"));
   CHECK_THAT(error("auto.offset.reset=by_duration:P1D"), Contains("isn't allowed"));
   CHECK_THAT(error("interceptor.classes=Mine"), Contains("can't be loaded"));
+  CHECK_THAT(error("key.deserializer=com.example.Mine"), Contains("com.example.Mine"));
   CHECK_THAT(error("groop.id=a"), Contains("error: --command-property: 'groop.id' isn't a property"));
+}
+
+TEST_CASE("A key that a JSON object has twice is refused", "[cli]") {
+  const std::string twice = R"({"partitions": [{"topic": "t", "partition": 0, "offset": 1, "offset": -1}]})";
+  CHECK_THAT(std::string(ParsePartitionFile(twice, "f.json", true).status().message()),
+             Contains("the key 'offset' twice"));
+  const std::string apart = R"({"partitions": [{"topic": "t", "partition": 0}, {"topic": "t", "partition": 1}]})";
+  CHECK(ParsePartitionFile(apart, "f.json", false).ok());
 }
 
 }  // namespace

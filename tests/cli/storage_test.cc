@@ -242,5 +242,14 @@ TEST_CASE("info notices a directory of another node", "[cli]") {
   CHECK_THAT(result.out, Contains("belongs to node 1, and node.id is 2"));
 }
 
+TEST_CASE("recover-quorum says which brokers' logs it hasn't compared", "[cli]") {
+  TempDir dir;
+  const std::string config = Properties(dir, "broker,controller");
+  REQUIRE(Storage({"format", "-c", config, "-t", kCluster, "--standalone"}).exit_code == 0);
+  const CommandResult plan = Storage({"recover-quorum", "-c", config, "--other-brokers", "4"});
+  CAPTURE(plan.err);
+  CHECK_THAT(plan.out, Contains("newest records: unknown, at least 0.") && Contains("weren't compared: 4."));
+}
+
 }  // namespace
 }  // namespace quorate::cli

@@ -65,6 +65,25 @@ struct MoveGoal {
   std::function<bool(const ReassignmentDescription&)> includes;
 };
 
+// An interrupted run may have throttled topics that are complete by now, so all topics are checked.
+absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacement& placement, AdminClient& admin,
+                          const Context& context) {
+  const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
+  if (!ongoing.ok()) return ongoing.status();
+  if (!ongoing->empty()) {
+    Warn(context, "the throttles stay, because other reassignments are in progress");
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
+  if (!topics.ok()) return topics.status();
+  std::set<std::string> throttled;
+  for (const TopicDescription& topic : *topics) {
+    if (topic.configs.contains("leader.replication.throttled.replicas")) throttled.insert(topic.name);
+  }
+  for (const auto& [name, target] : targets) throttled.insert(name.topic);
+  return ClearThrottles(admin, placement, throttled);
+}
+
 // Runs one command's moves.
 class ReplicaMover {
  public:
@@ -103,7 +122,7 @@ class ReplicaMover {
     if (status.ok() && !targets_.empty()) {
       if (status = Wait(); absl::IsAborted(status)) return Fail(context_, status.message());
     }
-    if (status.ok() && options_.throttle.has_value()) status = EndThrottles();
+    if (status.ok() && options_.throttle.has_value()) status = EndThrottles(targets_, placement_, admin_, context_);
     return status.ok() ? kExitOk : Fail(context_, status.message(), kResumeHint);
   }
 
@@ -204,24 +223,6 @@ class ReplicaMover {
     return astray;
   }
 
-  // An interrupted run may have throttled topics that are complete by now, so all topics are checked.
-  absl::Status EndThrottles() {
-    const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin_.ListReassignments();
-    if (!ongoing.ok()) return ongoing.status();
-    if (!ongoing->empty()) {
-      Warn(context_, "the throttles stay, because other reassignments are in progress");
-      return absl::OkStatus();
-    }
-    const absl::StatusOr<std::vector<TopicDescription>> topics = admin_.DescribeTopics(std::nullopt);
-    if (!topics.ok()) return topics.status();
-    std::set<std::string> throttled;
-    for (const TopicDescription& topic : *topics) {
-      if (topic.configs.contains("leader.replication.throttled.replicas")) throttled.insert(topic.name);
-    }
-    for (const auto& [name, target] : targets_) throttled.insert(name.topic);
-    return ClearThrottles(admin_, placement_, throttled);
-  }
-
   const MoveGoal goal_;
   const MoveOptions& options_;
   const OutputFormat format_;
@@ -259,8 +260,11 @@ int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& 
   const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return Fail(context, OfRead(ongoing.status()));
   std::vector<PartitionName> moves;
+  ReplicaAssignments targets;
   for (const ReassignmentDescription& one : *ongoing) {
-    if (RemovesBroker(one, NodeId(args.broker))) moves.push_back(one.partition);
+    if (!RemovesBroker(one, NodeId(args.broker))) continue;
+    moves.push_back(one.partition);
+    targets.emplace(one.partition, one.replicas);
   }
   absl::Status status = SetCordon(admin, NodeId(args.broker), false);
   if (status.ok()) status = CancelReassignments(admin, moves);
@@ -270,7 +274,12 @@ int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& 
   } else {
     *context.out << "Cancelled " << moves.size() << " move(s). Broker " << args.broker << " accepts replicas again.\n";
   }
-  return kExitOk;
+  if (moves.empty()) return kExitOk;
+  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin);
+  status = placement.ok() ? EndThrottles(targets, *placement, admin, context) : placement.status();
+  if (status.ok()) return kExitOk;
+  return Fail(context, absl::StrCat("the throttles weren't cleared: ", status.message()),
+              "Delete them with quorate configs --alter");
 }
 
 // Refuses a broker that the cluster doesn't know, or one whose replicas have no source to be copied from.
@@ -385,18 +394,24 @@ int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t facto
 std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>& topics) {
   std::vector<std::string> stranded;
   std::vector<std::string> offline;
+  std::vector<std::string> only_there;
   for (const TopicDescription& topic : topics) {
     for (const PartitionDescription& partition : topic.partitions) {
       if (std::ranges::count(partition.replicas, broker) == 0) continue;
       stranded.push_back(TopicAndIndex({topic.name, partition.partition}));
       if (std::ranges::all_of(partition.isr, [&](NodeId id) { return id == broker; }))
         offline.push_back(stranded.back());
+      if (partition.replicas.size() == 1) only_there.push_back(stranded.back());
     }
   }
   if (stranded.empty()) return "";
+  // CheckDecommission refuses a stopped broker that has the only replica of a partition.
+  const std::string remedy = only_there.empty() ? std::string("To replace them, run")
+                                                : absl::StrCat("It has the only replica of ", ListSome(only_there),
+                                                               ": start it again, or delete these topics. Then run");
   return absl::StrCat("broker ", broker.value(), " strands a replica of ", ListSome(stranded), ". ",
                       offline.empty() ? "" : absl::StrCat("No other replica is in sync for ", ListSome(offline), ". "),
-                      "To replace them, run: quorate brokers decommission ", broker.value());
+                      remedy, ": quorate brokers decommission ", broker.value());
 }
 
 }  // namespace quorate::cli

@@ -11,6 +11,19 @@
 
 namespace quorate::cli {
 
+namespace {
+
+// The bidirectional embedding, override or isolate that `text` begins with, or 0. Each reorders the text after it.
+unsigned LeadingBidiControl(absl::string_view text) {
+  if (text.size() < 3 || text[0] != '\xe2') return 0;
+  const unsigned second = static_cast<unsigned char>(text[1]), third = static_cast<unsigned char>(text[2]);
+  const bool is_control =
+      (second == 0x80 && third >= 0xaa && third <= 0xae) || (second == 0x81 && third >= 0xa6 && third <= 0xa9);
+  return is_control ? 0x2000u | (second & 0x3fu) << 6 | (third & 0x3fu) : 0u;
+}
+
+}  // namespace
+
 std::string ShownText(absl::string_view text) {
   std::string shown;
   for (size_t i = 0; i < text.size(); ++i) {
@@ -25,6 +38,9 @@ std::string ShownText(absl::string_view text) {
       absl::StrAppendFormat(&shown, "\\x%02x", c);
     } else if (second) {
       absl::StrAppendFormat(&shown, "\\x%02x", static_cast<unsigned char>(text[++i]));
+    } else if (const unsigned control = LeadingBidiControl(text.substr(i)); control != 0) {
+      absl::StrAppendFormat(&shown, "\\u%04x", control);
+      i += 2;
     } else {
       shown += text[i];
     }

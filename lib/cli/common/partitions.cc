@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <limits>
+#include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -31,11 +33,21 @@ bool IsNumber(const Json& entry, const char* key, int64_t min, int64_t max) {
 
 // The error has the line, the column and the cause.
 absl::StatusOr<Json> ParseJson(const std::string& text) {
-  constexpr int kDepthMax = 64;  // deeper values are dropped, because copying and printing recurse
-  const auto is_shallow = [](int depth, Json::parse_event_t, const Json&) { return depth < kDepthMax; };
+  constexpr int kDepthMax = 64;               // deeper values are dropped, because copying and printing recurse
+  std::map<int, std::set<std::string>> keys;  // of the open object at each depth
+  std::optional<std::string> repeated;        // the parser would silently keep the last value
+  const auto keeps = [&](int depth, Json::parse_event_t event, const Json& value) {
+    if (depth >= kDepthMax) return false;
+    if (event == Json::parse_event_t::object_start) keys[depth + 1].clear();
+    if (event == Json::parse_event_t::key && !keys[depth].insert(value.get<std::string>()).second)
+      repeated = value.get<std::string>();
+    return true;
+  };
   // The parser reports a position only in its exceptions, which end here.
   try {
-    return Json::parse(DecodeText(text), is_shallow);
+    Json json = Json::parse(DecodeText(text), keeps);
+    if (repeated) return Bad(absl::StrCat("an object has the key '", *repeated, "' twice"));
+    return json;
   } catch (const Json::exception& error) {
     absl::string_view message = error.what();  // "[json.exception.parse_error.101] parse error at line 1, column 2: …"
     message.remove_prefix(std::min(message.find("] ") + 2, message.size()));

@@ -61,6 +61,17 @@ absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin)
   return groups;
 }
 
+// No broker lists the groups of these partitions. The count is 0 for a user who may not describe the topic.
+int CountLeaderlessOffsetsPartitions(AdminClient& admin) {
+  const auto topics = admin.DescribeTopics(std::vector<std::string>{"__consumer_offsets"});
+  if (!topics.ok()) return 0;
+  int count = 0;
+  for (const TopicDescription& topic : *topics) {
+    for (const PartitionDescription& partition : topic.partitions) count += partition.leader == kNoNode ? 1 : 0;
+  }
+  return count;
+}
+
 int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   const absl::StatusOr<std::set<std::string>> states = ParseStates(args.states);
   if (!states.ok()) return Fail(context, states.status());
@@ -83,7 +94,11 @@ int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   } else if (args.state) {
     PrintColumns(*context.out, std::move(rows));
   }
-  return kExitOk;
+  const int leaderless = CountLeaderlessOffsetsPartitions(admin);
+  if (leaderless == 0) return kExitOk;
+  Warn(context, absl::StrCat("groups may be missing: ", leaderless,
+                             " partition(s) of __consumer_offsets have no leader. See quorate health"));
+  return kExitFailure;
 }
 
 // The partitions that a group has committed offsets for or is assigned, with their log end offsets.

@@ -216,8 +216,13 @@ absl::StatusOr<int64_t> FirstOffset(const ConsumerArgs& args) {
                                 "' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long"));
 }
 
-absl::StatusOr<RecordFormat> MakeFormat(const ConsumerArgs& args, const Context& context) {
+absl::StatusOr<RecordFormat> MakeFormat(const ConsumerArgs& args, const std::vector<ClientProperty>& of_client,
+                                        const Context& context) {
   std::vector<ClientProperty> properties;
+  for (const char* key : {"key.deserializer", "value.deserializer"}) {
+    const ClientProperty* property = FindProperty(of_client, key);
+    if (property != nullptr && !property->value.empty()) properties.push_back(*property);
+  }
   for (const std::string& path : args.formatter_files) {
     absl::StatusOr<std::vector<ClientProperty>> read = ReadClientProperties(context.files, path);
     if (!read.ok()) return read.status();
@@ -343,6 +348,12 @@ class StopWatcher {
   std::unique_ptr<Executor> thread_ = ThreadExecutorFactory()->MakeSerial("quorate-signals");
 };
 
+// librdkafka retries these refusals for ever, where the Java client gives up.
+bool IsFatalJoinError(rd_kafka_resp_err_t error) {
+  return error == RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT || error == RD_KAFKA_RESP_ERR_INVALID_GROUP_ID ||
+         error == RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL || error == RD_KAFKA_RESP_ERR_GROUP_MAX_SIZE_REACHED;
+}
+
 // Prints records until the message limit, the timeout, a closed output or a signal. Run returns the exit code.
 class Printer {
  public:
@@ -371,6 +382,11 @@ class Printer {
                                  message->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)) {
         Write();
         return Fail(context_, rd_kafka_message_errstr(message.get()), "It needs READ on the topics, and on its group");
+      }
+      if (message != nullptr && IsFatalJoinError(message->err)) {
+        Write();
+        return Fail(context_, rd_kafka_message_errstr(message.get()),
+                    "Check the consumer's properties against the group's members and the brokers' group.* settings");
       }
       if (message != nullptr && !record) Complain(*message);
       if (record && output_.size() < kOutputBytes && count_ % kRecordsPerGlance != 0) continue;
@@ -425,10 +441,10 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   }
   const absl::StatusOr<int64_t> offset = FirstOffset(args);
   if (!offset.ok()) return Fail(context, offset.status());
-  const absl::StatusOr<RecordFormat> format = MakeFormat(args, context);
-  if (!format.ok()) return Fail(context, format.status());
   const absl::StatusOr<std::vector<ClientProperty>> properties = PropertiesOf(context, args.kafka);
   if (!properties.ok()) return Fail(context, properties.status());
+  const absl::StatusOr<RecordFormat> format = MakeFormat(args, *properties, context);
+  if (!format.ok()) return Fail(context, format.status());
   RecordSelection selection{args.topic, args.include, args.partition, *offset, args.group};
   if (args.timeout_ms) selection.timeout = std::max(kKafkaPatience, absl::Milliseconds(*args.timeout_ms));
   if (absl::Status applied = ApplyProperties(args, *properties, &selection); !applied.ok())

@@ -70,6 +70,10 @@ absl::Status FirstFault(const DevArgs& args, TestCluster& cluster) {
 }
 
 int RunDev(const DevArgs& args, const Context& context) {
+  if (args.directory.starts_with('~')) {
+    return Fail(context, absl::StrCat("--dir ", args.directory, ": '~' isn't expanded"),
+                "Write the full path, or ./~ for a directory of that name");
+  }
   RaiseFileLimit();
   absl::StatusOr<std::unique_ptr<Signals>> signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());

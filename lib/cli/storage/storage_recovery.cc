@@ -89,8 +89,9 @@ void PrintMetadataLoss(const std::vector<Survivor>& survivors, const Context& co
   }
 }
 
-void PrintPartitions(std::ostream& out, absl::string_view what, const std::vector<std::string>& names) {
-  out << what << ": " << names.size();
+void PrintPartitions(std::ostream& out, absl::string_view what, const std::vector<std::string>& names,
+                     bool is_complete) {
+  out << what << ": " << (is_complete ? "" : "unknown, at least ") << names.size();
   const auto shown = absl::MakeConstSpan(names).subspan(0, kLostPartitionsShown);
   if (!names.empty()) out << " (" << absl::StrJoin(shown, ", ") << (shown.size() < names.size() ? ", ...)" : ")");
   out << ".\n";
@@ -101,7 +102,9 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
   const absl::StatusOr<MetadataImagePtr> image = ReadMetadataDirectory(survivors.front().storage);
   if (!image.ok()) return image.status();
   std::set<int32_t> brokers(args.other_brokers.begin(), args.other_brokers.end());
+  std::set<int32_t> uncompared = brokers;
   for (const Survivor& each : survivors) {
+    uncompared.erase(each.options.id.value());
     if (each.options.is_broker && each.stored.log_end.end > Offset(0)) brokers.insert(each.options.id.value());
   }
   const auto survives = [&](const ReplicaList& replicas) {
@@ -124,8 +127,12 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
   std::ostream& out = *context.out;
   out << "Surviving brokers: " << (brokers.empty() ? "none" : absl::StrJoin(brokers, ","))
       << ". Name those of other machines with --other-brokers.\n";
-  PrintPartitions(out, "Partitions that lose all records", lost);
-  PrintPartitions(out, "Partitions that may lose their newest records", behind);
+  PrintPartitions(out, "Partitions that lose all records", lost, true);
+  PrintPartitions(out, "Partitions that may lose their newest records", behind, uncompared.empty());
+  if (!uncompared.empty()) {
+    out << "The logs of these brokers weren't compared: " << absl::StrJoin(uncompared, ",")
+        << ". If one has newer metadata, replicas that count as in sync here may lack acknowledged records.\n";
+  }
   out << "Partitions with a surviving replica that was in sync at "
       << AppendTimeText(survivors.front().stored.last_append) << ": " << intact << ".\n";
   return absl::OkStatus();
