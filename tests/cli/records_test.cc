@@ -231,7 +231,6 @@ TEST_CASE("console-consumer refuses the properties that it can't honour", "[cli]
   CHECK_THAT(error("auto.offset.reset=none"), Contains("needs --group or --offset"));
   CHECK_THAT(error("auto.offset.reset=by_duration:P1D"), Contains("isn't allowed"));
   CHECK_THAT(error("interceptor.classes=Mine"), Contains("can't be loaded"));
-  CHECK_THAT(error("key.deserializer=com.example.Mine"), Contains("com.example.Mine"));
   CHECK_THAT(error("groop.id=a"), Contains("error: --command-property: 'groop.id' isn't a property"));
 }
 

@@ -221,7 +221,9 @@ absl::StatusOr<RecordFormat> MakeFormat(const ConsumerArgs& args, const std::vec
   std::vector<ClientProperty> properties;
   for (const char* key : {"key.deserializer", "value.deserializer"}) {
     const ClientProperty* property = FindProperty(of_client, key);
-    if (property != nullptr && !property->value.empty()) properties.push_back(*property);
+    if (property == nullptr || property->value.empty()) continue;
+    // Kafka's tool ignores these too, so an application's file can be reused.
+    Warn(context, absl::StrCat(key, " has no effect among the client's properties; pass it with --formatter-property"));
   }
   for (const std::string& path : args.formatter_files) {
     absl::StatusOr<std::vector<ClientProperty>> read = ReadClientProperties(context.files, path);
