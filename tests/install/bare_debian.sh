@@ -92,6 +92,7 @@ case ${1:-} in
     mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' | sed -n 1p)
     debootstrap --variant=minbase bookworm "$root" "$mirror" >/dev/null
     cp -r /etc/apt/apt.conf.d "$root/etc/apt/"
+    echo "127.0.0.1 localhost" >>"$root/etc/hosts"  # as Docker and the installer do
     mkdir "$root/check"
     cp -r "$packages"/*.deb "$top/cmake/packaging/Dockerfile" "$top/examples" "${BASH_SOURCE[0]}" "$root/check/"
     # inside [UNSHARE_FLAG] STEP: the step's processes and mounts end with it.
