@@ -67,9 +67,10 @@ inline constexpr int16_t kMetadataVersionMax = 25;
 //   3: eligible leader replicas, recovery from the longest log, replicas that are being added
 //   4: transactions
 //   5: ACLs, SCRAM users and client quotas
+//   6: busy partitions are written straight to their segments
 inline constexpr absl::string_view kQuorateVersionFeature = "quorate.version";
 inline constexpr int16_t kQuorateVersionMin = 0;
-inline constexpr int16_t kQuorateVersionMax = 5;
+inline constexpr int16_t kQuorateVersionMax = 6;
 // The first level whose records, messages and disk formats release 0.2 can't read.
 inline constexpr int16_t kQuorateVersionElr = 3;
 inline constexpr int16_t kQuorateVersionTransactions = 4;

@@ -68,7 +68,7 @@ constexpr Key kBrokerRows[] = {
     Int("quorate.quorum.apply.stall.ms", "30000", Bounds{0, kHour},
         "A leader hands over when applying one part of the log takes this long; 0: never."),
 
-    Int("quorate.version.max", "5", Bounds{kQuorateVersionMin, kQuorateVersionMax},
+    Int("quorate.version.max", "6", Bounds{kQuorateVersionMin, kQuorateVersionMax},
         "As active controller, this node raises the feature quorate.version no further."),
 
     // ---- Data ----
@@ -92,6 +92,8 @@ constexpr Key kBrokerRows[] = {
          "The largest size of the journal that all partitions of a directory share."),
     Long("quorate.data.journal.retention.ms", "3600000", AtLeast(10000),
          "How long the journal's files keep a copy of a record, which may have been deleted since."),
+    Int("quorate.data.direct.bytes", "49152", AtLeast(0),
+        "A busy partition with this many bytes per flush is written straight to its segments; 0: never."),
     Long("quorate.data.tail.bytes", "67108864", AtLeast(0),
          "The newest records, kept in memory for consumers and followers."),
     Long("quorate.data.reserve.bytes", "268435456", AtLeast(0),

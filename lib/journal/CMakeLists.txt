@@ -2,10 +2,11 @@
 quorate_room(journal
   SOURCES disk_journal.cc free_space.cc names.cc routing_journal.cc
           catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc
-          catalog/partition_log.cc
+          catalog/extent.cc catalog/partition_log.cc
           compaction/batch_cleaner.cc compaction/compaction_pass.cc compaction/compactor.cc
           import/log_copy.cc
           segments/bad_blocks.cc segments/damage_tracker.cc segments/log_reader.cc segments/log_segment.cc
+          segments/direct_writer.cc
           segments/log_writer.cc segments/partition_directories.cc segments/repairer.cc segments/scrubber.cc
           segments/segment_scanner.cc segments/settler.cc segments/settler_round.cc
           wal/frame_codec.cc wal/frame_scanner.cc wal/group_writer.cc wal/journal_purger.cc wal/journal_segments.cc

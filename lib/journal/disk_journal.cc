@@ -196,6 +196,11 @@ void DiskJournal::WriteBrokerEpoch(int64_t broker_epoch, Done done) {
   queue_.PushChange(PartitionKey(), std::move(change), std::move(done));
 }
 
+void DiskJournal::SetQuorateVersion(int16_t level) {
+  quorate_version_ = level;
+  loop_.SetQuorateVersion(level);
+}
+
 void DiskJournal::Flush(Done done) { queue_.PushChange(PartitionKey(), std::nullopt, std::move(done)); }
 
 template <typename Callback, typename Work>
@@ -264,7 +269,18 @@ void DiskJournal::Settle(absl::Duration limit, Done done) {
     // This flushes all acknowledged writes, and no more follow, so the directory is complete again.
     WriteBrokerEpoch(broker_epoch_, [](const absl::Status& /*status*/) {});
   }
-  settler_->SettleAll(limit, std::move(done));
+  SettleAll(limit, std::move(done), /*is_last=*/true);
+}
+
+void DiskJournal::SettleAll(absl::Duration limit, Done done, bool is_last) {
+  if (!loop_.may_write_directly()) return settler_->SettleAll(limit, std::move(done), is_last);
+  Task settle = [this, limit, is_last, done = std::move(done)]() mutable {
+    if (queue_.RunUnlessStopping([&] { settler_->SettleAll(limit, std::move(done), is_last); })) return;
+    // NOLINTNEXTLINE(bugprone-use-after-move): it wasn't posted
+    Flush([done = std::move(done)](const absl::Status& /*status*/) mutable { std::move(done)(ClosingError()); });
+  };
+  // NOLINTNEXTLINE(bugprone-use-after-move): it wasn't posted
+  if (!queue_.RunUnlessStopping([&] { loop_.StopDirectWrites(std::move(settle)); })) std::move(settle)();
 }
 
 // ---- Strays ----
@@ -284,7 +300,7 @@ void DiskJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
       std::move(done)(removed.ok() ? status : removed);
     });
   };
-  settler_->SettleAll(kSettleMax, std::move(settled), /*is_last=*/false);
+  SettleAll(kSettleMax, std::move(settled), /*is_last=*/false);
 }
 
 absl::Status DiskJournal::MoveAside(const PartitionKey& key) {
@@ -292,7 +308,8 @@ absl::Status DiskJournal::MoveAside(const PartitionKey& key) {
   const std::optional<std::string> topic = catalog_.With([&](const Catalog& catalog) -> std::optional<std::string> {
     const PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return std::nullopt;
-    settled = log->OldestPosition() == UINT64_MAX && !log->queued && log->pass == 0;
+    settled =
+        log->OldestPosition() == UINT64_MAX && !log->queued && log->pass == 0 && !log->direct && !log->wants_direct;
     return log->topic;
   });
   if (!topic.has_value()) return absl::OkStatus();

@@ -53,7 +53,7 @@ class DiskJournal final : public Journal {
   void Reset(PartitionKey key, Offset offset, Done done) override;
   void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) override;
   void SetBrokerEpoch(int64_t broker_epoch, Done done) override;
-  void SetQuorateVersion(int16_t level) override { quorate_version_ = level; }
+  void SetQuorateVersion(int16_t level) override;
   void Flush(Done done) override;
   void RaiseWatermark(PartitionKey key, Offset high_watermark) override;
   void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override;
@@ -96,6 +96,8 @@ class DiskJournal final : public Journal {
   // OK unless the writer is offline or stuck. That also stops the partitions that may use the reserve.
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
+  // As Settler::SettleAll, with the partitions that are written directly.
+  void SettleAll(absl::Duration limit, Done done, bool is_last);
 
   // Calls `done` with the result of `work` on the thread `quorate-read`.
   template <typename Callback, typename Work>

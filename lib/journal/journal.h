@@ -1,8 +1,9 @@
 // File: journal/journal.h
 //
 // The bytes of all partitions of one data directory. An append is on disk when the journal's next flush has returned,
-// however many partitions are in it; later the batches settle into segments in Kafka's format. The journal stores
-// bytes, offsets and epochs. Leadership, the ISR and the checks of producers are up to the `partition` module.
+// however many partitions are in it; later the batches settle into segments in Kafka's format. A busy partition's
+// batches go straight to its segments. The journal stores bytes, offsets and epochs. Leadership, the ISR and the checks
+// of producers are up to the `partition` module.
 //
 //   auto journal = Journal::Open(options);                    // recovers after a crash
 //   for (const KnownPartition& known : (*journal)->Partitions()) …
@@ -164,6 +165,8 @@ enum class FlushMode {
 // From this level of quorate.version on, no node returns to release 0.2, which reads no damage frames and uses only
 // one directory.
 inline constexpr int16_t kQuorateVersionJournal = 3;
+// From this level on, the journal may hold extent frames.
+inline constexpr int16_t kQuorateVersionDirectWrites = 6;
 
 struct JournalOptions {
   std::string path;          // the data directory; must exist
@@ -184,9 +187,11 @@ struct JournalOptions {
   // quorate.data.reserve.bytes: records are refused when only this much is free on the file system; 0: never.
   uint64_t reserve_bytes = 256u << 20;
   uint64_t compaction_bytes = 64u << 20;  // memory for the keys of one compaction pass
-  size_t open_files = 512;                // partitions' files: half for readers, half for the settler
+  size_t open_files = 512;                // partitions' files: half for readers, half for writers
   // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments; 0: it doesn't run.
   uint64_t scrub_bytes_per_second = 8u << 20;
+  // quorate.data.direct.bytes: a busy partition with this many bytes per group bypasses the journal; 0: none does.
+  uint64_t direct_bytes = 0;
   absl::Duration settle_age = absl::Seconds(10);
   // quorate.data.journal.retention.ms: the journal's files are replaced when they have held a batch for so long.
   absl::Duration journal_retention = absl::InfiniteDuration();

@@ -28,6 +28,8 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   journal.journal_bytes = options.broker.journal_bytes;
   journal.journal_retention =
       absl::Milliseconds(config::BrokerNumber(config::FileValues(options), "quorate.data.journal.retention.ms"));
+  journal.direct_bytes =
+      static_cast<uint64_t>(config::BrokerNumber(config::FileValues(options), "quorate.data.direct.bytes"));
   journal.shrink_after = absl::Minutes(1);
   journal.scrub_bytes_per_second = options.broker.scrub_bytes_per_second;
   journal.tail_bytes = options.broker.tail_bytes / count;

@@ -80,7 +80,7 @@ void CrashRun::LiveAndDie() {
   if (started.ok()) {
     disk_.DisarmCrash();
     Check();
-    const uint64_t calls = 1 + Below(Below(2) == 0 ? 400 : 40);
+    const uint64_t calls = 1 + Below(Below(2) == 0 ? 400 : options_.direct ? 1000 : 40);
     if (Below(6) == 0) {
       disk_.FailCall(calls);
     } else {
@@ -163,6 +163,12 @@ absl::Status CrashRun::Start() {
   options.open_files = 12;
   options.settle_age = absl::Seconds(2);
   options.journal_retention = absl::Seconds(10);
+  if (options_.direct) {
+    constexpr uint64_t kThresholds[] = {1, 1, 1, 100, 500, 0};
+    options.quorate_version = kQuorateVersionDirectWrites;
+    options.direct_bytes = kThresholds[Below(std::size(kThresholds))];
+    options.open_files = 24;  // three streams
+  }
   options.files = &files_;
   options.executors = &executors_;
   options.clock = &clock_;
@@ -183,8 +189,8 @@ void CrashRun::Stop() {
   journal_.reset();
 }
 
-Journal::Done CrashRun::Answered(bool is_append) {
-  const bool certain = !is_append || options_.flush == FlushMode::kJournal || options_.process_dies_only;
+Journal::Done CrashRun::Answered(bool may_be_unflushed) {
+  const bool certain = !may_be_unflushed || options_.flush == FlushMode::kJournal || options_.process_dies_only;
   return [this, certain, version = versions_.size() - 1](const absl::Status& status) {
     if (!status.ok()) return;
     ++answers_;
@@ -271,7 +277,7 @@ void CrashRun::Append() {
       appends.push_back(std::move(append));
     }
   }
-  if (!appends.empty()) journal_->Append(std::move(appends), Answered(/*is_append=*/true));
+  if (!appends.empty()) journal_->Append(std::move(appends), Answered(/*may_be_unflushed=*/true));
 }
 
 void CrashRun::Change(const PartitionKey& key) {
@@ -302,7 +308,7 @@ void CrashRun::Change(const PartitionKey& key) {
       next.snapshots.erase(next.snapshots.lower_bound(next.end), next.snapshots.end());
       next.snapshots[next.end] = snapshot;
       next.newest_snapshot_kept = true;
-      return journal_->SaveProducerSnapshot(key, Offset(next.end), snapshot, Answered());
+      return journal_->SaveProducerSnapshot(key, Offset(next.end), snapshot, Answered(/*may_be_unflushed=*/true));
     }
     default:
       journal_->RaiseWatermark(key, Offset(inside));

@@ -27,6 +27,7 @@ class CrashRun {
     FlushMode flush = FlushMode::kJournal;
     bool process_dies_only = false;  // the machine goes on: nothing that was written is lost
     bool corruption = false;         // at the end a bit flips somewhere
+    bool direct = false;             // busy partitions are written straight to their segments
   };
   CrashRun(uint64_t seed, Options options);
   ~CrashRun();
@@ -54,7 +55,7 @@ class CrashRun {
   void Advance();
   void ReadSomething();
   // Versions that are on their way become certain when this is called with OK.
-  [[nodiscard]] Journal::Done Answered(bool is_append = false);
+  [[nodiscard]] Journal::Done Answered(bool may_be_unflushed = false);
   ModelState& Next();  // one version more, to be changed
 
   // ---- What rots ----

@@ -36,6 +36,15 @@ TEST_CASE("Without a flush, a power failure leaves a beginning", "[journal]") {
   RunAll(Seeds(20), {.flush = FlushMode::kNone});
 }
 
+TEST_CASE("Direct writes keep the promises of the journal", "[journal]") {
+  SECTION("crashes") { RunAll(Seeds(20), {.direct = true}); }
+  SECTION("no flush, the process dies") {
+    RunAll(Seeds(6), {.flush = FlushMode::kNone, .process_dies_only = true, .direct = true});
+  }
+  SECTION("no flush, the power fails") { RunAll(Seeds(12), {.flush = FlushMode::kNone, .direct = true}); }
+  SECTION("a bit flips") { RunAll(Seeds(20), {.crashes = 3, .corruption = true, .direct = true}); }
+}
+
 TEST_CASE("A bit that flips is reported, or it hits what was never answered", "[journal]") {
   RunAll(Seeds(60), {.crashes = 3, .corruption = true});
 }

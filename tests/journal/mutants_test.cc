@@ -24,6 +24,8 @@ uint64_t FindBreak(uint64_t seeds, const CrashRun::Options& options) {
 TEST_CASE("The crash runs find seeded bugs", "[journal]") {
   const CrashRun::Options crashes;
   const CrashRun::Options lazy{.flush = FlushMode::kNone};
+  const CrashRun::Options direct{.direct = true};
+  const CrashRun::Options lazy_direct{.flush = FlushMode::kNone, .direct = true};
   struct Mutant {
     const char* id;
     const char* what;
@@ -40,6 +42,10 @@ TEST_CASE("The crash runs find seeded bugs", "[journal]") {
       {"J-own-mark", "a frame says of its own group that it is durable", crashes},
       {"J-watermark", "the high watermark stays above the end of a truncated log", crashes},
       {"J-one-catalog", "the journal's room is used again while the older catalog needs it", crashes},
+      {"J-extent-sync", "an extent counts without a sync of its segment", direct},
+      {"J-extent-name", "an extent counts without a sync of its segment's name", direct},
+      {"J-extent-removal", "a replayed removal deletes the directory of the recreated partition", direct},
+      {"J-extent-torn", "recovery trusts an unsynced extent", lazy_direct},
   };
   for (const Mutant& mutant : mutants) {
     const testing::OneMutant switched_on(mutant.id);

@@ -6,6 +6,7 @@
 #include "base/little_endian.h"
 #include "base/simulation.h"
 #include "journal/catalog/damaged_ranges.h"
+#include "journal/catalog/extent.h"
 #include "wire/record_batch.h"
 
 namespace quorate::journal {
@@ -34,6 +35,27 @@ void Catalog::ApplyBatches(const FrameHeader& frame, const BatchesSummary& batch
   log->Append(batches, frame.position + FrameHeader::kBytes, frame.high_watermark);
   unsettled_bytes += batches.bytes;
   Queue(frame.key, log, frame.position);
+}
+
+void Catalog::ApplyExtent(const FrameHeader& frame, const Extent& extent) {
+  ++appends;
+  PartitionLog* log = FindFor(frame);
+  if (log == nullptr) return;
+  unsettled_bytes -= log->RunBytes();
+  log->Extend(extent, frame.high_watermark);
+  if (extent.segments.size() > 1) Queue(frame.key, log, frame.position);  // the settler notes the closed segments
+}
+
+void Catalog::ReplayExtent(const FrameHeader& frame, const Extent& extent) {
+  ApplyExtent(frame, extent);
+  PartitionLog* log = FindFor(frame);
+  if (log == nullptr) return;
+  log->sweep = true;  // a crash may have left batches without an extent
+  if (!extent.is_first) return;
+  // The earlier directories of this name were deleted before the grant. The present one has the only copy.
+  std::erase_if(removals, [&](const Removal& removal) {
+    return removal.key.partition == frame.key.partition && removal.topic == log->topic;
+  });
 }
 
 void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
@@ -85,6 +107,10 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
       break;
   }
   if (log->generation != generation) log->generation = ++generations_;
+  // The settler may have granted the directory since the frame was staged, and hasn't swept it for this change.
+  const bool cuts = change.type == Change::Type::kTruncate || change.type == Change::Type::kReset ||
+                    change.type == Change::Type::kImport;
+  if (cuts && log->direct) log->settled_before = false;
   unsettled_bytes -= bytes_before - log->RunBytes();
   if (log->sweep) Queue(frame.key, log, frame.position);
 }
@@ -116,6 +142,11 @@ bool Catalog::Replay(const FrameHeader& frame, absl::string_view body) {
       if (!batches.has_value()) return false;
       ApplyBatches(frame, *batches);
       return true;
+    }
+    case FrameKind::kExtent: {
+      const std::optional<Extent> extent = DecodeExtent(body);
+      if (extent.has_value()) ReplayExtent(frame, *extent);
+      return extent.has_value();
     }
     case FrameKind::kChange: {
       const std::optional<Change> change = DecodeChange(body);

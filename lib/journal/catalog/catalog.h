@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -49,6 +50,7 @@ class Catalog {
 
   // Each applies the frame at `position`, unless the partition's entry already includes it.
   void ApplyBatches(const FrameHeader& frame, const BatchesSummary& batches);
+  void ApplyExtent(const FrameHeader& frame, const Extent& extent);
   void ApplyChange(const FrameHeader& frame, const Change& change);
   void ApplySnapshot(const FrameHeader& frame, Offset offset, uint32_t snapshot_bytes);
   void ApplyWatermark(uint64_t position, const Watermark& watermark);
@@ -64,15 +66,17 @@ class Catalog {
   [[nodiscard]] uint64_t OldestNeeded() const;
 
   std::map<PartitionKey, PartitionLog> partitions;
-  std::vector<Removal> removals;    // oldest first
-  std::deque<Unsettled> unsettled;  // oldest first
+  std::vector<Removal> removals;           // oldest first
+  std::deque<Unsettled> unsettled;         // oldest first
+  std::set<PartitionKey> direct_requests;  // the settler visits these first
   std::optional<int64_t> broker_epoch;
   uint64_t applied = 0;          // frames below this position have had their effect
-  uint64_t appends = 0;          // frames with batches, since the start
+  uint64_t appends = 0;          // frames with batches or extents, since the start
   uint64_t unsettled_bytes = 0;  // of batches in the journal that no segment has yet
 
  private:
   PartitionLog* FindFor(const FrameHeader& frame);
+  void ReplayExtent(const FrameHeader& frame, const Extent& extent);
   void ReplayDamage(const FrameHeader& frame, absl::string_view text);
 
   uint64_t generations_ = 0;  // the last that was given to a partition

@@ -88,7 +88,7 @@ void AppendPartition(const PartitionKey& key, const PartitionLog& log, uint64_t 
   AppendLittleEndian(log.high_watermark.value(), out);
   AppendLittleEndian(log.end.value(), out);
   AppendLittleEndian(log.cleaned_to.value(), out);
-  const int flags = (log.sweep ? kSweepFlag : 0) | (log.epochs_fell ? kEpochsFellFlag : 0);
+  const int flags = (log.sweep || log.direct ? kSweepFlag : 0) | (log.epochs_fell ? kEpochsFellFlag : 0);
   AppendLittleEndian(static_cast<uint8_t>(flags), out);
   const std::string damage = EncodeDamage(log.damaged, log.damage).substr(0, kDamageBytesMax);
   AppendLittleEndian(static_cast<uint16_t>(damage.size()), out);

@@ -6,6 +6,7 @@
 #include "base/invariant.h"
 #include "base/simulation.h"
 #include "journal/catalog/damaged_ranges.h"
+#include "journal/catalog/extent.h"
 
 namespace quorate::journal {
 namespace {
@@ -50,6 +51,28 @@ void PartitionLog::Append(const BatchesSummary& batches, uint64_t position, Offs
   QUORATE_INVARIANT(runs.empty() || position > runs.back().position, "position=", position,
                     " after=", runs.back().position);
   runs.push_back(Run{position, batches.bytes, batches.first, batches.last, batches.newest_ms});
+  for (const EpochStart& epoch : batches.epochs) StartEpoch(epoch.epoch, epoch.start);
+  end = batches.last + 1;
+  RaiseWatermark(watermark);
+  CheckInvariants(*this);
+}
+
+void PartitionLog::Extend(const Extent& extent, Offset watermark) {
+  const BatchesSummary& batches = extent.batches;
+  QUORATE_INVARIANT(batches.first >= end || !damage.empty(), "first=", batches.first.value(), " end=", end.value());
+  if (batches.first < end) {  // as in Append
+    RemoveRange({batches.first, end}, &damaged);
+    high_watermark = std::min(high_watermark, batches.first);
+  }
+  if (extent.is_first) {
+    runs.clear();
+    segments.clear();
+  } else if (QUORATE_INVARIANT(runs.empty() && !segments.empty() && segments.back().base == extent.segments[0].base,
+                               "runs=", runs.size(), " file=", extent.segments[0].base.value())) {
+    segments.pop_back();
+  }
+  segments.insert(segments.end(), extent.segments.begin(), extent.segments.end());
+  roll = false;
   for (const EpochStart& epoch : batches.epochs) StartEpoch(epoch.epoch, epoch.start);
   end = batches.last + 1;
   RaiseWatermark(watermark);

@@ -50,6 +50,8 @@ struct BatchesSummary {
   int64_t newest_ms = -1;          // the largest timestamp; -1: there is none
 };
 
+struct Extent;  // extent.h
+
 struct PartitionLog {
   std::string topic;
   uint64_t as_of = 0;  // frames below this position have had their effect
@@ -76,9 +78,12 @@ struct PartitionLog {
   bool queued = false;          // waits for the settler
   bool unusable = false;        // its last visit failed on its directory (UnusableDirectories)
   uint64_t pass = 0;            // the number of the compaction or repair in flight; a truncation ends it
+  bool wants_direct = false;    // the DirectWriter waits for the settler's grant
+  bool direct = false;          // the DirectWriter owns the active segment, those after it, and the runs
 
   // ---- Changes ----
   void Append(const BatchesSummary& batches, uint64_t position, Offset watermark);
+  void Extend(const Extent& extent, Offset watermark);
   void RaiseWatermark(Offset watermark);
   void StartEpoch(Epoch epoch, Offset first);
   void AdvanceLogStart(Offset offset);

@@ -119,7 +119,7 @@ void Compactor::CloseLastSegment(const PartitionKey& key) {
   const uint64_t catalogs = hooks_.catalogs_written();
   catalog_->With([&](Catalog& catalog) {
     PartitionLog* log = catalog.Find(key);
-    if (log == nullptr || log->segments.empty() || IsLastSegmentClosed(*log)) return;
+    if (log == nullptr || log->direct || log->segments.empty() || IsLastSegmentClosed(*log)) return;
     if (log->SegmentEnd(log->segments.size() - 1) <= log->cleaned_to) return;
     log->roll = true;
     log->segments.back().complete_at = catalogs;

@@ -185,10 +185,10 @@ absl::Status LogWriter::FlushLog() {
     const uint64_t from = end - buffered_;
     if (absl::Status status = file_->WriteAt(from, parts_); !status.ok()) return status;
     // Wait for the previous part, so that at most two are in flight: the journal's flushes share the disk with them.
-    if (from > written_out_) {
+    if (options_.starts_write_out && from > written_out_) {
       if (absl::Status status = file_->StartWriteOut(written_out_, from - written_out_); !status.ok()) return status;
     }
-    if (buffered_ >= kWriteBytes) {
+    if (options_.starts_write_out && buffered_ >= kWriteBytes) {
       if (absl::Status status = file_->StartWriteOut(from, buffered_); !status.ok()) return status;
     }
     written_out_ = from;
@@ -257,6 +257,15 @@ void LogWriter::RemoveAll() {
       options_.files->Remove(PathOf(suffix)).IgnoreError();
     }
   }
+}
+
+void LogWriter::CloseOtherFiles() {
+  std::erase_if(written_, [this](const std::unique_ptr<File>& file) { return file.get() != file_; });
+}
+
+void LogWriter::SetLimits(const SegmentLimits& limits, int64_t now_ms) {
+  options_.limits = limits;
+  options_.now_ms = now_ms;
 }
 
 absl::Status LogWriter::SyncFiles() {

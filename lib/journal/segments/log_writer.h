@@ -27,9 +27,10 @@ class LogWriter {
     FileSystem* files = nullptr;
     std::string directory;  // of the partition; exists
     SegmentLimits limits;
-    int64_t now_ms = 0;  // for batches without timestamps
-    bool roll = false;   // the first batch rolls a new segment
-    uint64_t pass = 0;   // of a compaction, whose segments get temporary names
+    int64_t now_ms = 0;            // for batches without timestamps
+    bool roll = false;             // the first batch rolls a new segment
+    uint64_t pass = 0;             // of a compaction, whose segments get temporary names
+    bool starts_write_out = true;  // false: the caller does
   };
   // `log`: the partition's segments; the last one is continued.
   LogWriter(Options options, std::vector<LogSegment> log);
@@ -38,6 +39,10 @@ class LogWriter {
   absl::Status BeginSegment(Offset base);
   // Appends whole batches.
   absl::Status Append(std::string batches);
+  // Appends one batch, whose bytes must stay where they are until FlushLog.
+  absl::Status Add(const wire::Batch& batch);
+  // Writes the buffered batches, but not their index entries.
+  absl::Status FlushLog();
   // Stores the corrupt bytes of the batches from `first` on. They get their own segment, so that a read there reports
   // the damage and other reads aren't affected.
   absl::Status AppendDamaged(Offset first, const std::string& bytes);
@@ -54,7 +59,11 @@ class LogWriter {
   absl::Status SyncFiles();  // without the directory
   // Checks for write errors that SyncAll doesn't report.
   absl::Status CheckWritten();
+  // Closes all files but the active segment's. No later sync covers them.
+  void CloseOtherFiles();
+  void SetLimits(const SegmentLimits& limits, int64_t now_ms);
 
+  [[nodiscard]] File* active_file() const { return file_; }  // null before the first batch
   [[nodiscard]] const std::vector<LogSegment>& segments() const { return log_; }
   [[nodiscard]] bool rolls() const { return roll_; }  // the next batch rolls a new segment
   // The last segment was missing or too short to be continued, so a new one was rolled.
@@ -62,10 +71,8 @@ class LogWriter {
   [[nodiscard]] size_t files_written() const { return written_.size(); }
 
  private:
-  absl::Status Add(const wire::Batch& batch);
   [[nodiscard]] bool MustRoll(const wire::Batch& batch) const;
   absl::Status ContinueSegment();  // or sets roll_
-  absl::Status FlushLog();
   absl::Status FlushIndexes();
   absl::Status FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries);
   void AddIndexEntry(const wire::BatchHeader& header);
@@ -73,7 +80,7 @@ class LogWriter {
   absl::StatusOr<File*> OpenIndex(absl::string_view suffix, size_t entry_bytes, uint64_t* size);
   [[nodiscard]] std::string PathOf(absl::string_view suffix) const;
 
-  const Options options_;
+  Options options_;
   std::vector<LogSegment> log_;
   bool roll_;
   bool lost_last_segment_ = false;

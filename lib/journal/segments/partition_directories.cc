@@ -25,6 +25,8 @@ bool IsNamed(const PartitionLog& log, const std::string& name) {
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
     const std::optional<Offset> base = ParseOffsetFileName(name, suffix);
     if (!base.has_value()) continue;
+    // The DirectWriter may roll a segment at any time.
+    if (log.direct && (log.segments.empty() || *base > log.segments.back().base)) return true;
     return std::any_of(log.segments.begin(), log.segments.end(),
                        [&](const LogSegment& segment) { return segment.base == *base; });
   }

@@ -235,7 +235,9 @@ absl::Status Repairer::Begin(const Call& call) {
     }
     is_in_journal = log->segments.empty() || from >= log->SegmentEnd(log->segments.size() - 1);
     if (is_in_journal) return RepairLater("the damaged batches haven't settled yet");
-    if (log->pass != 0 || parts_.settler->IsSettling(call.key)) return RepairLater("the segments are being written");
+    if (log->pass != 0 || log->direct || parts_.settler->IsSettling(call.key)) {
+      return RepairLater("the segments are being written");
+    }
     bounds = log->BoundsAt(from);
     topic = log->topic;
     is_last = bounds.segment.base == log->segments.back().base;

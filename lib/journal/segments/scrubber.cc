@@ -242,6 +242,7 @@ void Scrubber::RebuildIndexes() {
     const PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr || log->generation != segment_->generation) return false;
     const LogSegment now = log->BoundsAt(scanned.base).segment;
+    if (log->direct && now.base == log->segments.back().base) return false;
     return now.bytes == scanned.bytes && now.pass == 0;
   });
   if (!is_unchanged || parts_.settler->IsSettling(*key_)) return;

@@ -163,15 +163,14 @@ constexpr double kRateMemory = 0.95;  // the weight that earlier steps keep, at 
 constexpr uint64_t kCatalogsPerGrowth = 8;
 constexpr int kCatalogsKept = 2;
 
-// Whether the error concerns a name or a resource rather than the disk's health. The batches are safe in the journal.
+}  // namespace
+
 bool IsWorthRetrying(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return ReasonOf(error) == Reason::kDiskFull || IsMissingFile(error) || number == EACCES || number == EPERM ||
          number == EEXIST || number == EISDIR || number == ENOTEMPTY || number == EBUSY || number == EMLINK ||
          number == ELOOP || number == ENOMEM;
 }
-
-}  // namespace
 
 Settler::Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, LogReader* reader,
                  DamageTracker* damage, Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs)
@@ -189,6 +188,11 @@ void Settler::Wake() {
   if (stopping_) return;
   // A busy journal fills within one tick.
   if (awake_.exchange(true) && !(waits_for_tick_ && IsFilling() && waits_for_tick_.exchange(false))) return;
+  executor_->Post([this] { Step(); });
+}
+
+void Settler::WakeNow() {
+  if (stopping_ || (awake_.exchange(true) && !waits_for_tick_.exchange(false))) return;
   executor_->Post([this] { Step(); });
 }
 
@@ -266,11 +270,14 @@ void Settler::Step() {
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
   if (!idle || !unusable_.empty()) {
     waits_for_tick_ = true;
-    return Schedule(kTick);
+    // A request that came during this step didn't wake the settler.
+    const bool is_asked = catalog_->With([](const Catalog& catalog) { return !catalog.direct_requests.empty(); });
+    return Schedule(is_asked ? kShortTick : kTick);
   }
   awake_ = false;
   // Data that arrived between the check above and clearing the flag didn't wake the settler.
-  const bool missed = catalog_->With([](const Catalog& catalog) { return !catalog.unsettled.empty(); });
+  const bool missed = catalog_->With(
+      [](const Catalog& catalog) { return !catalog.unsettled.empty() || !catalog.direct_requests.empty(); });
   if (missed || save_catalogs_) Wake();
 }
 
@@ -350,11 +357,21 @@ absl::Status Settler::Work() {
 
 std::optional<PartitionKey> Settler::NextPartition() {
   return catalog_->With([&](Catalog& catalog) -> std::optional<PartitionKey> {
-    while (!catalog.unsettled.empty()) {
-      const Catalog::Unsettled first = catalog.unsettled.front();
+    while (!catalog.direct_requests.empty()) {
+      const PartitionKey key = catalog.direct_requests.extract(catalog.direct_requests.begin()).value();
+      const PartitionLog* log = catalog.Find(key);
+      if (log != nullptr && log->wants_direct && !log->unusable && !round_.Has(key)) return key;
+    }
+    for (auto next = catalog.unsettled.begin(); next != catalog.unsettled.end();) {
+      const Catalog::Unsettled first = *next;
       PartitionLog* log = catalog.Find(first.key);
       if (log != nullptr && !IsDue(catalog, first.position)) return std::nullopt;
-      catalog.unsettled.pop_front();
+      // Such a partition keeps its place until its stream has caught up or stopped.
+      if (log != nullptr && log->direct && (!log->runs.empty() || !log->settled_before)) {
+        ++next;
+        continue;
+      }
+      next = catalog.unsettled.erase(next);
       if (log == nullptr) continue;
       log->queued = false;
       return first.key;

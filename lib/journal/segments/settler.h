@@ -33,6 +33,9 @@
 
 namespace quorate::journal {
 
+// Whether the error concerns a name or a resource rather than the disk's health. The batches are safe in the journal.
+bool IsWorthRetrying(const absl::Status& error);
+
 // The partitions that can't settle because of their own directory, for example its permissions. Such a partition leaves
 // the settler's queue and is tried again with backoff. Its batches stay in the journal. It takes no new ones, so that
 // it pins no further segments of the journal.
@@ -86,7 +89,8 @@ class Settler {
 
   // Signals that the journal has new data. Cheap; the settler sleeps while there is none.
   void Wake();
-  void Stop();  // no further step begins
+  void WakeNow();  // for Catalog::direct_requests
+  void Stop();     // no further step begins
   void SetSegmentLimits(const PartitionKey& key, const SegmentLimits& limits) { limits_.Set(key, limits); }
   [[nodiscard]] SegmentLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
   // On the executor's thread: the number of catalogs that this incarnation has written, and a request for two new ones.

@@ -17,6 +17,8 @@ namespace {
 
 // A visit settles at least a journal segment's size divided by this, if the partition has that much.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
+// A shared visit counts as this much, so that a step of such visits ends.
+constexpr uint64_t kSharedVisitBytes = 256u << 10;
 
 // Whether the error concerns a single path, so that other paths may still work.
 bool IsAboutOnePath(const absl::Status& error) {
@@ -68,6 +70,10 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   };
   std::optional<PartitionLog> log = copy_log();
   if (!log.has_value()) return absl::OkStatus();
+  if (log->direct && !log->settled_before) {  // the directory can be checked only when the stream has stopped
+    Requeue(key);
+    return absl::OkStatus();
+  }
   current_ = key;
   if (!log->settled_before) {
     // A removed topic of the same name may still have its directory, which must be deleted first.
@@ -85,7 +91,8 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   if (!renamed.ok()) return renamed.status();
   for (LogSegment& segment : log->segments) segment.pass = 0;
   if (!log->settled_before || log->sweep) {
-    if (absl::Status status = directories_.Sweep(key, *log, !log->truncate_later); !status.ok()) return status;
+    const bool truncates = !log->truncate_later && !log->direct;
+    if (absl::Status status = directories_.Sweep(key, *log, truncates); !status.ok()) return status;
   }
   // Don't append after damage in the same segment, where a reader might not find the new batches.
   if (!log->segments.empty() && !log->damaged.empty() && log->damaged.back().end > log->segments.back().base)
@@ -95,6 +102,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   visit.topic = log->topic;
   visit.generation = log->generation;
   visit.renamed = *renamed || log->sweep;
+  visit.is_shared = log->direct;
   LogWriter::Options options;
   options.files = options_.files;
   options.directory = directories_.PathOf(key, log->topic);
@@ -128,6 +136,7 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
       const PartitionLog* log = catalog.Find(visit.key);
       const bool current = log != nullptr && log->generation == visit.generation;
       if (!current || visit.runs >= log->runs.size()) return std::nullopt;
+      if (visit.is_shared || log->wants_direct) return std::nullopt;  // the DirectWriter copies the runs
       // A journal segment is freed only when all partitions have left it, so no partition runs far ahead.
       const bool is_ahead = log->runs[visit.runs].position >= log->runs.front().position + options_.segment_bytes &&
                             visit.run_bytes >= options_.segment_bytes / kVisitsPerSegmentMax;
@@ -137,6 +146,7 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
     });
     if (!run.has_value()) {
       visiting_ = false;
+      if (visit.is_shared) *step_bytes += kSharedVisitBytes;
       // The visit is void if the partition was truncated or removed meanwhile, and its directory may be gone.
       if (!IsCurrent(visit)) return absl::OkStatus();
       if (absl::Status status = SettleSnapshots(&visit); !status.ok()) return status;
@@ -199,8 +209,15 @@ absl::Status SettlerRound::SyncRound() {
 
 absl::Status SettlerRound::Finish(uint64_t catalogs_written) {
   current_.reset();
-  const bool wrote = std::any_of(visits_.begin(), visits_.end(),
-                                 [](const Visit& visit) { return visit.renamed || visit.writer->files_written() > 0; });
+  catalog_->With([&](const Catalog& catalog) {
+    for (Visit& visit : visits_) {
+      const PartitionLog* log = catalog.Find(visit.key);
+      visit.grants = !visit.is_shared && log != nullptr && log->wants_direct;
+    }
+  });
+  const bool wrote = std::any_of(visits_.begin(), visits_.end(), [](const Visit& visit) {
+    return visit.renamed || visit.grants || visit.writer->files_written() > 0;
+  });
   if (wrote) {
     if (absl::Status status = SyncRound(); !status.ok()) return status;
   }
@@ -213,7 +230,7 @@ absl::Status SettlerRound::Finish(uint64_t catalogs_written) {
   }
   visits_.clear();
   round_bytes_ = round_files_ = 0;
-  files_max_ = std::min(files_max_ * 2, std::max<size_t>(options_.open_files / 2, 1));
+  files_max_ = std::min(files_max_ * 2, FilesLimit());
   return absl::OkStatus();
 }
 
@@ -257,7 +274,11 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
   if (log->generation != visit->generation || log->truncating) {
     // The log was truncated, or its start advanced, meanwhile. The written bytes lie beyond the segment's end, and are
     // truncated before the next write.
-    log->settled_before = false;
+    if (visit->is_shared) {
+      log->sweep = true;
+    } else {
+      log->settled_before = false;
+    }
     catalog->Requeue(visit->key, log);
     return;
   }
@@ -267,7 +288,15 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
                          " unsettled_bytes=", catalog->unsettled_bytes)) {
     return;
   }
-  log->segments = visit->writer->segments();
+  if (visit->is_shared) {
+    for (LogSegment& segment : log->segments) segment.pass = 0;
+  } else {
+    log->segments = visit->writer->segments();
+    log->roll = visit->writer->rolls();
+    log->settled_before = true;
+    log->unusable = false;
+    log->direct = visit->grants && std::exchange(log->wants_direct, false);
+  }
   for (size_t i = 0; i + 1 < log->segments.size(); ++i) {
     if (log->segments[i].complete_at == UINT64_MAX) log->segments[i].complete_at = catalogs_written;
   }
@@ -276,12 +305,9 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
     if (std::find(visit->snapshots.begin(), visit->snapshots.end(), snapshot) != visit->snapshots.end())
       snapshot.position = 0;
   }
-  log->roll = visit->writer->rolls();
-  log->settled_before = true;
-  log->unusable = false;
   catalog->unsettled_bytes -= visit->run_bytes;
   const uint64_t oldest = log->OldestPosition();
-  if (visit->is_partial) {
+  if (visit->is_partial || ((visit->is_shared || visit->grants) && !log->runs.empty())) {
     catalog->Requeue(visit->key, log);
   } else if (oldest != UINT64_MAX) {
     catalog->Queue(visit->key, log, oldest);

@@ -6,6 +6,9 @@
 // segment's end, which are truncated before the next write. The bytes below a segment's end are written once and never
 // changed, so a reader never sends a mixture of old and new.
 //
+// A visit to a partition that is written directly (direct_writer.h) only settles producer snapshots, and renames and
+// removes the files of closed segments.
+//
 // The settler's thread only.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_ROUND_H_
 #define QUORATE_JOURNAL_SEGMENTS_SETTLER_ROUND_H_
@@ -42,6 +45,11 @@ class SegmentLimitsTable {
   std::map<PartitionKey, SegmentLimits> limits_ QUORATE_GUARDED_BY(mutex_);
 };
 
+// The segments that the DirectWriter may keep open. They come out of the settler's half of the descriptors.
+inline size_t DirectFilesMax(const JournalOptions& options) {
+  return options.direct_bytes == 0 ? 0 : options.open_files / 8;
+}
+
 class SettlerRound {
  public:
   // The settler pauses after this many bytes.
@@ -56,7 +64,7 @@ class SettlerRound {
         damage_(damage),
         limits_(limits),
         directories_(options.files, options.path),
-        files_max_(std::max<size_t>(options.open_files / 2, 1)) {}
+        files_max_(FilesLimit()) {}
 
   // Deletes the directories of removed partitions. A directory that can't be removed is tried again by the next call.
   absl::Status RemoveDirectories();
@@ -91,6 +99,8 @@ class SettlerRound {
     uint64_t generation = 0;
     bool renamed = false;     // a sweep or the renaming of a compaction's output changed the directory
     bool is_partial = false;  // it has left runs for the next round
+    bool is_shared = false;   // the DirectWriter owns the runs and the active segment
+    bool grants = false;      // the DirectWriter gets them when the round is synced
     std::unique_ptr<LogWriter> writer;
     size_t runs = 0;         // settled so far
     uint64_t run_bytes = 0;  // in them
@@ -98,6 +108,9 @@ class SettlerRound {
     std::vector<std::pair<OffsetRange, std::string>> lost;  // runs that were damaged in the journal
   };
 
+  [[nodiscard]] size_t FilesLimit() const {
+    return std::max<size_t>(options_.open_files / 2 - DirectFilesMax(options_), 1);
+  }
   // Removes the directories for which `is_due` holds. Returns the first error.
   absl::Status RemoveDirectoriesIf(absl::FunctionRef<bool(const Removal&)> is_due);
   // Whether the partition was neither truncated nor removed since the visit began.

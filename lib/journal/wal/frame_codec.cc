@@ -95,7 +95,7 @@ std::optional<FrameHeader> FrameCodec::Peek(absl::string_view bytes, uint64_t po
   header.high_watermark = Offset(reader.Take<int64_t>());
   header.group_offset = reader.Take<uint32_t>();
   const bool known =
-      kind >= static_cast<uint32_t>(FrameKind::kBatches) && kind <= static_cast<uint32_t>(FrameKind::kWatermarks);
+      kind >= static_cast<uint32_t>(FrameKind::kBatches) && kind <= static_cast<uint32_t>(FrameKind::kExtent);
   const bool plausible = header.position == position && header.synced_through <= position;
   if (!known || !plausible || header.body_bytes > kFrameBodyBytesMax) return std::nullopt;
   return header;

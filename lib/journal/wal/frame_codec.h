@@ -47,6 +47,7 @@ enum class FrameKind : uint32_t {
   kChange = 2,            // change.h
   kProducerSnapshot = 3,  // i64 offset, then the producer snapshot
   kWatermarks = 4,        // of any number of partitions; with none it only records how far the journal is durable
+  kExtent = 5,            // extent.h
 };
 
 struct FrameHeader {

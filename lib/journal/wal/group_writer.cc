@@ -19,7 +19,7 @@ constexpr uint64_t kFillBytes = 1u << 20;
 }  // namespace
 
 GroupWriter::GroupWriter(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog,
-                         const RecoveredJournal& state)
+                         DirectWriter* direct, const RecoveredJournal& state)
     : directory_(options.directory_id),
       codec_(options.directory_id),
       files_(options.files),
@@ -28,6 +28,7 @@ GroupWriter::GroupWriter(const JournalOptions& options, JournalSegments* segment
       flush_duration_(options.flush_duration),
       segments_(segments),
       catalog_(catalog),
+      direct_(direct),
       may_resume_(state.ends_in_last_segment),
       active_(state.active),
       position_(state.write_position),
@@ -52,6 +53,7 @@ void GroupWriter::AddBatches(const PartitionKey& key, Offset high_watermark, con
   frame.batches = batches;
   const uint64_t bytes = summary.bytes;
   frame.effect = std::move(summary);
+  adds_extents_ = adds_extents_ || direct_->Has(key);
   Add(std::move(frame), bytes);
 }
 
@@ -94,6 +96,36 @@ bool GroupWriter::IsRemoving(const PartitionKey& key) const {
     const auto* change = std::get_if<Change>(&frame.effect);
     return frame.header.key == key && change != nullptr && change->type == Change::Type::kRemove;
   });
+}
+
+// Replaces the frames whose batches the DirectWriter has taken. A Write that is repeated finds that done.
+absl::Status GroupWriter::WriteDirectly() {
+  const size_t from = std::exchange(offered_, frames_.size());
+  if (!direct_->is_enabled()) return absl::OkStatus();
+  const absl::Span<Frame> frames = absl::MakeSpan(frames_).subspan(from);
+  appends_.clear();
+  for (const Frame& frame : frames) {
+    if (frame.batches == nullptr) continue;
+    appends_.push_back({frame.header.key, frame.batches, &std::get<BatchesSummary>(frame.effect)});
+  }
+  if (appends_.empty()) return absl::OkStatus();
+  if (absl::Status status = direct_->Write(absl::MakeSpan(appends_), [this] { return Flush(); }); !status.ok()) {
+    return status;
+  }
+  auto append = appends_.begin();
+  for (Frame& frame : frames) {
+    if (frame.batches == nullptr) continue;
+    std::optional<Extent>& extent = (append++)->extent;
+    if (!extent.has_value()) continue;
+    bytes_ -= RoundUp(FrameHeader::kBytes + frame.header.body_bytes, kFrameAlignment);
+    frame.batches = nullptr;
+    frame.body = EncodeExtent(*extent);
+    frame.effect = *std::move(extent);
+    frame.header.kind = FrameKind::kExtent;
+    frame.header.body_bytes = static_cast<uint32_t>(frame.body.size());
+    bytes_ += RoundUp(FrameHeader::kBytes + frame.header.body_bytes, kFrameAlignment);
+  }
+  return absl::OkStatus();
 }
 
 absl::Status GroupWriter::BeginSegment() {
@@ -152,7 +184,7 @@ uint64_t GroupWriter::Encode(uint64_t position) {
     QUORATE_INVARIANT(at % kFrameAlignment == 0, "position=", at);
     header.position = at;
     header.synced_through = durable_end_.load();
-    header.group_offset = static_cast<uint32_t>(at - position);
+    header.group_offset = static_cast<uint32_t>(at - group_);
     slices_.emplace_back(headers_[i].data(), FrameHeader::kBytes);
     covered_.clear();
     if (frame.batches != nullptr) {
@@ -200,6 +232,7 @@ absl::Status GroupWriter::WritePieces(uint64_t from) {
 
 absl::Status GroupWriter::Write() {
   if (frames_.empty()) return absl::OkStatus();
+  if (absl::Status status = WriteDirectly(); !status.ok()) return status;
   const bool fits = active_.has_value() && position_ + RoundUp(bytes_, kBlockBytes) <= active_->end();
   if (!fits || segments_->IsRetired(*active_)) {
     absl::Status status = BeginSegment();
@@ -211,19 +244,29 @@ absl::Status GroupWriter::Write() {
   // A block that holds something durable is never written again.
   QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
                     " written=", written_end_);
-  const uint64_t end = Encode(position_);
-  QUORATE_INVARIANT(end > position_ && end <= active_->end(), "end=", end, " segment_end=", active_->end());
+  // A block for each small extent would be much of the traffic, so a group with extents grows until its flush.
+  if (!has_unflushed_extents_) group_ = position_;
+  const uint64_t begin = has_unflushed_extents_ ? written_end_ : position_;
+  const uint64_t end = Encode(begin);
+  QUORATE_INVARIANT(end > begin && end <= active_->end(), "end=", end, " segment_end=", active_->end());
   // After a broken invariant, nothing of the group may reach the disk.
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
-  if (absl::Status status = WritePieces(position_ - active_->position - segment_header_.size()); !status.ok()) {
+  if (absl::Status status = WritePieces(begin - active_->position - segment_header_.size()); !status.ok()) {
+    // The remains may share a block with frames that a flush will make durable. A new segment cancels them.
+    if (has_unflushed_extents_) position_ = active_->end();
     return status;
   }
   segment_header_.clear();
   written_end_ = end;
   position_ = RoundUp(end, kBlockBytes);
   unflushed_bytes_ += bytes_;
-  bytes_ = 0;
+  bytes_ = offered_ = 0;
+  adds_extents_ = false;
   for (Frame& frame : frames_) {
+    if (const auto* extent = std::get_if<Extent>(&frame.effect)) {
+      unflushed_bytes_ += extent->batches.bytes;
+      has_unflushed_extents_ = true;
+    }
     frame.batches = nullptr;
     frame.body = std::string();
     written_.push_back(std::move(frame));
@@ -234,6 +277,7 @@ absl::Status GroupWriter::Write() {
 
 absl::Status GroupWriter::Flush() {
   if (written_.empty()) return absl::OkStatus();
+  if (absl::Status status = direct_->Sync(); !status.ok()) return status;
   const Instant began = flush_duration_ == nullptr ? Instant() : clock_->Now();
   if (absl::Status status = active_->file->Sync(); !status.ok()) return status;
   if (flush_duration_ != nullptr) flush_duration_->Observe(began, clock_->Now());
@@ -246,6 +290,10 @@ absl::Status GroupWriter::Flush() {
     }
     catalog.applied = written_end_;
   });
+  for (const Frame& frame : written_) {
+    if (frame.header.kind == FrameKind::kExtent) direct_->OnApplied(frame.header.key);
+  }
+  has_unflushed_extents_ = false;
   written_.clear();
   WriteSyncMarker();
   return absl::OkStatus();
@@ -268,6 +316,7 @@ absl::Status GroupWriter::CheckSegmentExists() const {
 
 void GroupWriter::Apply(Catalog* catalog, const Frame& frame) {
   std::visit(Overloaded{[&](const BatchesSummary& batches) { catalog->ApplyBatches(frame.header, batches); },
+                        [&](const Extent& extent) { catalog->ApplyExtent(frame.header, extent); },
                         [&](const Change& change) { catalog->ApplyChange(frame.header, change); },
                         [&](const SnapshotEffect& snapshot) {
                           catalog->ApplySnapshot(frame.header, snapshot.offset, snapshot.bytes);

@@ -3,6 +3,8 @@
 // Writes the journal. The added frames become one group: one gathered write, which takes the batches from their
 // buffers, and one sync for all partitions. The group takes effect in the catalog only after that sync has returned.
 //
+// The batches of busy partitions go to the DirectWriter instead, and the group gets their extents.
+//
 // Only one group is in flight at a time, so a crash can tear only the last one. Several groups that were written
 // without a sync (FlushMode::kNone) count as one here.
 //
@@ -23,7 +25,9 @@
 #include "absl/strings/string_view.h"
 #include "journal/catalog/catalog.h"
 #include "journal/catalog/change.h"
+#include "journal/catalog/extent.h"
 #include "journal/journal.h"
+#include "journal/segments/direct_writer.h"
 #include "journal/wal/frame_codec.h"
 #include "journal/wal/journal_segments.h"
 #include "journal/wal/recovery.h"
@@ -32,8 +36,8 @@ namespace quorate::journal {
 
 class GroupWriter {
  public:
-  // `segments` and `catalog` outlive it.
-  GroupWriter(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog,
+  // `segments`, `catalog` and `direct` outlive it.
+  GroupWriter(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, DirectWriter* direct,
               const RecoveredJournal& state);
 
   // `batches` must stay where they are until Write has returned.
@@ -48,6 +52,8 @@ class GroupWriter {
   // Whether something of this partition was added that hasn't taken effect yet.
   [[nodiscard]] bool Concerns(const PartitionKey& key) const;
   [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // its removal was added, and isn't written
+  // Whether an extent that isn't durable exists, or may come of the added batches.
+  [[nodiscard]] bool MayHaveExtents() const { return adds_extents_ || has_unflushed_extents_; }
 
   // Writes the added frames, without making them durable. kDiskFull: there was no space, and it can be called again.
   absl::Status Write();
@@ -65,12 +71,13 @@ class GroupWriter {
   };
   struct Frame {
     FrameHeader header;
-    std::variant<BatchesSummary, Change, SnapshotEffect, std::vector<Watermark>> effect;
+    std::variant<BatchesSummary, Change, SnapshotEffect, std::vector<Watermark>, Extent> effect;
     const std::vector<BufferSlice>* batches = nullptr;
     std::string body;  // if it isn't batches
   };
 
   void Add(Frame frame, uint64_t body_bytes);
+  absl::Status WriteDirectly();
   absl::Status BeginSegment();
   absl::Status ResumeLastSegment(absl::Status full);  // returns `full` if it can't resume
   uint64_t Encode(uint64_t position);                 // returns where the last frame ends
@@ -86,16 +93,21 @@ class GroupWriter {
   LatencyHistogram* const flush_duration_;
   JournalSegments* const segments_;
   SharedCatalog* const catalog_;
+  DirectWriter* const direct_;
 
   const bool may_resume_;  // until a segment is active
   std::optional<JournalSegment> active_;
   uint64_t position_;     // of the next group, or of the next segment
   uint64_t written_end_;  // of the last frame
   std::atomic<uint64_t> durable_end_;
-  uint64_t unflushed_bytes_ = 0;
+  uint64_t unflushed_bytes_ = 0;  // with the batches of extents
+  uint64_t group_ = 0;            // where the last group begins
+  bool has_unflushed_extents_ = false;
 
   std::vector<Frame> frames_;  // to be written
   uint64_t bytes_ = 0;         // their size
+  size_t offered_ = 0;         // the DirectWriter has seen this many of them
+  bool adds_extents_ = false;  // one of them is an extent, or may become one
   std::deque<Frame> written_;  // to be flushed
 
   std::string segment_header_;  // of the active segment, if it isn't written yet
@@ -104,6 +116,7 @@ class GroupWriter {
   std::vector<std::array<char, FrameHeader::kBytes>> headers_;
   std::vector<absl::string_view> slices_;
   std::vector<absl::string_view> covered_;
+  std::vector<DirectWriter::Append> appends_;
 };
 
 }  // namespace quorate::journal

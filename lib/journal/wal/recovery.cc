@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -12,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
+#include "journal/catalog/extent.h"
 #include "journal/errors.h"
 #include "journal/free_space.h"
 #include "journal/names.h"
@@ -45,6 +47,8 @@ struct PendingFrame {
   std::vector<OffsetRange> damaged;
   std::string corrected;         // the frame as it was written, if one byte was corrected and all else is intact
   bool has_wrong_heads = false;  // the disk has a wrong byte in front of a batch's own checksum
+  bool is_torn_extent = false;   // its batches may never have been durable, and aren't in their segment
+  std::string extent_damage;     // they were durable, and aren't there
 };
 
 // The last offset of a batch whose CRC is wrong, and whose header may be wrong, too. `rest` follows it in the frame.
@@ -67,6 +71,7 @@ class Recovery {
     if (status.ok()) status = LoadCatalog();
     if (status.ok()) status = OpenSegments();
     if (status.ok()) status = ReplayAll();
+    if (status.ok()) status = VerifyExtents();
     if (status.ok()) status = CopyUncertain();
     if (!status.ok()) return status;
     SortSegments();
@@ -89,6 +94,7 @@ class Recovery {
   void LogCorrection(const OldSegment& segment, uint64_t position) const;
   void RaiseMark(uint64_t mark);
   void Apply(const PendingFrame& pending);
+  absl::Status VerifyExtents();
   bool DropTorn();
   [[nodiscard]] bool IsCutShort(uint64_t end) const;
   [[nodiscard]] bool HasBrokerEpoch() const;
@@ -358,6 +364,7 @@ absl::Status Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& 
     if (!Catalog().Replay(frame.header, frame.body())) {
       return UnknownFrameError(segment.file.path, frame.header.position - segment.file.position);
     }
+    if (frame.header.kind == FrameKind::kExtent) unknown_ends_.erase(frame.header.key);
     pending.body = std::string(frame.body());
     if (frame.is_corrected) pending.corrected = std::string(frame.bytes);
   }
@@ -389,12 +396,12 @@ void Recovery::Apply(const PendingFrame& pending) {
     catalog.ApplyBatches(pending.header, *pending.batches);
   }
   out_.durable_end = catalog.applied = pending.header.end();
-  if (pending.damage.empty()) return;
-  options_.log_sink->Write(LogLevel::kError, "journal",
-                           absl::StrCat("event=batch_damaged error=\"", pending.damage, "\""));
+  const std::string& damage = pending.damage.empty() ? pending.extent_damage : pending.damage;
+  if (damage.empty()) return;
+  options_.log_sink->Write(LogLevel::kError, "journal", absl::StrCat("event=batch_damaged error=\"", damage, "\""));
   PartitionLog* log = catalog.Find(pending.header.key);
   if (log == nullptr || pending.header.position < log->as_of) return;
-  for (const OffsetRange& range : pending.damaged) log->MarkDamaged(range, pending.damage);
+  for (const OffsetRange& range : pending.damaged) log->MarkDamaged(range, damage);
 }
 
 // Single segments are checked when their partition is opened, so that a start needn't list every directory.
@@ -410,10 +417,41 @@ void Recovery::MarkMissingDirectories() {
   }
 }
 
+// Checks the extents above the mark, and makes their batches durable. Readers and the scrubber check the older ones.
+absl::Status Recovery::VerifyExtents() {
+  std::map<PartitionKey, uint64_t> last_changes;  // each may have removed the batches before it
+  for (const PendingFrame& frame : pending_) {
+    if (frame.header.kind == FrameKind::kChange) last_changes[frame.header.key] = frame.header.position;
+  }
+  ExtentVerifier verifier(files_);
+  for (PendingFrame& frame : pending_) {
+    const std::optional<Extent> extent =
+        frame.header.kind == FrameKind::kExtent ? DecodeExtent(frame.body) : std::nullopt;
+    const PartitionLog* log = out_.catalog.Find(frame.header.key);
+    if (!extent.has_value() || log == nullptr) continue;
+    const bool was_durable = extent->is_synced || frame.header.end() <= synced_end_;
+    if (was_durable && (!extent->IsInOneSegment() || last_changes[frame.header.key] > frame.header.position)) continue;
+    const std::string directory =
+        JoinPath(options_.path, PartitionDirectoryName(log->topic, frame.header.key.partition));
+    const absl::Status status = verifier.Verify(directory, *extent, /*rewrites=*/!was_durable);
+    const bool is_lost = ReasonOf(status) == Reason::kCorruption;
+    if (was_durable && is_lost) {
+      frame.extent_damage = std::string(status.message());
+      frame.damaged = {{extent->batches.first, extent->batches.last + 1}};
+    }
+    if (was_durable || status.ok()) continue;
+    if (!is_lost) return status;
+    frame.is_torn_extent = true;
+    break;
+  }
+  return verifier.Sync();
+}
+
 // A torn group may have valid frames before and after a damaged body. Without a sync marker, a group that was
 // acknowledged and then damaged looks the same. Returns whether acknowledged records may be lost.
 bool Recovery::DropTorn() {
   const auto torn = std::find_if(pending_.begin(), pending_.end(), [&](const PendingFrame& frame) {
+    if (frame.is_torn_extent) return true;
     const bool is_whole = frame.damage.empty() || !frame.corrected.empty();
     const bool is_damaged = frame.header.end() <= synced_end_ && !frame.has_wrong_heads;
     return (!is_whole && !is_damaged) || (frame.header.kind == FrameKind::kBatches && !frame.batches.has_value());

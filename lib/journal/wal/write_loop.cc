@@ -62,7 +62,8 @@ WriteLoop::WriteLoop(const JournalOptions& options, const Parts& parts, const Re
       runner_(parts.runner),
       read_executor_(parts.read_executor),
       pacer_(options.clock, options.journal_bytes),
-      writer_(options, parts.segments, parts.catalog, state) {
+      direct_(options, parts.catalog, parts.reader),
+      writer_(options, parts.segments, parts.catalog, &direct_, state) {
   WriteQueue::Hooks hooks;
   hooks.drain = [this] { runner_->Post([this] { Drain(); }); };
   hooks.watermark_rose = [this] {
@@ -92,6 +93,19 @@ Settler::Hooks WriteLoop::SettlerHooks() {
 void WriteLoop::OnAppended(uint64_t bytes) {
   if (settler_->stalled()) return;
   pacer_.Charge(bytes, segments_->BytesBelow(writer_.durable_end()), settler_->bytes_per_second());
+}
+
+void WriteLoop::StopDirectWrites(Task next) {
+  runner_->Post([this, next = std::move(next)]() mutable {
+    if (failure_.ok() && direct_.has_streams()) {
+      const InvariantScope invariants;
+      absl::Status status = direct_.StopAll();
+      if (status.ok()) status = writer_.Flush();
+      status.Update(InvariantScope::Take());
+      if (!status.ok()) GoOffline(std::move(status));
+    }
+    std::move(next)();
+  });
 }
 
 bool WriteLoop::HasQueueSpace() const { return CanTakeCalls() && !pacer_.ResumeAt().has_value(); }
@@ -143,6 +157,7 @@ void WriteLoop::Drain() {
     call.body = WatermarksCall{};  // also releases the callback's captures
   }
   ArmTimer();
+  ArmReview();
   WakeWaiters();
   settler_->Wake();
   if (queue_.IdleIfEmpty()) return;
@@ -166,6 +181,8 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
     options_.log_sink->Write(LogLevel::kError, "journal",
                              absl::StrCat("event=disk_full path=", options_.path, " error=\"", full.message(), "\""));
   }
+  // An open segment would keep its space after its removal.
+  if (absl::Status status = direct_.StopAll(); !status.ok()) GoOffline(std::move(status));
   RemoveDirectoriesEarly();
   runner_->PostAt(options_.clock->Now() + kFullDiskInterval, [this] { Drain(); });
 }
@@ -199,16 +216,17 @@ absl::Status WriteLoop::Stage(Call* call) {
     writer_.AddWatermarks(std::move(watermarks->watermarks));
     return absl::OkStatus();
   }
-  if (auto* retention = std::get_if<RetainCall>(&call->body)) {
-    if (StageRetention(retention)) must_flush_ = mark_is_old_ = true;
+  if (auto* retention = std::get_if<RetainCall>(&call->body)) return StageRetention(retention);
+  if (auto* snapshot = std::get_if<SnapshotCall>(&call->body)) {
+    // It needs no flush of its own: a change that deletes its records comes later, and is flushed.
+    if (snapshot->refusal.ok()) writer_.AddSnapshot(snapshot->key, snapshot->offset, snapshot->snapshot);
+    mark_is_old_ = true;
     return absl::OkStatus();
   }
   must_flush_ = mark_is_old_ = true;
   if (auto* truncation = std::get_if<TruncateCall>(&call->body)) return StageTruncation(truncation);
-  if (auto* snapshot = std::get_if<SnapshotCall>(&call->body); snapshot != nullptr && snapshot->refusal.ok()) {
-    writer_.AddSnapshot(snapshot->key, snapshot->offset, snapshot->snapshot);
-  } else if (auto* change = std::get_if<ChangeCall>(&call->body);
-             change != nullptr && change->refusal.ok() && change->change.has_value()) {
+  if (auto* change = std::get_if<ChangeCall>(&call->body);
+      change != nullptr && change->refusal.ok() && change->change.has_value()) {
     const bool replaces =
         change->change->type == Change::Type::kReplace || change->change->type == Change::Type::kImport;
     if (replaces) return StageReplacement(change);
@@ -223,8 +241,22 @@ absl::Status WriteLoop::Stage(Call* call) {
         return log == nullptr ? std::string() : log->topic;
       });
     }
-    writer_.AddChange(change->key, *change->change);
+    return StageChange(change->key, *change->change);
   }
+  return absl::OkStatus();
+}
+
+absl::Status WriteLoop::StageChange(const PartitionKey& key, Change change) {
+  // Recovery takes an unsynced extent without its batches for the journal's torn end. A change may remove those
+  // batches, so its frame must prove that the extents before it were durable.
+  const bool needs_proof = options_.flush == FlushMode::kNone && writer_.MayHaveExtents();
+  if (needs_proof || (direct_.IsStoppedBy(key, change) && writer_.Concerns(key))) {
+    if (absl::Status status = FlushAll(); !status.ok()) return status;
+  }
+  if (direct_.IsStoppedBy(key, change)) {
+    if (absl::Status status = direct_.Stop(key); !status.ok()) return status;
+  }
+  writer_.AddChange(key, std::move(change));
   return absl::OkStatus();
 }
 
@@ -248,8 +280,7 @@ absl::Status WriteLoop::StageTruncation(TruncateCall* call) {
     return absl::OkStatus();
   }
   call->offset = truncation->offset;
-  writer_.AddChange(call->key, *truncation);
-  return absl::OkStatus();
+  return StageChange(call->key, *truncation);
 }
 
 absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
@@ -265,11 +296,8 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
     if (const uint64_t pass = call->change->segment.pass; pass != 0 && pass != log->pass) return false;
     return call->change->type == Change::Type::kReplace || log->IsUnused();
   });
-  if (current) {
-    writer_.AddChange(call->key, *call->change);
-  } else {
-    call->refusal = InvalidError("the partition has changed meanwhile");
-  }
+  if (current) return StageChange(call->key, *call->change);
+  call->refusal = InvalidError("the partition has changed meanwhile");
   return absl::OkStatus();
 }
 
@@ -282,11 +310,10 @@ absl::Status WriteLoop::StageDamage(ChangeCall* call) {
     const PartitionLog* log = catalog.Find(call->key);
     return log == nullptr || log->damaged.empty() ? std::string() : EncodeDamage(log->damaged, log->damage);
   });
-  if (!call->change->damage.empty()) writer_.AddChange(call->key, *call->change);
-  return absl::OkStatus();
+  return call->change->damage.empty() ? absl::OkStatus() : StageChange(call->key, *call->change);
 }
 
-bool WriteLoop::StageRetention(RetainCall* call) {
+absl::Status WriteLoop::StageRetention(RetainCall* call) {
   const int64_t now_ms = absl::ToUnixMillis(options_.clock->WallNow());
   Change change;
   change.type = Change::Type::kAdvanceLogStart;
@@ -297,10 +324,13 @@ bool WriteLoop::StageRetention(RetainCall* call) {
     change.offset = StartAfterRetention(*log, call->limits, call->high_watermark, now_ms);
     return change.offset > log->start;
   });
-  call->high_watermark = change.offset;  // the result
   // An idle node writes nothing, however many partitions it checks.
-  if (rises) writer_.AddChange(call->key, std::move(change));
-  return rises;
+  if (rises) {
+    must_flush_ = mark_is_old_ = true;
+    if (absl::Status status = StageChange(call->key, change); !status.ok()) return status;
+  }
+  call->high_watermark = change.offset;  // the result
+  return absl::OkStatus();
 }
 
 absl::Status WriteLoop::FlushAll() {
@@ -381,6 +411,17 @@ void WriteLoop::OnTimer() {
   if (absl::Status status = writer_.CheckSegmentExists(); !status.ok()) return GoOffline(std::move(status));
   const bool needs_frame = std::exchange(mark_is_old_, false) || writer_.unflushed_bytes() > 0;
   if (queue_.PushWatermarks(needs_frame)) must_flush_ = true;
+}
+
+// The streams of partitions that have fallen silent stop too.
+void WriteLoop::ArmReview() {
+  if (!direct_.has_streams() || !failure_.ok() || std::exchange(review_armed_, true)) return;
+  runner_->PostAt(options_.clock->Now() + DirectWriter::kWindow, [this] {
+    review_armed_ = false;
+    if (!failure_.ok()) return;
+    if (absl::Status status = direct_.Review(); !status.ok()) GoOffline(std::move(status));
+    ArmReview();
+  });
 }
 
 void WriteLoop::WakeWaiters() {

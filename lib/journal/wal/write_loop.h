@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "journal/segments/direct_writer.h"
 #include "journal/segments/log_reader.h"
 #include "journal/segments/settler.h"
 #include "journal/wal/group_writer.h"
@@ -52,10 +53,17 @@ class WriteLoop {
 
   // The settler is made with these hooks, and attached before the first call.
   Settler::Hooks SettlerHooks();
-  void Attach(Settler* settler) { settler_ = settler; }
+  void Attach(Settler* settler) {
+    settler_ = settler;
+    direct_.Attach(settler);
+  }
 
   // From any thread.
   void OnAppended(uint64_t bytes);
+  void SetQuorateVersion(int16_t level) { direct_.SetQuorateVersion(level); }
+  // Gives all partitions back to the settler, and then runs `next`. The journal must not be stopping.
+  void StopDirectWrites(Task next);
+  [[nodiscard]] bool may_write_directly() const { return direct_.is_enabled(); }
   [[nodiscard]] bool HasQueueSpace() const;
   [[nodiscard]] bool IsJournalFull() const;
   [[nodiscard]] bool is_offline() const { return is_offline_; }
@@ -73,7 +81,8 @@ class WriteLoop {
   absl::Status StageTruncation(TruncateCall* call);
   absl::Status StageReplacement(ChangeCall* call);
   absl::Status StageDamage(ChangeCall* call);
-  bool StageRetention(RetainCall* call);  // false: nothing is to be dropped
+  absl::Status StageRetention(RetainCall* call);
+  absl::Status StageChange(const PartitionKey& key, Change change);
   absl::Status Commit();
   absl::Status FlushAll();
   void CloseObsoleteFiles();
@@ -82,6 +91,7 @@ class WriteLoop {
   void GoOffline(absl::Status status);
   void ArmTimer();
   void OnTimer();
+  void ArmReview();
   void WakeWaiters();
 
   const JournalOptions& options_;
@@ -96,6 +106,7 @@ class WriteLoop {
   std::atomic<bool> is_offline_{false};
 
   // The writer's thread only.
+  DirectWriter direct_;
   GroupWriter writer_;
   std::vector<Call> calls_;      // the current group's calls
   size_t staged_ = 0;            // how many of them are staged
@@ -103,6 +114,7 @@ class WriteLoop {
   bool must_flush_ = false;
   absl::Status failure_;  // the disk's first error
   bool timer_armed_ = false;
+  bool review_armed_ = false;
   bool waits_for_pacer_ = false;  // a timer will wake the waiters
   bool mark_is_old_ = false;      // no later frame records yet that the last data frame is durable
 };

@@ -1,0 +1,63 @@
+// File: journal/catalog/extent.h
+//
+// The body of an `extent` frame, which stands for batches that were written straight to their partition's segments
+// (segments/direct_writer.h), and recovery's check of those batches.
+#ifndef QUORATE_JOURNAL_CATALOG_EXTENT_H_
+#define QUORATE_JOURNAL_CATALOG_EXTENT_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "journal/catalog/partition_log.h"
+#include "journal/segments/log_segment.h"
+#include "quorate/file_system.h"
+#include "wire/record_batch.h"
+
+namespace quorate::journal {
+
+struct Extent {
+  // The batches were durable before the frame was written. Otherwise they all lie at the end of the last segment.
+  bool is_synced = false;
+  // The first after batches in the journal. Those are in the segments too, and `segments` lists the whole log, because
+  // no frame records the settler's work.
+  bool is_first = false;
+  uint32_t checksum = 0;  // see ExtendExtentChecksum
+  BatchesSummary batches;
+  // With the batches in them: the segment that was active before, and those that the batches have rolled.
+  absl::InlinedVector<LogSegment, 1> segments;
+
+  [[nodiscard]] bool IsInOneSegment() const { return segments.back().base <= batches.first; }
+};
+
+// Adds the leading bytes of a batch, which end with its own CRC.
+uint32_t ExtendExtentChecksum(uint32_t checksum, const wire::Batch& batch);
+
+std::string EncodeExtent(const Extent& extent);
+std::optional<Extent> DecodeExtent(absl::string_view bytes);  // nullopt: malformed
+
+// Compares extents with their segments during recovery. Blocking; one thread at a time.
+class ExtentVerifier {
+ public:
+  explicit ExtentVerifier(FileSystem* files) : files_(files) {}
+
+  // kCorruption: the segment in `directory` lacks the batches. They must lie in one segment. With `rewrites`, intact
+  // batches are written again, because a failed sync may have left them readable but not on the disk (F-D09).
+  absl::Status Verify(const std::string& directory, const Extent& extent, bool rewrites);
+  // Makes the rewritten batches durable.
+  absl::Status Sync();
+
+ private:
+  FileSystem* const files_;
+  std::map<std::string, std::unique_ptr<File>> rewritten_;  // by path
+  std::string bytes_;
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_CATALOG_EXTENT_H_

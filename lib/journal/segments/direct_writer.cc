@@ -1,0 +1,338 @@
+#include "journal/segments/direct_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/simulation.h"
+#include "journal/free_space.h"
+#include "journal/names.h"
+#include "quorate/status.h"
+#include "wire/record_batch.h"
+
+namespace quorate::journal {
+namespace {
+
+// Bytes per window, in multiples of JournalOptions::direct_bytes.
+constexpr uint64_t kBusyLoad = 16;
+constexpr uint64_t kQuietLoad = 4;
+constexpr absl::Duration kQuietTimeMax = absl::Seconds(5);
+constexpr absl::Duration kStreamBackoff = absl::Seconds(10);
+
+// With each group, a stream that catches up copies kCatchUpBytes and kCatchUpSpeed times its new bytes.
+constexpr uint64_t kCatchUpBytes = 1u << 20;
+constexpr uint64_t kCatchUpSpeed = 4;
+constexpr uint64_t kRunCostMin = 4096;
+
+constexpr size_t kRollsPerGroupMax = 4;  // each costs syncs, for which all partitions wait
+constexpr uint64_t kUnindexedBytesMax = 4u << 20;
+constexpr uint64_t kWriteOutBytes = 1u << 20;
+
+absl::Status Declined(absl::string_view why) { return MakeError(Reason::kOverloaded, Outcome::kNotApplied, why); }
+
+}  // namespace
+
+// ---- Choosing the partitions ----
+
+void DirectWriter::Count(absl::Span<const Append> appends) {
+  const bool syncs = options_.flush == FlushMode::kJournal;
+  uint64_t bytes = 0;
+  for (const Append& append : appends) bytes += append.summary->bytes;
+  if (syncs && bytes < options_.direct_bytes && streams_.empty()) return;
+  ++groups_;
+  for (const Append& append : appends) {
+    Load& load = loads_[append.key];
+    load.bytes += append.summary->bytes;
+    if (std::exchange(load.last_group, groups_) != groups_) ++load.groups;
+    // A sync of its own pays only for a large share of a group. Without flushes, the groups don't matter.
+    const bool is_busy = load.bytes / std::max(kBusyLoad, syncs ? load.groups : 0) >= options_.direct_bytes;
+    if (is_busy && !Has(append.key)) Request(append.key, options_.clock->Now());
+  }
+}
+
+void DirectWriter::Request(const PartitionKey& key, Instant now) {
+  if (streams_.size() >= DirectFilesMax(options_) || backoffs_.contains(key)) return;
+  const bool is_requested = catalog_->With([&](Catalog& catalog) {
+    PartitionLog* log = catalog.Find(key);
+    if (log == nullptr || log->unusable || !log->damage.empty()) return false;
+    log->wants_direct = true;
+    catalog.direct_requests.insert(key);
+    return true;
+  });
+  if (!is_requested) return;
+  Stream& stream = streams_[key];
+  stream.key = key;
+  stream.busy_at = now;
+  settler_->WakeNow();
+}
+
+bool DirectWriter::CheckGrant(Stream* stream) {
+  return catalog_->With([&](Catalog& catalog) {
+    const PartitionLog* log = catalog.Find(stream->key);
+    // The settler begins a new segment after damage, and a repair needs the old one to stand still.
+    if (log == nullptr || !log->damage.empty()) return false;
+    if (!log->direct) return log->wants_direct;
+    if (!log->settled_before) return false;
+    if (stream->state != State::kRequested) return true;
+    if (!log->segments.empty() && log->segments.back().pass != 0) return false;
+    LogWriter::Options options;
+    options.files = options_.files;
+    options.directory = JoinPath(options_.path, PartitionDirectoryName(log->topic, stream->key.partition));
+    options.roll = log->roll;
+    options.starts_write_out = false;
+    stream->directory = options.directory;
+    stream->writer = std::make_unique<LogWriter>(std::move(options), log->segments);
+    stream->named_segments = log->segments.size();
+    stream->written_out = log->segments.empty() ? 0 : log->segments.back().bytes;
+    stream->state = State::kCatchingUp;
+    return true;
+  });
+}
+
+bool DirectWriter::StaysBusy(Stream* stream, Instant now) const {
+  const auto found = loads_.find(stream->key);
+  const Load load = found == loads_.end() ? Load() : found->second;
+  if (options_.flush == FlushMode::kJournal && 2 * load.bytes < load.groups * options_.direct_bytes) return false;
+  if (load.bytes / kQuietLoad >= options_.direct_bytes) stream->busy_at = now;
+  // The settler leaves a stream's runs alone, so a stream that doesn't copy them would hold the journal back.
+  if (stream->state != State::kDirect) return now - stream->busy_at <= kWindow;
+  // Writes and syncs succeed on a file that was removed.
+  const std::string path =
+      JoinPath(stream->directory, OffsetFileName(stream->writer->segments().back().base, kLogSuffix));
+  if (!options_.files->Exists(path).value_or(true)) stream->has_failed = true;
+  return !stream->has_failed && now - stream->busy_at < kQuietTimeMax;
+}
+
+absl::Status DirectWriter::Review() {
+  const Instant now = options_.clock->Now();
+  if (now < window_end_) return absl::OkStatus();
+  window_end_ = now + kWindow;
+  std::erase_if(backoffs_, [&](const auto& backoff) { return backoff.second <= now; });
+  for (auto& [key, stream] : streams_) {
+    if (stream.state == State::kStopped) continue;
+    if (!CheckGrant(&stream) || !StaysBusy(&stream, now)) {
+      if (absl::Status status = Stop(&stream); !status.ok()) return status;
+    } else if (stream.state == State::kRequested) {  // the settler's visit may have been void
+      catalog_->With([&stream = stream](Catalog& catalog) { catalog.direct_requests.insert(stream.key); });
+      settler_->WakeNow();
+    }
+  }
+  loads_.clear();
+  Release();
+  return absl::OkStatus();
+}
+
+// ---- Writing ----
+
+absl::Status DirectWriter::Write(absl::Span<Append> appends, absl::FunctionRef<absl::Status()> flush) {
+  absl::Status status = Review();
+  in_group_.clear();
+  for (Append& append : appends) {
+    const auto found = streams_.find(append.key);
+    if (found == streams_.end() || found->second.state == State::kStopped) continue;
+    if (found->second.appends.empty()) in_group_.push_back(&found->second);
+    found->second.appends.push_back(&append);
+  }
+  // All files are on their way to the disk before the first sync waits.
+  for (Stream* stream : in_group_) {
+    if (status.ok()) status = WriteStream(stream, flush);
+    stream->appends.clear();
+  }
+  if (status.ok() && options_.flush == FlushMode::kJournal) status = Sync();
+  if (!status.ok()) return status;
+  Release();
+  Count(appends);
+  return absl::OkStatus();
+}
+
+absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush) {
+  if (!CheckGrant(stream)) return Stop(stream);
+  if (stream->state == State::kRequested) return absl::OkStatus();
+  const bool is_behind = stream->state == State::kCatchingUp;
+  if (is_behind) {  // all earlier batches must be runs
+    if (absl::Status status = flush(); !status.ok()) return status;
+  }
+  LogWriter& writer = *stream->writer;
+  writer.SetLimits(settler_->LimitsOf(stream->key), absl::ToUnixMillis(options_.clock->WallNow()));
+  if (absl::Status status = WriteBatches(stream); !status.ok()) return FallBack(stream, std::move(status));
+  const bool has_extents = stream->appends.front()->extent.has_value();
+  // Recovery can verify neither the copied runs nor a name.
+  const bool syncs_now = (is_behind && has_extents) || writer.segments().size() > stream->named_segments;
+  if (syncs_now) {
+    // A reader that finds no index doesn't look for it again.
+    if (absl::Status status = writer.MakeIndexes(); !status.ok()) return FallBack(stream, std::move(status));
+    if (absl::Status status = writer.SyncFiles(); !status.ok()) return status;
+    const absl::Status named = options_.files->SyncDirectory(stream->directory);
+    if (!named.ok()) return FallBack(stream, named);
+    stream->named_segments = writer.segments().size();
+    stream->written_out = writer.segments().back().bytes;
+  } else if (absl::Status status = StartWriteOut(stream); !status.ok()) {
+    return status;
+  }
+  writer.CloseOtherFiles();
+  if (!has_extents) return absl::OkStatus();
+  for (Append* append : stream->appends) append->extent->is_synced = syncs_now || options_.flush == FlushMode::kJournal;
+  stream->state = State::kDirect;
+  stream->copied_runs = 0;
+  stream->end = stream->appends.back()->summary->last + 1;
+  stream->needs_sync = !syncs_now;
+  stream->pending_extents += stream->appends.size();
+  return absl::OkStatus();
+}
+
+absl::Status DirectWriter::WriteBatches(Stream* stream) {
+  const absl::StatusOr<bool> has_caught_up = stream->state == State::kDirect ? true : CopyRuns(stream);
+  if (!has_caught_up.ok()) return has_caught_up.status();
+  for (size_t i = 0; *has_caught_up && i < stream->appends.size(); ++i) {
+    stream->appends[i]->extent.emplace().is_first = i == 0 && stream->state != State::kDirect;
+    if (absl::Status status = AddBatches(stream, stream->appends[i]); !status.ok()) return status;
+  }
+  if (stream->writer->lost_last_segment()) return Declined("the last segment is missing or too short");
+  if (stream->unindexed_bytes < kUnindexedBytesMax) return stream->writer->FlushLog();
+  stream->unindexed_bytes = 0;
+  return stream->writer->Finish();
+}
+
+absl::StatusOr<bool> DirectWriter::CopyRuns(Stream* stream) {
+  uint64_t budget = kCatchUpBytes;
+  for (const Append* append : stream->appends) budget += kCatchUpSpeed * std::max(append->summary->bytes, kRunCostMin);
+  for (uint64_t cost = 0;;) {
+    const std::optional<Run> run = catalog_->With([&](const Catalog& catalog) -> std::optional<Run> {
+      const PartitionLog* log = catalog.Find(stream->key);
+      if (log == nullptr || stream->copied_runs >= log->runs.size()) return std::nullopt;
+      return log->runs[stream->copied_runs];
+    });
+    if (!run.has_value()) return true;
+    if (cost >= budget) return false;
+    std::string remains;
+    absl::StatusOr<std::string> batches = reader_->ReadToSettle(*run, &remains);
+    if (!batches.ok()) return Declined(batches.status().message());
+    ++stream->copied_runs;
+    cost += std::max(run->bytes, kRunCostMin);
+    stream->unindexed_bytes += run->bytes;
+    if (absl::Status status = stream->writer->Append(*std::move(batches)); !status.ok()) return status;
+    if (stream->writer->segments().size() > stream->named_segments + kRollsPerGroupMax) {
+      return Declined("segments roll too often");
+    }
+  }
+}
+
+absl::Status DirectWriter::AddBatches(Stream* stream, Append* append) {
+  Extent& extent = *append->extent;
+  const std::vector<LogSegment>& segments = stream->writer->segments();
+  const size_t first_listed = extent.is_first ? 0 : segments.size() - 1;
+  for (const BufferSlice& slice : *append->batches) {
+    for (absl::string_view rest = slice.memory; const std::optional<wire::Batch> batch = wire::TakeBatch(&rest);) {
+      if (absl::Status status = stream->writer->Add(*batch); !status.ok()) return status;
+      if (segments.size() > stream->named_segments + kRollsPerGroupMax) return Declined("segments roll too often");
+      extent.checksum = ExtendExtentChecksum(extent.checksum, *batch);
+    }
+  }
+  extent.batches = *append->summary;
+  extent.segments.assign(segments.begin() + static_cast<ptrdiff_t>(first_listed), segments.end());
+  stream->unindexed_bytes += extent.batches.bytes;
+  return absl::OkStatus();
+}
+
+// Unless a sync follows at once, the last part stays in memory, because the next write continues its last page.
+absl::Status DirectWriter::StartWriteOut(Stream* stream) const {
+  const bool is_all = options_.flush == FlushMode::kJournal && stream->state == State::kDirect;
+  const uint64_t bytes = stream->writer->segments().back().bytes;
+  const uint64_t end = is_all ? bytes : bytes / kWriteOutBytes * kWriteOutBytes;
+  if (end <= stream->written_out) return absl::OkStatus();
+  const uint64_t from = std::exchange(stream->written_out, end);
+  return stream->writer->active_file()->StartWriteOut(from, end - from);
+}
+
+absl::Status DirectWriter::FallBack(Stream* stream, absl::Status error) {
+  uint64_t bytes = kCatchUpBytes;
+  for (Append* append : stream->appends) {
+    append->extent.reset();
+    bytes += (kCatchUpSpeed + 1) * append->summary->bytes;
+  }
+  error = ExplainFull(options_.files, options_.path, bytes, std::move(error));
+  if (ReasonOf(error) != Reason::kOverloaded && !IsWorthRetrying(error)) return error;
+  options_.log_sink->Write(
+      LogLevel::kInfo, "journal",
+      absl::StrCat("event=direct_writes_paused path=", stream->directory, " cause=\"", error.message(), "\""));
+  stream->has_failed = true;
+  return Stop(stream);
+}
+
+absl::Status DirectWriter::Sync() {
+  for (auto& [key, stream] : streams_) {
+    if (!std::exchange(stream.needs_sync, false)) continue;
+    if (absl::Status status = stream.writer->SyncFiles(); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+// ---- Stopping ----
+
+void DirectWriter::OnApplied(const PartitionKey& key) {
+  Stream& stream = streams_.at(key);
+  if (--stream.pending_extents == 0 && stream.state == State::kStopped) Release();
+}
+
+bool DirectWriter::IsStoppedBy(const PartitionKey& key, const Change& change) const {
+  const auto found = streams_.find(key);
+  if (found == streams_.end()) return false;
+  const Stream& stream = found->second;
+  switch (change.type) {
+    case Change::Type::kStartEpoch:
+      return false;
+    case Change::Type::kAdvanceLogStart:
+      return stream.state != State::kDirect || change.offset >= stream.end;
+    case Change::Type::kReplace:  // only closed segments are compacted meanwhile
+      return stream.state != State::kDirect;
+    default:
+      return true;
+  }
+}
+
+absl::Status DirectWriter::Stop(Stream* stream) {
+  const std::unique_ptr<LogWriter> writer = std::move(stream->writer);
+  const State state = std::exchange(stream->state, State::kStopped);
+  if (stream->copied_runs > 0) stream->has_failed = true;
+  if (std::exchange(stream->needs_sync, false)) {
+    if (absl::Status status = writer->SyncFiles(); !status.ok()) return status;
+  }
+  // Only index entries are left, and an index is a hint.
+  if (state == State::kDirect && !stream->has_failed) writer->Finish().IgnoreError();
+  return absl::OkStatus();
+}
+
+absl::Status DirectWriter::Stop(const PartitionKey& key) {
+  const auto found = streams_.find(key);
+  absl::Status status = found == streams_.end() ? absl::OkStatus() : Stop(&found->second);
+  Release();
+  return status;
+}
+
+absl::Status DirectWriter::StopAll() {
+  absl::Status status;
+  for (auto& [key, stream] : streams_) status.Update(Stop(&stream));
+  Release();
+  return status;
+}
+
+void DirectWriter::Release() {
+  const size_t released = std::erase_if(streams_, [this](const auto& entry) {
+    const Stream& stream = entry.second;
+    if (stream.state != State::kStopped || stream.pending_extents > 0) return false;
+    if (stream.has_failed) backoffs_[stream.key] = options_.clock->Now() + kStreamBackoff;
+    catalog_->With([&](Catalog& catalog) {
+      PartitionLog* log = catalog.Find(stream.key);
+      if (log == nullptr) return;
+      log->direct = log->wants_direct = false;
+      if (stream.has_failed) log->settled_before = false;
+      if (log->settled_before) return;
+      log->sweep = true;
+      catalog.Queue(stream.key, log, log->OldestPosition());
+    });
+    return true;
+  });
+  if (released > 0) settler_->Wake();
+}
+
+}  // namespace quorate::journal

@@ -1,0 +1,142 @@
+// File: journal/segments/direct_writer.h
+//
+// Writes the batches of busy partitions straight to their segments, so that the journal needs only an extent for them.
+// A busy partition has a *stream*, which is requested, catches up, writes directly, and stops. The rules:
+//
+// 1. A partition's active segment has one writer. The settler grants it (PartitionLog::direct) after it has prepared
+//    and synced the directory, and gets it back only when all of the stream's extents have taken effect.
+// 2. Batches reach a segment in the order of their offsets. So a new stream first copies the partition's runs, a part
+//    with each group, while new batches still go to the journal. Its first extent releases all runs at once.
+// 3. Bytes count only through a durable extent. All else lies beyond a segment's end, and the next sweep removes it.
+// 4. The batches, and a new segment's name, are synced before their extent is written. With FlushMode::kNone the
+//    batches are synced only before the journal is, so recovery verifies the last extents.
+// 5. A change that may remove the active segment, or runs that are being copied, stops the stream first.
+// 6. A write that fails for lack of space, descriptors or permissions sends its batches to the journal, where the
+//    settler deals with the cause. Any other failed write, and every failed sync, takes the directory offline.
+//
+// The thread `quorate-journal` only.
+#ifndef QUORATE_JOURNAL_SEGMENTS_DIRECT_WRITER_H_
+#define QUORATE_JOURNAL_SEGMENTS_DIRECT_WRITER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/types/span.h"
+#include "journal/catalog/catalog.h"
+#include "journal/catalog/extent.h"
+#include "journal/journal.h"
+#include "journal/segments/log_reader.h"
+#include "journal/segments/log_writer.h"
+#include "journal/segments/settler.h"
+
+namespace quorate::journal {
+
+class DirectWriter {
+ public:
+  // The load of the partitions is judged once in this time.
+  static constexpr absl::Duration kWindow = absl::Milliseconds(200);
+
+  struct Append {
+    PartitionKey key;
+    const std::vector<BufferSlice>* batches = nullptr;
+    const BatchesSummary* summary = nullptr;
+    std::optional<Extent> extent = std::nullopt;  // the result; none: the batches go to the journal
+  };
+
+  // The arguments outlive it.
+  DirectWriter(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader)
+      : options_(options), catalog_(catalog), reader_(reader), quorate_version_(options.quorate_version) {}
+  void Attach(Settler* settler) { settler_ = settler; }                // before the first call
+  void SetQuorateVersion(int16_t level) { quorate_version_ = level; }  // from any thread
+
+  [[nodiscard]] bool is_enabled() const {  // from any thread
+    return options_.direct_bytes > 0 && quorate_version_ >= kQuorateVersionDirectWrites;
+  }
+  [[nodiscard]] bool has_streams() const { return !streams_.empty(); }
+  [[nodiscard]] bool Has(const PartitionKey& key) const { return streams_.contains(key); }
+
+  // Takes all appends of a group. `flush` makes the earlier groups take effect. Here and below, an error takes the
+  // directory offline.
+  absl::Status Write(absl::Span<Append> appends, absl::FunctionRef<absl::Status()> flush);
+  // Makes the batches of all extents durable.
+  absl::Status Sync();
+  // One of the partition's extents has taken effect in the catalog.
+  void OnApplied(const PartitionKey& key);
+
+  // Whether the partition has a stream that must stop before this change is written.
+  [[nodiscard]] bool IsStoppedBy(const PartitionKey& key, const Change& change) const;
+  absl::Status Stop(const PartitionKey& key);
+  absl::Status StopAll();
+  // If the window is over, stops the streams of the partitions that aren't busy any more.
+  absl::Status Review();
+
+ private:
+  enum class State { kRequested, kCatchingUp, kDirect, kStopped };
+  struct Stream {
+    PartitionKey key;
+    State state = State::kRequested;
+    Instant busy_at;
+    std::string directory;
+    std::unique_ptr<LogWriter> writer;  // while it catches up or writes directly
+    size_t copied_runs = 0;             // until the first extent
+    size_t named_segments = 0;          // of the writer's: their names are durable
+    Offset end;                         // of the last extent
+    uint64_t written_out = 0;           // of the active segment: write-out has been started up to here
+    uint64_t unindexed_bytes = 0;       // their index entries are only in memory
+    bool needs_sync = false;            // the batches of an extent aren't durable
+    bool has_failed = false;            // the segments may have bytes that no extent covers
+    size_t pending_extents = 0;         // they haven't taken effect
+    std::vector<Append*> appends;       // of the current group
+  };
+  // A partition's appends in the current window.
+  struct Load {
+    uint64_t bytes = 0;
+    uint64_t groups = 0;
+    uint64_t last_group = 0;
+  };
+
+  void Count(absl::Span<const Append> appends);
+  void Request(const PartitionKey& key, Instant now);
+  // Opens the writer if the settler has granted the segment. False: the stream must stop.
+  [[nodiscard]] bool CheckGrant(Stream* stream);
+  [[nodiscard]] bool StaysBusy(Stream* stream, Instant now) const;
+
+  absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
+  // These three never sync the batches of earlier extents, so the journal can step in after their errors.
+  absl::Status WriteBatches(Stream* stream);
+  absl::StatusOr<bool> CopyRuns(Stream* stream);  // true: none is left
+  static absl::Status AddBatches(Stream* stream, Append* append);
+  absl::Status StartWriteOut(Stream* stream) const;
+  absl::Status FallBack(Stream* stream, absl::Status error);
+
+  // A stopped stream stays until Release.
+  static absl::Status Stop(Stream* stream);
+  // Gives the segments of the stopped streams back to the settler, unless they have pending extents.
+  void Release();
+
+  const JournalOptions& options_;
+  SharedCatalog* const catalog_;
+  const LogReader* const reader_;
+  Settler* settler_ = nullptr;
+  std::atomic<int16_t> quorate_version_;
+
+  std::map<PartitionKey, Stream> streams_;
+  std::vector<Stream*> in_group_;             // kept to reuse its memory
+  std::map<PartitionKey, Instant> backoffs_;  // the partition gets no stream before this
+  absl::flat_hash_map<PartitionKey, Load> loads_;
+  uint64_t groups_ = 0;
+  Instant window_end_;
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_SEGMENTS_DIRECT_WRITER_H_

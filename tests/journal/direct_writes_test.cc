@@ -1,0 +1,287 @@
+// Busy partitions are written straight to their segments. crash_test.cc has the random lives of that path.
+#include <cerrno>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "base/file_errors.h"
+#include "journal/catalog/extent.h"
+#include "journal/fixtures.h"
+#include "journal/names.h"
+
+namespace quorate::journal {
+namespace {
+
+using testing::FileCall;
+using testing::FileCallInfo;
+using testing::Survival;
+
+constexpr size_t kBusyBytes = 2000;
+
+// One partition, with a batch for each offset.
+struct BusyLog {
+  explicit BusyLog(FlushMode flush = FlushMode::kJournal) {
+    machine.options.flush = flush;
+    machine.options.quorate_version = kQuorateVersionDirectWrites;
+    machine.options.direct_bytes = 1000;
+    machine.options.tail_bytes = 0;
+  }
+
+  void Start() {
+    REQUIRE(machine.Start() == absl::OkStatus());
+    REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  }
+  // Returns whether the batch has bypassed the journal.
+  bool Append(size_t bytes = kBusyBytes) {
+    batches.push_back(MakeBatch(end(), 1, 1, bytes));
+    REQUIRE(machine.Append(Key(0), batches.back(), end()) == absl::OkStatus());
+    const std::vector<std::string> names = machine.files.List(kPath).value();
+    return std::none_of(names.begin(), names.end(), [&](const std::string& name) {
+      return ParseSegmentName(name).has_value() &&
+             absl::StrContains(machine.files.Contents(JoinPath(kPath, name)), batches.back());
+    });
+  }
+  void BecomeBusy() {
+    for (int i = 0; !Append(); ++i) REQUIRE(i < 20);
+  }
+  void Crash(Survival survival) {
+    machine.files.Crash();
+    machine.Stop();
+    machine.files.Restart(survival);
+  }
+  void FailSegments(FileCall call, int error) {
+    machine.files.SetHook([=](const FileCallInfo& info) {
+      const bool fails = info.call == call && absl::EndsWith(info.path, kLogSuffix);
+      return fails ? ErrnoError(ToString(call), info.path, error) : absl::OkStatus();
+    });
+  }
+  [[nodiscard]] int64_t end() const { return std::ssize(batches); }
+  [[nodiscard]] std::string From(int64_t offset) const {
+    std::string all;
+    for (auto batch = batches.begin() + offset; batch != batches.end(); ++batch) all += *batch;
+    return all;
+  }
+  bool HasAllFrom(int64_t offset) { return machine.ReadAll(Key(0), offset, 100'000).value() == From(offset); }
+  static std::string PathOf(int64_t base, absl::string_view suffix = kLogSuffix) {
+    return absl::StrCat(kPath, "/orders-0/", OffsetFileName(Offset(base), suffix));
+  }
+
+  Machine machine;
+  std::vector<std::string> batches;
+};
+
+TEST_CASE("A busy partition is written once, and returns to the journal with small batches", "[journal]") {
+  BusyLog log;
+  log.Start();
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < 40; ++i) CHECK_FALSE(log.Append(500));
+    log.machine.RunFor(absl::Seconds(1));
+    log.BecomeBusy();
+    const uint64_t syncs = log.machine.files.CountOf(FileCall::kSync);
+    CHECK(log.Append());
+    CHECK(log.machine.files.CountOf(FileCall::kSync) == syncs + 2);  // the segment and the journal
+    CHECK(log.machine.files.Contents(BusyLog::PathOf(0)) == log.From(0));
+    for (int i = 0; i < 6; ++i) {
+      log.Append(100);
+      log.machine.RunFor(absl::Milliseconds(100));
+    }
+  }
+  log.Crash(Survival::kNone);
+  log.Start();
+  CHECK(log.HasAllFrom(0));
+}
+
+TEST_CASE("Direct writes need their level of quorate.version, and can be switched off", "[journal]") {
+  BusyLog log;
+  const bool is_off = GENERATE(false, true);
+  if (is_off) log.machine.options.direct_bytes = 0;
+  log.machine.options.quorate_version = kQuorateVersionDirectWrites - 1;
+  log.Start();
+  for (int i = 0; i < 20; ++i) CHECK_FALSE(log.Append());
+  log.machine.journal->SetQuorateVersion(kQuorateVersionDirectWrites);
+  for (int i = 0; i < 20; ++i) log.Append();
+  CHECK(log.Append() == !is_off);
+}
+
+TEST_CASE("A partition with a backlog in the journal catches up over several groups", "[journal]") {
+  BusyLog log(GENERATE(FlushMode::kJournal, FlushMode::kNone));
+  log.machine.options.journal_bytes = 64u << 20;
+  log.machine.options.segment_bytes = 4u << 20;
+  log.machine.options.quorate_version = kQuorateVersionJournal;
+  log.Start();
+  for (int i = 0; i < 5; ++i) log.Append(600'000);
+  log.machine.journal->SetQuorateVersion(kQuorateVersionDirectWrites);
+  for (int i = 0; i < 3; ++i) CHECK_FALSE(log.Append(20'000));
+  if (GENERATE(false, true)) {
+    CHECK(log.Append(20'000));
+  } else {  // the producer falls silent, and the settler takes over
+    log.machine.RunFor(absl::Seconds(15));
+  }
+  CHECK(log.machine.files.Contents(BusyLog::PathOf(0)) == log.From(0));
+  log.Crash(Survival::kAll);
+  log.Start();
+  CHECK(log.HasAllFrom(0));
+}
+
+TEST_CASE("Retention and producer snapshots don't interrupt direct writes", "[journal]") {
+  BusyLog log;
+  log.machine.options.settle_age = absl::Seconds(1);
+  log.Start();
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 10 * MakeBatch(0, 1, 1, kBusyBytes).size()});
+  log.BecomeBusy();
+  while (log.end() < 35) CHECK(log.Append());
+  log.machine.journal->SaveProducerSnapshot(Key(0), Offset(35), "producers", [](const absl::Status&) {});
+  const RetentionLimits limits{.bytes = 12 * kBusyBytes};
+  CHECK(log.machine.Ask<Offset>([&](auto done) { log.machine.journal->Retain(Key(0), limits, std::move(done)); })
+            .value() == Offset(20));
+  for (int i = 0; i < 30; ++i) {
+    CHECK(log.Append(5000));
+    log.machine.RunFor(absl::Milliseconds(100));
+  }
+  CHECK_FALSE(log.machine.files.Exists(BusyLog::PathOf(10)).value());
+  CHECK(log.machine.files.Exists(BusyLog::PathOf(35, kProducerSnapshotSuffix)).value());
+  CHECK(log.HasAllFrom(20));
+}
+
+TEST_CASE("A synced extent whose batches are lost is damage, and can be repaired", "[journal]") {
+  BusyLog log;
+  log.Start();
+  REQUIRE(log.machine.Call([&](auto done) { log.machine.journal->SetBrokerEpoch(7, std::move(done)); }).ok());
+  log.BecomeBusy();
+  log.Append();
+  log.Crash(Survival::kNone);
+  const std::string path = BusyLog::PathOf(0);
+  if (GENERATE(false, true)) {
+    log.machine.files.FlipBit(path, 8 * (log.From(0).size() - 100));
+  } else {
+    log.machine.files.SetContents(path, log.From(0).substr(0, log.From(0).size() - log.batches.back().size()));
+  }
+  log.Start();
+  const OffsetRange lost{Offset(log.end() - 1), Offset(log.end())};
+  CHECK(log.machine.journal->LastBrokerEpoch() == 7);
+  CHECK(log.machine.journal->DamagedRanges(Key(0)) == std::vector{lost});
+  const std::string batch = log.batches.back();
+  for (int i = 0; i < 20; ++i) CHECK_FALSE(log.Append());
+  log.machine.RunFor(absl::Seconds(15));
+  log.machine.journal->Repair(Key(0), lost, {ToPiece(batch)}, [](const absl::StatusOr<Offset>&) {});
+  log.machine.RunFor(absl::Seconds(5));
+  log.BecomeBusy();
+  CHECK(log.HasAllFrom(0));
+}
+
+TEST_CASE("Without a flush, the journal ends at an extent whose batches are torn", "[journal]") {
+  BusyLog log(FlushMode::kNone);
+  log.Start();
+  log.BecomeBusy();
+  const uint64_t syncs = log.machine.files.CountOf(FileCall::kSync);
+  for (int i = 0; i < 3; ++i) CHECK(log.Append());
+  CHECK(log.machine.files.CountOf(FileCall::kSync) == syncs);
+  log.Crash(Survival::kAll);
+  log.machine.files.FlipBit(BusyLog::PathOf(0), 8 * (log.From(0).size() - kBusyBytes - 500));
+  log.batches.resize(log.batches.size() - 2);
+  log.Start();
+  CHECK(log.machine.journal->DamagedRanges(Key(0)).empty());
+  CHECK(log.HasAllFrom(0));
+  log.machine.Settle();
+  CHECK(log.machine.files.Contents(BusyLog::PathOf(0)) == log.From(0));
+}
+
+TEST_CASE("Without a flush, an extent whose segment was deleted isn't taken for torn", "[journal]") {
+  BusyLog log(FlushMode::kNone);
+  log.Start();
+  log.BecomeBusy();
+  log.Append();
+  REQUIRE(log.machine.Call([&](auto done) { log.machine.journal->Remove(Key(0), std::move(done)); }).ok());
+  log.Crash(Survival::kNone);
+  log.machine.files.SetContents(BusyLog::PathOf(0), "");
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  CHECK(log.machine.journal->Partitions().empty());
+}
+
+TEST_CASE("The journal takes the batches for which a segment has no space", "[journal]") {
+  BusyLog log(GENERATE(FlushMode::kJournal, FlushMode::kNone));
+  log.Start();
+  log.BecomeBusy();
+  log.Append();
+  log.FailSegments(FileCall::kWrite, ENOSPC);
+  for (int i = 0; i < 20; ++i) CHECK_FALSE(log.Append());
+  log.machine.files.SetHook(nullptr);
+  log.machine.RunFor(absl::Seconds(11));
+  log.BecomeBusy();
+  log.machine.RunFor(absl::Seconds(2));
+  log.Crash(Survival::kNone);
+  log.Start();
+  CHECK(log.HasAllFrom(0));
+}
+
+TEST_CASE("A segment that fails takes the directory offline, and nothing acknowledged is lost", "[journal]") {
+  BusyLog log;
+  log.Start();
+  log.BecomeBusy();
+  log.FailSegments(GENERATE(FileCall::kWrite, FileCall::kSync), EIO);
+  CHECK_FALSE(log.machine.Append(Key(0), MakeBatch(log.end(), 1, 1, kBusyBytes)).ok());
+  CHECK(log.machine.journal->IsOffline(Key(0)));
+  log.machine.files.SetHook(nullptr);
+  log.Crash(Survival::kAll);
+  log.Start();
+  CHECK(log.HasAllFrom(0));
+  log.machine.Settle();
+  CHECK(log.machine.files.Contents(BusyLog::PathOf(0)) == log.From(0));
+}
+
+TEST_CASE("Direct writes leave a segment that was removed under them", "[journal]") {
+  BusyLog log;
+  log.Start();
+  log.BecomeBusy();
+  REQUIRE(log.machine.files.Remove(BusyLog::PathOf(0)) == absl::OkStatus());
+  log.machine.RunFor(absl::Milliseconds(400));
+  const int64_t lost_end = log.end();
+  CHECK_FALSE(log.Append());
+  log.machine.RunFor(absl::Seconds(15));
+  CHECK(log.machine.journal->DamagedRanges(Key(0)) == std::vector<OffsetRange>{{Offset(0), Offset(lost_end)}});
+  CHECK(log.HasAllFrom(lost_end));
+}
+
+TEST_CASE("Direct writes leave the same files as the settler", "[journal]") {
+  BusyLog direct;
+  BusyLog settled;
+  settled.machine.options.direct_bytes = 0;
+  for (BusyLog* log : {&direct, &settled}) {
+    log->Start();
+    log->machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 30'000});
+    for (int i = 0; i < 40; ++i) log->Append();
+    log->machine.Settle();
+  }
+  const std::string directory = absl::StrCat(kPath, "/orders-0");
+  const std::vector<std::string> names = settled.machine.files.List(directory).value();
+  REQUIRE(direct.machine.files.List(directory).value() == names);
+  for (const std::string& name : names) {
+    INFO(name);
+    const std::string path = JoinPath(directory, name);
+    CHECK(direct.machine.files.Contents(path) == settled.machine.files.Contents(path));
+  }
+}
+
+// As docs/internals/formats/journal.md shows it. A release that changes it can't read its predecessors' journals.
+TEST_CASE("extent, from quorate.version 6", "[journal]") {
+  const std::string bytes = absl::HexStringToBytes(
+      "0300000044332211"
+      "0a000000000000000b000000000000004600000000000000"
+      "01000000050000000a00000000000000"
+      "0200000000000000bc020000000000000700000000000000"
+      "09000000000000000b000000000000000000000000000000");
+  const Extent extent{true,
+                      true,
+                      0x11223344,
+                      {Offset(10), Offset(11), 70, {{Epoch(5), Offset(10)}}},
+                      {LogSegment{Offset(2), 700, 7, 9, Offset(11)}}};
+  CHECK(EncodeExtent(extent) == bytes);
+  CHECK(EncodeExtent(DecodeExtent(bytes).value()) == bytes);
+  for (size_t length = 0; length < bytes.size(); ++length)
+    CHECK_FALSE(DecodeExtent(bytes.substr(0, length)).has_value());
+}
+
+}  // namespace
+}  // namespace quorate::journal
