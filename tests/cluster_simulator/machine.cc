@@ -95,7 +95,8 @@ void Machine::Format(const std::string& path, uint64_t directory) {
 }
 
 std::unique_ptr<Executor> Machine::MakeSerial(absl::string_view name) {
-  const bool for_data = name == "quorate-journal" || name == "quorate-settle" || name == "quorate-read";
+  const bool for_data =
+      name == "quorate-journal" || name == "quorate-settle" || name == "quorate-read" || name == "quorate-sync";
   const bool for_metadata = name == "quorate-log" || name == "quorate-vote" || name == "quorate-prepare";
   const bool waits_for_disk = for_data || (for_metadata && !options_.is_controller);
   return std::make_unique<Lane>(scheduler_, waits_for_disk ? &disk_gate_ : &process_gate_);

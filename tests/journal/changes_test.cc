@@ -63,6 +63,18 @@ TEST_CASE("Whoever still sends from a file that was truncated sends what it was 
   machine.Stop();
 }
 
+TEST_CASE("A truncation to a start inside a batch leaves nothing of that batch in the tail", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 2, 100)) == absl::OkStatus());
+  REQUIRE(machine.Call([&](auto done) { machine.journal->AdvanceLogStart(Key(0), Offset(1), std::move(done)); }).ok());
+  REQUIRE(machine.Truncate(Key(0), 1).value() == Offset(1));
+  const std::string next = MakeBatch(1, 2, 1, 50);
+  REQUIRE(machine.Append(Key(0), next) == absl::OkStatus());
+  CHECK(Join(machine.journal->ReadTail(Key(0), Offset(1), 1 << 20).value()) == next);
+}
+
 TEST_CASE("A reset partition is empty and begins where it is told", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

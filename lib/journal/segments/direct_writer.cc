@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/mutex.h"
 #include "base/simulation.h"
 #include "journal/free_space.h"
 #include "journal/names.h"
@@ -30,7 +31,45 @@ constexpr uint64_t kWriteOutBytes = 1u << 20;
 
 absl::Status Declined(absl::string_view why) { return MakeError(Reason::kOverloaded, Outcome::kNotApplied, why); }
 
+// A sync mostly waits for the device, which can serve several with one flush of its cache.
+constexpr size_t kSyncThreads = 3;
+
+// Each thread takes the next file. So the caller never waits for a helper that hasn't begun.
+class ParallelSync {
+ public:
+  explicit ParallelSync(std::vector<File*> files) : files_(std::move(files)) {}
+
+  void Work() {
+    for (size_t next = next_++; next < files_.size(); next = next_++) {
+      const absl::Status status = files_[next]->Sync();
+      const MutexLock lock(mutex_);
+      result_.Update(status);
+      if (++synced_ == files_.size()) all_synced_.NotifyOne();
+    }
+  }
+  absl::Status Wait() {
+    const MutexLock lock(mutex_);
+    while (synced_ < files_.size()) all_synced_.Wait(mutex_);
+    return result_;
+  }
+
+ private:
+  const std::vector<File*> files_;
+  std::atomic<size_t> next_{0};
+  Mutex mutex_;
+  CondVar all_synced_;
+  size_t synced_ QUORATE_GUARDED_BY(mutex_) = 0;
+  absl::Status result_ QUORATE_GUARDED_BY(mutex_);
+};
+
 }  // namespace
+
+DirectWriter::DirectWriter(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader)
+    : options_(options), catalog_(catalog), reader_(reader), quorate_version_(options.quorate_version) {
+  while (options.direct_bytes > 0 && sync_executors_.size() < kSyncThreads) {
+    sync_executors_.push_back(options.executors->MakeSerial("quorate-sync"));
+  }
+}
 
 // ---- Choosing the partitions ----
 
@@ -260,11 +299,17 @@ absl::Status DirectWriter::FallBack(Stream* stream, absl::Status error) {
 }
 
 absl::Status DirectWriter::Sync() {
+  std::vector<File*> files;
   for (auto& [key, stream] : streams_) {
     if (!std::exchange(stream.needs_sync, false)) continue;
-    if (absl::Status status = stream.writer->SyncFiles(); !status.ok()) return status;
+    files.push_back(stream.writer->active_file());
   }
-  return absl::OkStatus();
+  if (files.empty()) return absl::OkStatus();
+  const size_t helpers = std::min(files.size() - 1, sync_executors_.size());
+  const auto sync = std::make_shared<ParallelSync>(std::move(files));
+  for (size_t i = 0; i < helpers; ++i) sync_executors_[i]->Post([sync] { sync->Work(); });
+  sync->Work();
+  return sync->Wait();
 }
 
 // ---- Stopping ----

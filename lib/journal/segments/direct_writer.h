@@ -14,7 +14,7 @@
 // 6. A write that fails for lack of space, descriptors or permissions sends its batches to the journal, where the
 //    settler deals with the cause. Any other failed write, and every failed sync, takes the directory offline.
 //
-// The thread `quorate-journal` only.
+// The thread `quorate-journal` only. The threads `quorate-sync` help it to sync several segments at once.
 #ifndef QUORATE_JOURNAL_SEGMENTS_DIRECT_WRITER_H_
 #define QUORATE_JOURNAL_SEGMENTS_DIRECT_WRITER_H_
 
@@ -53,8 +53,7 @@ class DirectWriter {
   };
 
   // The arguments outlive it.
-  DirectWriter(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader)
-      : options_(options), catalog_(catalog), reader_(reader), quorate_version_(options.quorate_version) {}
+  DirectWriter(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader);
   void Attach(Settler* settler) { settler_ = settler; }                // before the first call
   void SetQuorateVersion(int16_t level) { quorate_version_ = level; }  // from any thread
 
@@ -128,6 +127,8 @@ class DirectWriter {
   const LogReader* const reader_;
   Settler* settler_ = nullptr;
   std::atomic<int16_t> quorate_version_;
+
+  std::vector<std::unique_ptr<Executor>> sync_executors_;
 
   std::map<PartitionKey, Stream> streams_;
   std::vector<Stream*> in_group_;             // kept to reuse its memory

@@ -43,11 +43,13 @@ void Tail::Truncate(Partition* partition, Offset end) {
     absl::string_view kept = last.slice.memory;
     size_t length = 0;
     while (const std::optional<wire::Batch> batch = wire::TakeBatch(&kept)) {
-      if (batch->header.base_offset >= end.value()) break;
+      // `end` may lie inside the batch that holds the log's start. The log is empty then.
+      if (batch->header.last_offset() >= end.value()) break;
       length += batch->bytes.size();
       last.last = Offset(batch->header.last_offset());
     }
     last.slice.memory = last.slice.memory.substr(0, length);
+    if (length == 0) entries.pop_back();
   }
   partition->end = end;
   partition->known_from = std::min(partition->known_from, end);
