@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "config/fields.h"
 #include "config/options_check.h"
 #include "net/descriptor_budget.h"
 #include "quorate/status.h"
