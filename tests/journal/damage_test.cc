@@ -388,7 +388,16 @@ TEST_CASE("Another topic's directory is damage: it is neither served nor deleted
     REQUIRE(machine.Append(Key(0), next) == absl::OkStatus());
     machine.Settle();
     CHECK(machine.ReadAll(Key(0), next_offset).value() == next);
+    const auto is_due = [](const PartitionKey& /*key*/, const std::string& /*path*/) { return true; };
+    REQUIRE(machine.Call([&](auto done) { machine.journal->SweepStrays(is_due, std::move(done)); }).ok());
     CHECK(machine.files.Contents(JoinPath(aside, OffsetFileName(Offset(0), kLogSuffix))) == theirs);
+  }
+  SECTION("The name for setting it aside is taken") {
+    REQUIRE(machine.files.CreateDirectories(aside).ok());
+    REQUIRE(machine.Append(Key(0), MakeBatch(1, 2, 1, 50)) == absl::OkStatus());
+    machine.Settle();
+    const std::string second = absl::StrCat("/data/orders-0~1.", other.topic.ToString(), "-stray");
+    CHECK(machine.files.Contents(JoinPath(second, OffsetFileName(Offset(0), kLogSuffix))) == theirs);
   }
   SECTION("The partition is removed") {
     REQUIRE(machine.Call([&](auto done) { machine.journal->Remove(Key(0), std::move(done)); }).ok());

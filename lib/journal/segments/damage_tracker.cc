@@ -15,6 +15,7 @@ namespace quorate::journal {
 
 void DamageTracker::Mark(const PartitionKey& key, uint64_t generation, OffsetRange range,
                          absl::string_view description) {
+  if (IsMissingFile(absl::UnknownError(description)) && IsDataDirectoryGone(key)) return;
   const std::optional<std::string> name = catalog_->With([&](Catalog& catalog) -> std::optional<std::string> {
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr || log->generation != generation || !log->MarkDamaged(range, description)) return std::nullopt;
@@ -45,6 +46,18 @@ void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRa
 void DamageTracker::Report(const PartitionKey& key) const {
   save_(key);
   if (options_.on_damage != nullptr) options_.on_damage(key);
+}
+
+bool DamageTracker::IsDataDirectoryGone(const PartitionKey& key) {
+  const absl::StatusOr<std::vector<std::string>> names = options_.files->List(options_.path);
+  const auto is_journal = [](const std::string& name) { return ParseSegmentName(name).has_value(); };
+  if (names.ok() ? std::ranges::any_of(*names, is_journal) : !IsMissingFile(names.status())) return false;
+  if (reported_gone_.exchange(true)) return true;
+  options_.log_sink->Write(
+      LogLevel::kError, "journal",
+      absl::StrCat("event=directory_gone path=", options_.path, " remedy=\"mount its disk, and restart the node\""));
+  save_(key);  // a write that fails takes the directory offline
+  return true;
 }
 
 bool DamageTracker::CheckOwner(const PartitionKey& key) {
@@ -82,6 +95,7 @@ void DamageTracker::CheckSegmentsExist(const PartitionKey& key) {
   const std::string directory = JoinPath(options_.path, PartitionDirectoryName(log->topic, key.partition));
   const absl::StatusOr<std::vector<std::string>> names = options_.files->List(directory);
   if (IsMissingFile(names.status())) {
+    if (IsDataDirectoryGone(key)) return;
     return Mark(key, log->generation, {log->segments.front().base, log->SegmentEnd(log->segments.size() - 1)},
                 directory + " is gone");
   }
@@ -92,6 +106,7 @@ void DamageTracker::CheckSegmentsExist(const PartitionKey& key) {
     // The output of a compaction has another name at first.
     std::string path;
     if (!IsMissingFile(OpenSegmentFile(options_.files, directory, segment, kLogSuffix, &path).status())) continue;
+    if (IsDataDirectoryGone(key)) return;
     Mark(key, log->generation, {segment.base, log->SegmentEnd(i)}, path + " is gone");
   }
 }

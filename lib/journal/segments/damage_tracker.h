@@ -7,6 +7,7 @@
 #ifndef QUORATE_JOURNAL_SEGMENTS_DAMAGE_TRACKER_H_
 #define QUORATE_JOURNAL_SEGMENTS_DAMAGE_TRACKER_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <utility>
@@ -36,11 +37,14 @@ class DamageTracker {
 
  private:
   void Report(const PartitionKey& key) const;
+  // Whether the whole data directory has vanished, as after an unmount. Its records may return, so they aren't damaged.
+  bool IsDataDirectoryGone(const PartitionKey& key);
 
   const JournalOptions& options_;
   SharedCatalog* const catalog_;
   const std::function<void(const PartitionKey&)> save_;
   BadBlocks bad_blocks_;
+  std::atomic<bool> reported_gone_{false};
 };
 
 }  // namespace quorate::journal

@@ -84,8 +84,17 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
   return WriteMetadata(directory, key.topic).status();
 }
 
+// This journal didn't write the directory there, and it may be the last copy of any partition. So its name has the id
+// in a form that SweepStrays ignores, and only the operator deletes it.
 absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
-  return files_->Rename(directory, absl::StrCat(directory, ".", owner.ToString(), "-stray"));
+  constexpr size_t kNameBytesMax = 255;
+  for (int copy = 0;; ++copy) {
+    const std::string suffix = absl::StrCat(copy == 0 ? "" : absl::StrCat("~", copy), ".", owner.ToString(), "-stray");
+    const std::string aside = directory.substr(0, directory.rfind('/') + 1 + kNameBytesMax - suffix.size()) + suffix;
+    const absl::StatusOr<bool> taken = files_->Exists(aside);
+    if (!taken.ok()) return taken.status();
+    if (!*taken) return files_->Rename(directory, aside);
+  }
 }
 
 absl::StatusOr<std::unique_ptr<File>> PartitionDirectories::WriteMetadata(const std::string& directory,
