@@ -1,6 +1,6 @@
 # journal: the bytes of all partitions: a shared journal, Kafka's files behind it, a catalog.
 quorate_room(journal
-  SOURCES disk_journal.cc free_space.cc names.cc routing_journal.cc
+  SOURCES disk_journal.cc free_space.cc names.cc placement_file.cc routing_journal.cc
           catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc
           catalog/partition_log.cc
           compaction/batch_cleaner.cc compaction/compaction_pass.cc compaction/compactor.cc

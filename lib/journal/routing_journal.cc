@@ -6,8 +6,10 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "base/file_errors.h"
 #include "journal/errors.h"
 #include "journal/names.h"
+#include "quorate/system.h"
 
 namespace quorate::journal {
 namespace {
@@ -37,7 +39,23 @@ std::function<void(absl::Status)> AfterAll(size_t count, Journal::Done done) {
   };
 }
 
+void MergeByKey(std::vector<KnownPartition> some, std::vector<KnownPartition>* all) {
+  const auto middle = all->insert(all->end(), std::move_iterator(some.begin()), std::move_iterator(some.end()));
+  std::inplace_merge(all->begin(), middle, all->end(),
+                     [](const KnownPartition& a, const KnownPartition& b) { return a.key < b.key; });
+}
+
+// The offsets are unknown.
+KnownPartition DescribeAbsent(const PartitionKey& key, const std::string& topic) {
+  return {key, topic, Offset(0), Offset(0), Offset(0)};
+}
+
 }  // namespace
+
+bool IsDiskFailure(const absl::Status& error) {
+  const int number = ErrnoOf(error);
+  return number != 0 && number != ENOMEM && !IsMissingFile(error) && !IsOutOfDescriptors(error) && !IsOutOfSpace(error);
+}
 
 absl::StatusOr<std::unique_ptr<Journal>> Journal::Open(JournalOptions options) {
   return DiskJournal::Open(std::move(options));
@@ -46,25 +64,55 @@ absl::StatusOr<std::unique_ptr<Journal>> Journal::Open(JournalOptions options) {
 absl::StatusOr<std::unique_ptr<Journal>> Journal::OpenAll(std::vector<JournalOptions> directories) {
   if (directories.empty()) return InvalidError("a journal needs a directory");
   if (directories.size() == 1) return Open(std::move(directories.front()));
-  return RoutingJournal::Open(std::move(directories));
+  return RoutingJournal::Open(std::move(directories), {});
 }
 
-absl::StatusOr<std::unique_ptr<Journal>> RoutingJournal::Open(std::vector<JournalOptions> directories) {
-  std::unique_ptr<RoutingJournal> routing(new RoutingJournal(directories.front().quorate_version));
-  for (JournalOptions& options : directories) {
-    absl::StatusOr<std::unique_ptr<DiskJournal>> opened = DiskJournal::Open(std::move(options));
-    if (!opened.ok()) return opened.status();
-    routing->journals_.push_back(*std::move(opened));
+absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector<JournalOptions> directories,
+                                                                     RoutingOptions options) {
+  if (directories.empty()) return InvalidError("a journal needs a directory");
+  JournalOptions common = directories.front();
+  if (common.files == nullptr) common.files = PosixFileSystem();
+  if (common.executors == nullptr) common.executors = ThreadExecutorFactory();
+  if (common.log_sink == nullptr) common.log_sink = NullLogSink();
+  std::unique_ptr<RoutingJournal> routing(new RoutingJournal(common.quorate_version));
+  routing->unavailable_ = std::move(options.unavailable);
+  for (const JournalOptions& directory : directories) {
+    absl::StatusOr<std::unique_ptr<DiskJournal>> opened = DiskJournal::Open(directory);
+    if (opened.ok()) {
+      routing->journals_.push_back(*std::move(opened));
+      routing->ids_[directory.path] = directory.directory_id;
+    } else if (IsDiskFailure(opened.status()) && !directory.create && directory.directory_id != options.required) {
+      routing->unavailable_.push_back({directory.path, opened.status()});
+    } else {
+      return opened.status();
+    }
   }
   // Release 0.2 finds its records only if they all stay in one directory.
   std::stable_partition(routing->journals_.begin(), routing->journals_.end(),
                         [](const auto& journal) { return !journal->Partitions().empty(); });
   if (absl::Status status = routing->FindRoutes(); !status.ok()) return status;
-  return std::unique_ptr<Journal>(std::move(routing));
+  if (!routing->unavailable_.empty()) {
+    const bool may_start = options.required.has_value() && !routing->journals_.empty();
+    const absl::Status found =
+        routing->FindAbsent(may_start ? ReadPlacement(common.files, options.placement_path) : std::nullopt);
+    if (!found.ok()) return found;
+  }
+  for (const UnavailableDirectory& directory : routing->unavailable_) {
+    common.log_sink->Write(LogLevel::kError, "journal",
+                           absl::StrCat("event=directory_out_of_service path=", directory.path, " error=\"",
+                                        directory.cause.message(), "\" effect=\"its replicas are offline\""));
+  }
+  if (options.placement_path.empty()) return routing;
+  absl::StatusOr<std::unique_ptr<PlacementFile>> placement =
+      PlacementFile::Create(common, options.placement_path, routing->CurrentPlacement());
+  if (!placement.ok()) return placement.status();
+  routing->placement_ = *std::move(placement);
+  return routing;
 }
 
 // A callback of one journal may call another, so all are closed before any is destroyed.
 RoutingJournal::~RoutingJournal() {
+  if (placement_ != nullptr) placement_->Close();
   for (const auto& journal : journals_) journal->Close();
   for (bool has_calls = true; has_calls;) {
     has_calls = false;
@@ -74,10 +122,15 @@ RoutingJournal::~RoutingJournal() {
 
 absl::Status RoutingJournal::FindRoutes() {
   const MutexLock lock(mutex_);
+  std::vector<std::pair<PartitionKey, size_t>> unused;  // logs that never had a record
   for (size_t i = 0; i < journals_.size(); ++i) {
     const std::vector<KnownPartition> partitions = journals_[i]->Partitions();
     counts_.push_back(partitions.size());
     for (const KnownPartition& known : partitions) {
+      if (known.end == Offset(0)) {
+        unused.emplace_back(known.key, i);
+        continue;
+      }
       const auto [route, is_new] = routes_.emplace(known.key, i);
       if (is_new) continue;
       return InvalidError(absl::StrCat("the partition ", PartitionDirectoryName(known.topic, known.key.partition),
@@ -85,7 +138,76 @@ absl::Status RoutingJournal::FindRoutes() {
                                        journals_[i]->path(), ": take the outdated directory out of log.dirs"));
     }
   }
+  // A crash may have left an empty log that the placement file lacked, so that a later start created it elsewhere.
+  for (const auto& [key, index] : unused) {
+    if (routes_.emplace(key, index).second) continue;
+    --counts_[index];
+    journals_[index]->Remove(key, [](const absl::Status& /*status*/) {});
+  }
   return absl::OkStatus();
+}
+
+absl::Status RoutingJournal::FindAbsent(const std::optional<Placement>& stored) {
+  const auto is_newer = [&](const auto& journal) { return journal->LastBrokerEpoch() > stored->broker_epoch; };
+  if (!stored.has_value() || std::ranges::any_of(journals_, is_newer)) return unavailable_.front().cause;
+  for (size_t i = 0; i < unavailable_.size(); ++i) {
+    UnavailableDirectory& directory = unavailable_[i];
+    const auto listed = stored->directories.find(directory.path);
+    if (listed == stored->directories.end()) return directory.cause;
+    directory.id = listed->second;
+    // The disks have changed their mount points, so the unavailable one is another than the file says.
+    if (std::ranges::any_of(ids_, [&](const auto& open) { return open.second == directory.id; }))
+      return directory.cause;
+    for (const auto& [key, partition] : stored->partitions) {
+      // The file wins over a copy in another directory, which is older.
+      if (partition.directory == directory.id) absent_[key] = {i, partition.topic};
+    }
+  }
+  for (UnavailableDirectory& directory : unavailable_) {
+    directory.cause = MakeError(Reason::kStorage, Outcome::kNotApplied, directory.cause.message());
+  }
+  return absl::OkStatus();
+}
+
+Placement RoutingJournal::CurrentPlacement() const {
+  Placement placement{.directories = ids_};
+  for (const UnavailableDirectory& directory : unavailable_) placement.directories[directory.path] = directory.id;
+  for (const auto& [key, absent] : absent_)
+    placement.partitions[key] = {unavailable_[absent.directory].id, absent.topic};
+  for (const auto& journal : journals_) {
+    placement.broker_epoch = std::max(placement.broker_epoch, journal->LastBrokerEpoch().value_or(-1));
+    for (const KnownPartition& known : journal->Partitions()) {
+      if (absent_.contains(known.key) || Of(known.key) != journal.get()) continue;
+      placement.partitions[known.key] = {ids_.at(journal->path()), known.topic};
+    }
+  }
+  return placement;
+}
+
+absl::Status RoutingJournal::CheckPresent(const PartitionKey& key) const {
+  const auto absent = absent_.find(key);
+  return absent == absent_.end() ? absl::OkStatus() : unavailable_[absent->second.directory].cause;
+}
+
+// A callback never runs inside the call.
+void RoutingJournal::Refuse(absl::Status error, Done done) {
+  Of(PartitionKey())->Flush([error = std::move(error), done = std::move(done)](const absl::Status& /*status*/) mutable {
+    std::move(done)(std::move(error));
+  });
+}
+
+void RoutingJournal::Open(PartitionKey key, StateDone done) {
+  if (absl::Status absent = CheckPresent(key); !absent.ok()) {
+    return Refuse(std::move(absent),
+                  [done = std::move(done)](absl::Status error) mutable { std::move(done)(std::move(error)); });
+  }
+  if (placement_ == nullptr) return Of(key)->Open(key, std::move(done));
+  Of(key)->Open(key, [this, key, done = std::move(done)](absl::StatusOr<PartitionState> state) mutable {
+    placement_->WhenStored(key, [state = std::move(state), done = std::move(done)](const absl::Status& stored) mutable {
+      if (!stored.ok()) state = stored;
+      std::move(done)(std::move(state));
+    });
+  });
 }
 
 std::optional<size_t> RoutingJournal::RouteOf(const PartitionKey& key) const {
@@ -111,7 +233,8 @@ void RoutingJournal::Append(std::vector<PartitionAppend> appends, Done done) {
 
 absl::Status RoutingJournal::CheckAppendTo(PartitionKey key) const {
   if (const std::optional<size_t> route = RouteOf(key)) return journals_[*route]->CheckAppendTo(key);
-  absl::Status status;
+  absl::Status status = CheckPresent(key);
+  if (!status.ok()) return status;
   for (size_t i = CountPlaces(); i-- > 0;) {
     status = journals_[i]->CheckAppendTo(key);
     if (status.ok()) break;
@@ -122,6 +245,7 @@ absl::Status RoutingJournal::CheckAppendTo(PartitionKey key) const {
 // ---- Routes ----
 
 void RoutingJournal::Create(PartitionKey key, std::string topic, Done done) {
+  if (absl::Status absent = CheckPresent(key); !absent.ok()) return Refuse(std::move(absent), std::move(done));
   std::vector<int> obstacles;  // of each directory; a full one is better than one that hangs or is offline
   for (size_t i = 0, places = CountPlaces(); i < places; ++i) {
     const bool is_unusable = journals_[i]->is_offline() || journals_[i]->WriteAge() > kHungAfter;
@@ -134,7 +258,13 @@ void RoutingJournal::Create(PartitionKey key, std::string topic, Done done) {
   }
   const auto [route, is_new] = routes_.emplace(key, best);
   if (is_new) ++counts_[best];
-  journals_[route->second]->Create(key, std::move(topic), std::move(done));
+  DiskJournal& journal = *journals_[route->second];
+  if (placement_ == nullptr) return journal.Create(key, std::move(topic), std::move(done));
+  if (is_new) placement_->Add(key, ids_.at(journal.path()), topic);
+  journal.Create(key, std::move(topic), [this, key, done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return std::move(done)(std::move(status));
+    placement_->WhenStored(key, std::move(done));
+  });
 }
 
 // The route stays until the removal is durable. Otherwise a crash could leave the partition in two directories.
@@ -144,9 +274,11 @@ void RoutingJournal::ForgetIfRemoved(const PartitionKey& key) {
   if (route == routes_.end() || journals_[route->second]->Knows(key)) return;
   --counts_[route->second];
   routes_.erase(route);
+  if (placement_ != nullptr) placement_->Remove(key);
 }
 
 void RoutingJournal::Remove(PartitionKey key, Done done) {
+  if (absl::Status absent = CheckPresent(key); !absent.ok()) return Refuse(std::move(absent), std::move(done));
   DiskJournal* home = Of(key);
   for (const auto& journal : journals_) {
     if (journal.get() != home) journal->SetSegmentLimits(key, SegmentLimits());
@@ -177,35 +309,37 @@ void RoutingJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
 
 std::vector<KnownPartition> RoutingJournal::Partitions() const {
   std::vector<KnownPartition> all;
-  for (const auto& journal : journals_) {
-    std::vector<KnownPartition> some = journal->Partitions();
-    const auto middle = all.insert(all.end(), std::move_iterator(some.begin()), std::move_iterator(some.end()));
-    std::inplace_merge(all.begin(), middle, all.end(),
-                       [](const KnownPartition& a, const KnownPartition& b) { return a.key < b.key; });
-  }
+  for (const auto& [key, absent] : absent_) all.push_back(DescribeAbsent(key, absent.topic));
+  for (const auto& journal : journals_) MergeByKey(journal->Partitions(), &all);
   return all;
 }
 
 std::vector<DirectoryState> RoutingJournal::Directories() const {
   std::vector<DirectoryState> all;
-  all.reserve(journals_.size());
+  all.reserve(journals_.size() + unavailable_.size());
   for (const auto& journal : journals_) {
     DirectoryState& state = all.emplace_back(std::move(journal->Directories().front()));
     if (state.status.ok() && journal->WriteAge() > kHungAfter) {
       state.status = MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "a write hangs");
     }
   }
+  for (const UnavailableDirectory& directory : unavailable_) all.push_back({directory.path, directory.cause});
+  for (const auto& [key, absent] : absent_) {
+    all[journals_.size() + absent.directory].partitions.push_back(DescribeAbsent(key, absent.topic));
+  }
   return all;
 }
 
 // A directory without an epoch may be new, or may have lost its partitions. One with an older epoch may be a copy.
 std::optional<int64_t> RoutingJournal::LastBrokerEpoch() const {
+  if (!unavailable_.empty()) return std::nullopt;
   std::optional<int64_t> oldest = INT64_MAX;
   for (const auto& journal : journals_) oldest = std::min(oldest, journal->LastBrokerEpoch());
   return oldest;
 }
 
 void RoutingJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
+  if (placement_ != nullptr) placement_->SetBrokerEpoch(broker_epoch);
   const auto joined = AfterAll(journals_.size(), std::move(done));
   for (const auto& journal : journals_) journal->SetBrokerEpoch(broker_epoch, joined);
 }

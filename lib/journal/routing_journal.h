@@ -3,13 +3,15 @@
 // A broker's journal over several data directories. Each directory has a DiskJournal of its own, and each partition
 // lives in one of them. A directory that goes offline fails only the calls of its partitions.
 //
-// The routes aren't stored: Open finds each partition in its directory. A new partition goes to the directory
-// that has the fewest, among those that accept records.
+// Open finds each partition in its directory. If a directory is unavailable at the start, the placement file names its
+// partitions, and they are offline. A new partition goes to the directory that has the fewest, among those that accept
+// records. Its Create and Open complete only when the placement file lists it, so their callbacks may come late.
 #ifndef QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 #define QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,13 +22,35 @@
 #include "base/mutex.h"
 #include "journal/disk_journal.h"
 #include "journal/journal.h"
+#include "journal/placement_file.h"
 
 namespace quorate::journal {
 
+// Whether the error comes from a disk, its mount or its permissions, and not from a shortage or from the files'
+// contents.
+bool IsDiskFailure(const absl::Status& error);
+
+struct UnavailableDirectory {
+  std::string path;
+  absl::Status cause;
+  DirectoryId id = {};  // Open takes it from the placement file
+};
+
+struct RoutingOptions {
+  std::string placement_path = {};  // the placement file's directory; empty: there is no such file
+  // If set, every directory but this one may be unavailable. Otherwise Open fails with the first cause.
+  std::optional<DirectoryId> required = {};
+  std::vector<UnavailableDirectory> unavailable = {};  // the caller has failed to use these
+};
+
 class RoutingJournal final : public Journal {
  public:
-  static absl::StatusOr<std::unique_ptr<Journal>> Open(std::vector<JournalOptions> directories);
+  // Fails with an unavailable directory's cause if its partitions are unknown, or if no directory is left.
+  static absl::StatusOr<std::unique_ptr<RoutingJournal>> Open(std::vector<JournalOptions> directories,
+                                                              RoutingOptions options);
   ~RoutingJournal() override;
+
+  [[nodiscard]] const std::vector<UnavailableDirectory>& unavailable() const { return unavailable_; }
 
   // ---- Calls that go to the partition's directory ----
   void StartEpoch(PartitionKey key, Epoch epoch, Done done) override {
@@ -63,12 +87,14 @@ class RoutingJournal final : public Journal {
   void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) override {
     Of(key)->Read(key, from, max_bytes, std::move(done));
   }
-  void Open(PartitionKey key, StateDone done) override { Of(key)->Open(key, std::move(done)); }
+  void Open(PartitionKey key, StateDone done) override;
   void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) override {
     Of(key)->SeekTime(key, from, timestamp, std::move(done));
   }
-  [[nodiscard]] bool Has(PartitionKey key) override { return Of(key)->Has(key); }
-  [[nodiscard]] bool IsOffline(PartitionKey key) const override { return Of(key)->is_offline(); }
+  [[nodiscard]] bool Has(PartitionKey key) override { return absent_.contains(key) || Of(key)->Has(key); }
+  [[nodiscard]] bool IsOffline(PartitionKey key) const override {
+    return absent_.contains(key) || Of(key)->is_offline();
+  }
   [[nodiscard]] std::vector<OffsetRange> DamagedRanges(PartitionKey key) const override {
     return Of(key)->DamagedRanges(key);
   }
@@ -100,7 +126,17 @@ class RoutingJournal final : public Journal {
  private:
   explicit RoutingJournal(int16_t quorate_version) : quorate_version_(quorate_version) {}
 
+  struct AbsentPartition {
+    size_t directory = 0;  // in unavailable_
+    std::string topic;
+  };
+
   absl::Status FindRoutes();
+  absl::Status FindAbsent(const std::optional<Placement>& stored);
+  [[nodiscard]] Placement CurrentPlacement() const;
+  // OK unless the partition's directory was unavailable at the start.
+  [[nodiscard]] absl::Status CheckPresent(const PartitionKey& key) const;
+  void Refuse(absl::Status error, Done done);
   [[nodiscard]] std::optional<size_t> RouteOf(const PartitionKey& key) const;
   // The partition's journal. An unknown partition gets one that is online, which refuses the call as it should.
   [[nodiscard]] DiskJournal* Of(const PartitionKey& key) const;
@@ -109,10 +145,16 @@ class RoutingJournal final : public Journal {
   // One directory after the other, so that `is_due` never runs concurrently.
   void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);
 
-  std::vector<std::unique_ptr<DiskJournal>> journals_;  // constant after Open
+  // These five are constant after Open.
+  std::vector<std::unique_ptr<DiskJournal>> journals_;
+  std::map<std::string, DirectoryId> ids_;  // of journals_, by path
+  std::vector<UnavailableDirectory> unavailable_;
+  std::map<PartitionKey, AbsentPartition> absent_;  // the partitions of unavailable_
+  std::unique_ptr<PlacementFile> placement_;        // may be null
+
   std::atomic<int16_t> quorate_version_;
 
-  // Lock order: this mutex first, then those of the journals.
+  // Lock order: this mutex first, then those of the journals and the placement file.
   mutable Mutex mutex_;
   absl::flat_hash_map<PartitionKey, size_t> routes_ QUORATE_GUARDED_BY(mutex_);
   std::vector<size_t> counts_ QUORATE_GUARDED_BY(mutex_);  // of the routes to each journal

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "base/response_budget.h"
 #include "broker/damage_relay.h"
@@ -143,11 +144,13 @@ absl::Status DataPlane::OpenJournal() {
   const auto fail = [this](absl::Status why) { OnDirectoryFailed(std::move(why)); };
   damage_ = std::make_shared<broker::DamageRelay>();
   const auto on_damage = [damage = damage_](journal::PartitionKey key) { damage->Report(key); };
-  absl::StatusOr<RecordsDirectory> records = OpenRecords(
-      *given_.options, given_.cluster_id, given_.metadata_directory,
-      {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage, &metrics_->journal_flush});
+  absl::StatusOr<RecordsDirectory> records =
+      OpenRecords(*given_.options, given_.cluster_id, given_.metadata_directory,
+                  {given_.files, given_.executors, given_.clock, given_.log_sink, fail, on_damage,
+                   &metrics_->journal_flush, /*allows_offline=*/true});
   if (!records.ok()) return records.status();
   directories_ = std::move(records->directories);
+  failed_directories_ += records->offline;
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
@@ -331,8 +334,15 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
                        .free_bytes = known(given_.files->FreeBytes(path)),
                        .total_bytes = known(given_.files->TotalBytes(path))};
   // The journal doesn't notice the failure of a disk that nobody uses.
-  const absl::Status read = ReadDirectoryIdentity(given_.files, path).status();
-  if (ErrnoOf(read) == EIO) disk.status = read;
+  const absl::StatusOr<std::optional<DirectoryIdentity>> read = ReadDirectoryIdentity(given_.files, path);
+  if (ErrnoOf(read.status()) == EIO) disk.status = read.status();
+  // An application's own metadata directory may lie in memory.
+  const bool has_journal = std::ranges::count(directories_, path, &LogDirs::Directory::path) > 0;
+  if (has_journal && read.ok() && !read->has_value()) {
+    disk.status = MakeError(Reason::kStorage, Outcome::kNotApplied, "it is missing, or its disk isn't mounted");
+  }
+  // The free space would be that of the file system below the mount point.
+  if (!disk.status.ok()) disk.free_bytes = disk.total_bytes = -1;
   return disk;
 }
 
@@ -390,7 +400,9 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
     for (const journal::KnownPartition& known : state.partitions) {
       listed.insert({TopicId(known.key.topic), known.key.partition});
       if (!state.status.ok()) continue;  // as in Kafka, a directory that is offline lists nothing
-      directory.partitions.push_back({known.topic, known.key.partition, static_cast<int64_t>(known.bytes), 0});
+      // The offsets from a replica's first damage on count as its lag, by which health finds a damaged leader.
+      const int64_t lag = known.damaged ? std::max<int64_t>(known.end - known.undamaged_end, 0) : 0;
+      directory.partitions.push_back({known.topic, known.key.partition, static_cast<int64_t>(known.bytes), lag});
     }
     if (!state.status.ok()) {
       directory.status = MakeKafkaError(kafka_errors::kKafkaStorageError, state.status.message());
@@ -419,6 +431,7 @@ std::shared_ptr<LogReporter> DataPlane::MakeLogReporter(Executor* executor) {
   auto reporter =
       std::make_shared<LogReporter>(given_.options->id, given_.clock, executor, journal_.get(), given_.requests);
   log_reporter_ = reporter;
+  if (failed_directories_ > 0) reporter->OnDirectoryFailed();
   return reporter;
 }
 
@@ -459,7 +472,14 @@ void DataPlane::SetLeadingEpoch(BrokerEpoch epoch) {
 void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);
-  if (self != nullptr && self->epoch.value() == epoch_) Listen();
+  if (self == nullptr || self->epoch.value() != epoch_) return;
+  // The level is unknown when a directory turns out to be unavailable at the start.
+  if (failed_directories_ > 0 && image.quorate_version() < metadata::kQuorateVersionOfflineReplicas) {
+    return Fail(MakeError(Reason::kStorage, Outcome::kNotApplied,
+                          absl::StrCat("one of log.dirs is offline, which needs level ",
+                                       metadata::kQuorateVersionOfflineReplicas, " of quorate.version")));
+  }
+  Listen();
 }
 
 void DataPlane::Listen() {

@@ -26,22 +26,25 @@ absl::StatusOr<DirectorySurvey> SurveyDirectories(const NodeOptions& options, Fi
   DirectorySurvey survey;
   std::vector<std::string> paths = options.log_dirs;
   paths.push_back(options.metadata_dir());
+  absl::Status unreadable;
   for (const std::string& named : paths) {
     const absl::StatusOr<std::string> path = files->AbsolutePath(named);
-    if (!path.ok()) return path.status();
-    const absl::StatusOr<std::string> name = ReadClusterName(files, *path);
+    const absl::StatusOr<std::string> name = path.ok() ? ReadClusterName(files, *path) : path.status();
     if (ReasonOf(name.status()) == Reason::kNotFormatted) {
       std::erase(survey.unformatted, *path);
       survey.unformatted.push_back(*path);
       continue;
     }
-    if (!name.ok()) return name.status();
+    unreadable.Update(name.status());
+    if (!name.ok()) continue;
     survey.cluster_name = *name;
     for (const absl::StatusOr<bool>& used : {storage::HoldsLog(files, *path), storage::HadJournal(files, *path)}) {
-      if (!used.ok()) return used.status();
-      survey.is_used = survey.is_used || *used;
+      unreadable.Update(used.status());
+      survey.is_used = survey.is_used || used.value_or(false);
     }
   }
+  // A node that has run formats nothing, and its start decides about a directory that fails.
+  if (!unreadable.ok() && !survey.is_used) return unreadable;
   return survey;
 }
 

@@ -7,9 +7,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/file_errors.h"
 #include "base/null_argument.h"
 #include "journal/names.h"
+#include "journal/routing_journal.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
 #include "quorate/status.h"
@@ -28,9 +28,10 @@ absl::Status RefuseDirectory(Reason reason, const Parts&... parts) {
 }
 
 absl::Status WithDiskRemedy(const absl::Status& error) {
-  if (ErrnoOf(error) != EIO && ErrnoOf(error) != EROFS) return error;
-  return RefuseDirectory(Reason::kStorage, error.message(),
-                         ": repair that disk, or take the directory out of log.dirs, which gives up its replicas");
+  if (!journal::IsDiskFailure(error)) return error;
+  return RefuseDirectory(
+      Reason::kStorage, error.message(),
+      ": repair that disk or its permissions, or take the directory out of log.dirs, which gives up its replicas");
 }
 
 // A path that is no directory has no names.
@@ -54,15 +55,17 @@ absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
                          "and copy the partitions into it with quorate storage import-partition");
 }
 
+absl::Status UnformattedError(const std::string& path) {
+  return RefuseDirectory(Reason::kNotFormatted, path,
+                         ", one of log.dirs, is missing or isn't formatted: mount its disk if it has records; "
+                         "otherwise run quorate storage format --ignore-formatted, or take it out of log.dirs");
+}
+
 absl::StatusOr<DirectoryId> CheckLogDir(FileSystem* files, const std::string& path, ClusterId cluster, NodeId node) {
   if (absl::Status status = CheckNotKafkas(files, path); !status.ok()) return status;
   const absl::StatusOr<std::optional<DirectoryIdentity>> read = ReadDirectoryIdentity(files, path);
   if (!read.ok()) return read.status();
-  if (!read->has_value()) {
-    return RefuseDirectory(Reason::kNotFormatted, path,
-                           ", one of log.dirs, is missing or isn't formatted: mount its disk if it has records; "
-                           "otherwise run quorate storage format --ignore-formatted, or take it out of log.dirs");
-  }
+  if (!read->has_value()) return UnformattedError(path);
   const DirectoryIdentity& identity = **read;
   if (identity.cluster_id != cluster) {
     return RefuseDirectory(Reason::kWrongCluster, path, ", one of log.dirs, belongs to cluster ",
@@ -113,7 +116,13 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
   std::set<std::string> places;
   bool any_has_records = false;
   for (const std::string& path : options.log_dirs) {
+    const auto skip_if_unavailable = [&](const absl::Status& error) {
+      if (!journal::IsDiskFailure(error) && error != UnformattedError(path)) return false;
+      result.unavailable.push_back({path, WithDiskRemedy(error)});
+      return true;
+    };
     const absl::StatusOr<std::string> place = files->AbsolutePath(path);
+    if (skip_if_unavailable(place.status())) continue;
     if (!place.ok()) return place.status();
     if (!places.insert(*place).second) {
       return RefuseDirectory(Reason::kInvalidArgument, "log.dirs names ", *place, " twice: name it once");
@@ -122,9 +131,11 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
     if (*place != *metadata_place) {
       // Check first, so that a foreign directory gets no lock file.
       id = CheckLogDir(files, path, cluster, options.id);
-      if (!id.ok()) return WithDiskRemedy(id.status());
+      if (skip_if_unavailable(id.status())) continue;
+      if (!id.ok()) return id.status();
       absl::StatusOr<std::unique_ptr<File>> lock = storage::LockDirectory(files, *place, clock);
-      if (!lock.ok()) return WithDiskRemedy(lock.status());
+      if (skip_if_unavailable(lock.status())) continue;
+      if (!lock.ok()) return lock.status();
       result.locks.push_back(*std::move(lock));
     }
     const absl::StatusOr<bool> has_records = HasRecords(files, path);
@@ -137,6 +148,7 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
     }
     result.directories.push_back({path, *id});
   }
+  if (result.directories.empty() && !result.unavailable.empty()) return result.unavailable.front().cause;
   if (places.empty()) result.directories.push_back({options.metadata_dir(), metadata_directory});
   if (any_has_records || places.empty() || places.contains(*metadata_place)) return result;
   const absl::StatusOr<bool> left_behind = HasRecords(files, options.metadata_dir());

@@ -23,11 +23,16 @@ struct LogDirs {
     std::string path;
     DirectoryId id;
   };
+  struct Unavailable {
+    std::string path;
+    absl::Status cause;  // with a remedy
+  };
   std::vector<Directory> directories;        // never empty
+  std::vector<Unavailable> unavailable;      // missing, unformatted, or on a disk that fails
   std::vector<std::unique_ptr<File>> locks;  // of all but the metadata directory
 };
 
-// Each directory must be formatted for `cluster` and this node. An error names the directory and the remedy.
+// Each available directory must be formatted for `cluster` and this node. An error names the directory and the remedy.
 absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluster, DirectoryId metadata_directory,
                                     FileSystem* files, Clock* clock);
 

@@ -4,12 +4,38 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "config/fields.h"
 #include "config/options_check.h"
+#include "journal/routing_journal.h"
 #include "net/descriptor_budget.h"
 #include "quorate/status.h"
 #include "storage/journal_mark.h"
 
 namespace quorate::node {
+namespace {
+
+absl::Status OpenJournals(const std::vector<journal::JournalOptions>& journals, journal::RoutingOptions routing,
+                          RecordsDirectory* records) {
+  if (journals.size() == 1 && routing.unavailable.empty()) {
+    absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::Open(journals.front());
+    if (!opened.ok()) return opened.status();
+    records->journal = *std::move(opened);
+    return absl::OkStatus();
+  }
+  absl::StatusOr<std::unique_ptr<journal::RoutingJournal>> opened =
+      journal::RoutingJournal::Open(journals, std::move(routing));
+  if (!opened.ok()) return opened.status();
+  // The broker registers their ids, too, so that a start without them proves nothing either.
+  for (const journal::UnavailableDirectory& directory : (*opened)->unavailable()) {
+    std::erase_if(records->directories, [&](const LogDirs::Directory& other) { return other.path == directory.path; });
+    records->directories.push_back({directory.path, directory.id});
+    ++records->offline;
+  }
+  records->journal = *std::move(opened);
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, ClusterId cluster,
                                              DirectoryId metadata_directory, const RecordsEnvironment& environment) {
@@ -53,9 +79,12 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
     journal.create = !*had_journal;
     journals.push_back(journal);
   }
-  absl::StatusOr<std::unique_ptr<journal::Journal>> opened = journal::Journal::OpenAll(journals);
-  if (!opened.ok()) return opened.status();
-  records.journal = *std::move(opened);
+  journal::RoutingOptions routing{.placement_path = options.metadata_dir()};
+  if (environment.allows_offline) routing.required = metadata_directory;
+  for (const LogDirs::Unavailable& directory : dirs->unavailable) {
+    routing.unavailable.push_back({directory.path, directory.cause});
+  }
+  if (absl::Status opened = OpenJournals(journals, std::move(routing), &records); !opened.ok()) return opened;
   for (const journal::JournalOptions& one : journals) {
     if (!one.create) continue;
     if (absl::Status marked = storage::MarkJournal(environment.files, one.path); !marked.ok()) return marked;

@@ -24,6 +24,7 @@ namespace quorate::node {
 
 struct RecordsDirectory {
   std::vector<LogDirs::Directory> directories;
+  size_t offline = 0;                        // how many of them were unavailable
   std::vector<std::unique_ptr<File>> locks;  // of log.dirs; they must outlive the journal
   std::unique_ptr<journal::Journal> journal;
   std::vector<journal::UnlistedPartition> unlisted;
@@ -39,6 +40,7 @@ struct RecordsEnvironment {
   std::function<void(absl::Status)> on_offline = {};
   std::function<void(journal::PartitionKey)> on_damage = {};
   LatencyHistogram* flush_duration = nullptr;
+  bool allows_offline = false;  // some of several directories may be unavailable, except the metadata directory
 };
 
 // `metadata_directory`: the id of options.metadata_dir().

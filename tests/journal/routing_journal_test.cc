@@ -1,8 +1,11 @@
 // Several directories hold partitions, and each fails by itself.
+#include "journal/routing_journal.h"
+
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/file_errors.h"
 #include "journal/fixtures.h"
 
 namespace quorate::journal {
@@ -13,14 +16,26 @@ struct TwoDirectories {
     REQUIRE(machine.files.CreateDirectories("/more").ok());
     REQUIRE(machine.files.SyncDirectory("/").ok());
   }
-  absl::Status Start(const std::vector<std::string>& paths = {kPath, "/more"}) {
+  // As a node that has run before, with the placement file in the first directory.
+  absl::Status Restart() {
+    machine.options.create = false;
+    return Start({kPath, "/more"}, {.placement_path = kPath, .required = kDirectory});
+  }
+  void FailCalls(const std::string& prefix, int error, std::optional<testing::FileCall> only = std::nullopt) {
+    machine.files.SetHook([=](const testing::FileCallInfo& call) {
+      const bool fails = absl::StartsWith(call.path, prefix) && only.value_or(call.call) == call.call;
+      return fails ? ErrnoError("call", call.path, error) : absl::OkStatus();
+    });
+  }
+  absl::Status Start(const std::vector<std::string>& paths = {kPath, "/more"}, RoutingOptions routing = {}) {
     machine.Stop();
     std::vector<JournalOptions> all(paths.size(), machine.options);
     for (size_t i = 0; i < paths.size(); ++i) {
       all[i].path = paths[i];
       if (paths[i] != kPath) all[i].directory_id = DirectoryId(Uuid(5, 6));
     }
-    absl::StatusOr<std::unique_ptr<Journal>> opened = Journal::OpenAll(all);
+    absl::StatusOr<std::unique_ptr<Journal>> opened =
+        routing.placement_path.empty() ? Journal::OpenAll(all) : RoutingJournal::Open(all, std::move(routing));
     if (!opened.ok()) return opened.status();
     machine.journal = *std::move(opened);
     return absl::OkStatus();
@@ -97,6 +112,100 @@ TEST_CASE("A directory that fails takes only its own partitions offline", "[jour
   // Its partition doesn't begin anew in the other directory.
   CHECK_FALSE(machine.Create(Key(0)).ok());
   CHECK_FALSE(machine.journal->Directories().front().status.ok());
+}
+
+TEST_CASE("The partitions of a directory that is dead at the start are offline until it returns", "[journal]") {
+  TwoDirectories two;
+  Machine& machine = two.machine;
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.Fill(0, 2);  // by a release without a placement file
+  REQUIRE(two.Restart() == absl::OkStatus());
+  two.Register(7);
+  two.Fill(2, 6);
+  REQUIRE(machine.Call([&](auto done) { machine.journal->Remove(Key(5), std::move(done)); }).ok());
+  machine.Stop();
+  two.FailCalls("/more", EIO);
+  for (int start = 0; start < 2; ++start) {
+    REQUIRE(two.Restart() == absl::OkStatus());
+    CHECK(machine.journal->LastBrokerEpoch() == std::nullopt);
+    two.Register(8 + start);
+    CHECK(two.In("/more") == std::vector<int>{1, 3});
+    CHECK(ReasonOf(machine.journal->Directories().back().status) == Reason::kStorage);
+    CHECK((machine.journal->Has(Key(3)) && machine.journal->IsOffline(Key(3))));
+    CHECK(ReasonOf(machine.Create(Key(3))) == Reason::kStorage);
+    CHECK(ReasonOf(machine.Open(Key(3)).status()) == Reason::kStorage);
+    CHECK(ReasonOf(machine.journal->CheckAppendTo(Key(3))) == Reason::kStorage);
+    two.Fill(5 + start, 6 + start);
+  }
+  machine.files.SetHook(nullptr);
+  REQUIRE(two.Restart() == absl::OkStatus());
+  CHECK(machine.journal->LastBrokerEpoch() == 7);
+  for (int p = 0; p < 7; ++p) CHECK(machine.ReadAll(Key(p), 0).value() == MakeBatch(0, 1, 1, 100 + p));
+}
+
+TEST_CASE("A start needs every directory unless the placement file is complete", "[journal]") {
+  TwoDirectories two;
+  REQUIRE(two.Start() == absl::OkStatus());
+  REQUIRE(two.Restart() == absl::OkStatus());
+  two.Register(7);
+  two.Fill(0, 2);
+  std::string dead = "/more";
+  SECTION("a release without the file has run since") {
+    REQUIRE(two.Start() == absl::OkStatus());
+    two.Register(8);
+  }
+  SECTION("a write to the file has failed") {
+    two.FailCalls("/data/quorate-placement", ENOSPC, testing::FileCall::kWrite);
+    two.Fill(2, 4);
+  }
+  SECTION("the file is damaged") {
+    const std::string path = "/data/quorate-placement";
+    const uint64_t size = two.machine.files.Open(path, OpenMode::kRead).value()->Size().value();
+    REQUIRE(two.machine.files.Open(path, OpenMode::kReadWrite).value()->WriteAt(size - 2, {"x"}).ok());
+  }
+  SECTION("the metadata directory's journal fails") { dead = "/data/quorate-catalog"; }
+  two.machine.Stop();
+  two.FailCalls(dead, EIO);
+  CHECK(ErrnoOf(two.Restart()) == EIO);
+  two.machine.files.SetHook(nullptr);
+  CHECK(two.Restart() == absl::OkStatus());
+}
+
+TEST_CASE("A new partition opens only when the placement file lists it", "[journal]") {
+  TwoDirectories two;
+  REQUIRE(two.Start() == absl::OkStatus());
+  REQUIRE(two.Restart() == absl::OkStatus());
+  two.FailCalls("/data/quorate-placement", EIO);
+  CHECK(ErrnoOf(two.machine.Create(Key(0))) == EIO);
+  CHECK(ErrnoOf(two.machine.Open(Key(0)).status()) == EIO);
+  two.machine.files.SetHook(nullptr);
+  CHECK(two.machine.Open(Key(0)).ok());
+  CHECK(ReadPlacement(&two.machine.files, kPath).value().partitions.contains(Key(0)));
+}
+
+TEST_CASE("An empty log gives way to the same partition in another directory", "[journal]") {
+  TwoDirectories two;
+  REQUIRE(two.Start({kPath}) == absl::OkStatus());
+  REQUIRE(two.machine.Create(Key(0)) == absl::OkStatus());
+  REQUIRE(two.Start({"/more"}) == absl::OkStatus());
+  two.Fill(0, 1);
+  REQUIRE(two.Start() == absl::OkStatus());
+  CHECK(two.machine.ReadAll(Key(0), 0).value() == MakeBatch(0, 1, 1, 100));
+  CHECK(two.In(kPath).empty());
+}
+
+TEST_CASE("The records of an unmounted directory aren't damaged", "[journal]") {
+  TwoDirectories two;
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.Fill(0, 2);
+  two.machine.Settle();
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.FailCalls("/more", ENOENT);
+  const absl::Status read = two.machine.Read(Key(1), 0, 1 << 20).status();
+  CHECK((!read.ok() && ReasonOf(read) != Reason::kCorruption));
+  two.machine.RunFor(absl::Minutes(2));
+  CHECK(two.machine.journal->DamagedRanges(Key(1)).empty());
+  CHECK(two.machine.journal->IsOffline(Key(1)));
 }
 
 TEST_CASE("A directory whose write hangs is named, and gets no new partition", "[journal]") {

@@ -196,9 +196,22 @@ class SecondDirectory : public RecordsCluster {
                  : absl::OkStatus();
     });
   }
+  // ENOENT stands for an unmounted disk.
+  absl::Status RestartWithout(const std::string& directory, int error) {
+    Crash(3);
+    if (error == ENOENT) {
+      REQUIRE(At(3).files.Rename(directory, directory + "-unmounted").ok());
+    } else {
+      At(3).files.SetHook([directory, error](const testing::FileCallInfo& call) {
+        return absl::StartsWith(call.path, directory) ? ErrnoError("call", call.path, error) : absl::OkStatus();
+      });
+    }
+    return Start(3);
+  }
   void RepairAndRestart() {
     Crash(3);
     At(3).files.SetHook(nullptr);
+    if (At(3).files.Exists("/more-unmounted").value()) REQUIRE(At(3).files.Rename("/more-unmounted", "/more").ok());
     REQUIRE(Start(3) == absl::OkStatus());
   }
   PartitionInfo State(int32_t p) { return Partition(1, "orders", p).value(); }
@@ -239,6 +252,41 @@ TEST_CASE("partitions spread over log.dirs, and a failed directory takes only it
     CHECK(cluster.Await([&] { return in_sync(p); }));
     CHECK(cluster.Values(p) == std::vector<std::string>{"before", "during"});
   }
+}
+
+TEST_CASE("a broker starts without one of its log.dirs, whose replicas are offline until it returns") {
+  const auto [replicas, error] = GENERATE(table<int, int>({{3, EIO}, {1, ENOENT}, {1, EACCES}}));
+  CAPTURE(replicas, error);
+  SecondDirectory cluster;
+  const std::vector<int32_t> held = cluster.Fill(replicas);
+  REQUIRE_FALSE(held.empty());
+  cluster.At(3).options.format_if_empty =
+      NodeFormat{.cluster_id = cluster.At(3).identity.cluster_id.ToString(), .standalone = false};
+  REQUIRE(cluster.RestartWithout("/more", error) == absl::OkStatus());
+  REQUIRE(cluster.Await([&] { return cluster.AllBrokersRunning(); }));
+  cluster.executor().RunFor(absl::Seconds(15));
+  CHECK(cluster.At(3).fault == absl::OkStatus());
+  for (int32_t p = 0; p < SecondDirectory::kPartitions; ++p) {
+    const bool is_held = std::count(held.begin(), held.end(), p) > 0;
+    const PartitionInfo state = cluster.State(p);
+    CHECK((state.leader == kNoNode) == (is_held && replicas == 1));
+    if (replicas > 1) CHECK(state.InIsr(NodeId(3)) == !is_held);
+    if (state.leader != kNoNode) CHECK(cluster.Write(p, "during") == absl::OkStatus());
+  }
+
+  cluster.RepairAndRestart();
+  for (const int32_t p : held) {
+    REQUIRE(cluster.Await([&] { return cluster.State(p).leader != kNoNode && cluster.State(p).InIsr(NodeId(3)); }));
+    CHECK(cluster.Values(p).size() == (replicas == 1 ? 1u : 2u));
+    CHECK_FALSE(cluster.At(3).files.Exists(absl::StrCat("/data/orders-", p)).value());
+  }
+}
+
+TEST_CASE("a broker doesn't run without a directory while the controller may be too old for that") {
+  SecondDirectory cluster(4);
+  REQUIRE(cluster.RestartWithout("/more", EIO) == absl::OkStatus());
+  REQUIRE(cluster.Await([&] { return !cluster.At(3).fault.ok(); }, absl::Minutes(1)));
+  CHECK(absl::StrContains(cluster.At(3).fault.message(), "needs level 5"));
 }
 
 TEST_CASE("a broker that replays a topic's whole life deletes its records, and keeps no stray") {

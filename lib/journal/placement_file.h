@@ -1,0 +1,91 @@
+// File: journal/placement_file.h
+//
+// Lists, in the metadata directory, which of several data directories holds each partition. A start reads it only when
+// a directory is unavailable, to keep that directory's partitions from beginning anew in another one
+// (docs/internals/formats/journal.md). Each start writes it anew from the journals.
+//
+// A missing file is safe, because the node then needs all its directories. So a file that can't be written is deleted.
+//
+// Thread-safe. The thread `quorate-place` writes, with one sync for all changes that have gathered.
+#ifndef QUORATE_JOURNAL_PLACEMENT_FILE_H_
+#define QUORATE_JOURNAL_PLACEMENT_FILE_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "journal/journal.h"
+
+namespace quorate::journal {
+
+struct Placement {
+  struct Partition {
+    DirectoryId directory;
+    std::string topic;
+  };
+  std::map<std::string, DirectoryId> directories = {};  // by path
+  std::map<PartitionKey, Partition> partitions = {};
+  int64_t broker_epoch = -1;  // a journal with a later one was used by a release that doesn't keep this file
+};
+
+// nullopt: the file is missing, unreadable or damaged.
+std::optional<Placement> ReadPlacement(FileSystem* files, const std::string& directory);
+
+class PlacementFile {
+ public:
+  // Blocks while it writes `placement`. `options` provides the files, the executors and the log sink.
+  static absl::StatusOr<std::unique_ptr<PlacementFile>> Create(const JournalOptions& options, std::string directory,
+                                                               Placement placement);
+  ~PlacementFile() { Close(); }
+
+  void Add(const PartitionKey& key, DirectoryId directory, const std::string& topic);
+  void Remove(const PartitionKey& key);
+  void SetBrokerEpoch(int64_t broker_epoch);
+  // Calls `done` once the partition's Add is durable, inside this call if it is already.
+  void WhenStored(const PartitionKey& key, Journal::Done done);
+  // Writes the changes so far, and stops the thread.
+  void Close();
+
+ private:
+  PlacementFile(const JournalOptions& options, std::string directory, Placement placement)
+      : files_(options.files),
+        log_sink_(options.log_sink),
+        directory_(std::move(directory)),
+        placement_(std::move(placement)) {}
+
+  void AppendLocked(const std::string& line) QUORATE_REQUIRES(mutex_);
+  void ScheduleLocked() QUORATE_REQUIRES(mutex_);
+  absl::Status Write();
+  absl::Status Append(const std::string& lines);
+  absl::Status Replace(const std::string& text);
+  absl::Status Discard(const absl::Status& cause);
+
+  FileSystem* const files_;
+  const std::shared_ptr<LogSink> log_sink_;
+  const std::string directory_;
+
+  // Only in Write.
+  std::unique_ptr<File> file_;  // null: the next write replaces the file
+  uint64_t file_bytes_ = 0;
+  bool has_warned_ = false;
+
+  Mutex mutex_;
+  Placement placement_ QUORATE_GUARDED_BY(mutex_);
+  std::string unwritten_ QUORATE_GUARDED_BY(mutex_);
+  size_t appended_lines_ QUORATE_GUARDED_BY(mutex_) = 0;  // since the file was replaced
+  std::set<PartitionKey> added_ QUORATE_GUARDED_BY(mutex_);
+  std::set<PartitionKey> writing_ QUORATE_GUARDED_BY(mutex_);
+  std::vector<Journal::Done> waiters_ QUORATE_GUARDED_BY(mutex_);
+  bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::unique_ptr<Executor> executor_ QUORATE_GUARDED_BY(mutex_);  // null after Close
+};
+
+}  // namespace quorate::journal
+
+#endif  // QUORATE_JOURNAL_PLACEMENT_FILE_H_
