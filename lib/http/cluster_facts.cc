@@ -20,6 +20,7 @@ using Problems = std::vector<HealthProblem>;
 constexpr absl::Duration kVoterSilence = absl::Seconds(3);
 constexpr absl::Duration kVoterBehind = absl::Seconds(10);
 constexpr size_t kExamplesMax = 3;
+constexpr size_t kLoneLeadersMax = 1000;
 constexpr size_t kInternalReplicas = 3;
 constexpr int64_t kLowDiskPercent = 5;
 
@@ -122,6 +123,24 @@ void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* pr
   }
 }
 
+void CheckLeaders(const ClusterFacts& facts, Problems* problems) {
+  const auto report = [&](const std::vector<PartitionFacts::LoneLeader>& leaders, absl::string_view state,
+                          const char* remedy) {
+    if (leaders.empty()) return;
+    const PartitionFacts::LoneLeader& first = leaders.front();
+    problems->push_back({"leader_lacks_records",
+                         absl::StrCat("broker ", first.leader.value(), " leads ", first.topic, "-", first.index, state,
+                                      leaders.size() > 1 ? absl::StrCat(", like ", leaders.size() - 1, " more") : ""),
+                         remedy});
+  };
+  report(facts.refusing_leaders, " but doesn't serve it",
+         "If its log has event=leader_lacks_records, stop it and run quorate leader-election --election-type unclean, "
+         "which gives up its newer records");
+  report(facts.damaged_leaders, " with damaged records, at which consumers and followers wait",
+         "Bring back the other replicas, or unregister the brokers that won't return; event=replica_damaged in its log "
+         "names the offsets");
+}
+
 void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   const auto is_running = [&facts](NodeId id) {
     return std::any_of(facts.brokers.begin(), facts.brokers.end(), [id](const BrokerFacts& broker) {
@@ -205,6 +224,9 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
   if (health == PartitionHealth::kOk) return;
   if (health == PartitionHealth::kUnderMinIsr) Count(topic, index, partition, &under_min_isr);
   Count(topic, index, partition, health == PartitionHealth::kOffline ? &offline : &under_replicated);
+  if (health != PartitionHealth::kOffline && partition.isr.size() == 1 && lone_leaders.size() < kLoneLeadersMax) {
+    lone_leaders.push_back({std::string(topic), index, partition.leader});
+  }
 }
 
 DiskFacts::Space DiskFacts::space() const {
@@ -237,6 +259,7 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
   CheckBrokers(facts.brokers, &problems);
   CheckDisks(facts.disks, &problems);
   CheckPartitions(facts, &problems);
+  CheckLeaders(facts, &problems);
   CheckCertificates(facts, &problems);
   if (const std::vector<std::string>& ids = facts.long_transactions; !ids.empty()) {
     problems.push_back(

@@ -26,11 +26,9 @@ namespace quorate::http {
 
 // Gravest first.
 inline constexpr absl::string_view kProblemKinds[] = {
-    "unreachable",      "no_quorum",           "partitions_offline",
-    "under_min_isr",    "disk_offline",        "disk_full",
-    "broker_fenced",    "broker_silent",       "voter_lost",
-    "disk_low",         "under_replicated",    "internal_topic_replicas",
-    "transaction_open", "certificate_expiring"};
+    "unreachable",  "no_quorum",        "partitions_offline",      "leader_lacks_records", "under_min_isr",
+    "disk_offline", "disk_full",        "broker_fenced",           "broker_silent",        "voter_lost",
+    "disk_low",     "under_replicated", "internal_topic_replicas", "transaction_open",     "certificate_expiring"};
 
 enum class PartitionHealth : uint8_t { kOk, kUnderReplicated, kUnderMinIsr, kOffline };
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr);
@@ -44,6 +42,13 @@ struct PartitionFacts {
     std::set<NodeId> missing = {};           // the brokers that they wait for
   };
 
+  // An under-replicated partition whose leader is alone in the ISR, and so can't hand over.
+  struct LoneLeader {
+    std::string topic = {};
+    int32_t index = 0;
+    NodeId leader = kNoNode;
+  };
+
   static PartitionFacts Of(const MetadataImage& image, int32_t fallback_min_isr);
   void Add(absl::string_view topic, int32_t index, const PartitionInfo& partition, int32_t min_isr);
 
@@ -51,6 +56,7 @@ struct PartitionFacts {
   Tally under_min_isr = {};
   Tally under_replicated = {};                           // includes those under min.insync.replicas
   std::map<std::string, size_t> internal_replicas = {};  // the fewest replicas of a partition, by internal topic
+  std::vector<LoneLeader> lone_leaders = {};             // at most 1,000
 };
 
 struct BrokerFacts {
@@ -91,7 +97,9 @@ struct ClusterFacts {
   std::vector<BrokerFacts> brokers = {};
   std::vector<DiskFacts> disks = {};
   PartitionFacts partitions = {};
-  std::vector<std::string> long_transactions = {};  // their transactional ids
+  std::vector<PartitionFacts::LoneLeader> damaged_leaders = {};
+  std::vector<PartitionFacts::LoneLeader> refusing_leaders = {};  // they run, and deny that they lead
+  std::vector<std::string> long_transactions = {};                // their transactional ids
   std::vector<CertificateFacts> certificates = {};
   absl::Time now = {};  // for the certificates
 };

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/node_tls.h"
 #include "quorate/health.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/system.h"
 
 namespace quorate {
@@ -60,6 +61,37 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
   }
 }
 
+// Only partitions of which a running follower has records are probed, so no dormant partition is opened.
+void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
+  std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
+  for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;
+  if (lone.empty()) return;
+  std::set<NodeId> reached;
+  std::set<TopicPartition> followed;
+  for (const BrokerLogDirs& broker : brokers) {
+    if (broker.status.ok()) reached.insert(broker.broker);
+    for (const LogDirDescription& directory : broker.directories) {
+      for (const ReplicaOnDisk& replica : directory.replicas) {
+        const auto found = lone.find({replica.topic, replica.partition});
+        if (found == lone.end() || replica.is_future) continue;
+        const bool leads = found->second->leader == broker.broker;
+        // Only damage makes a leader lag.
+        if (leads && replica.offset_lag > 0) facts->damaged_leaders.push_back(*found->second);
+        if (!leads && replica.bytes > 0) followed.insert(found->first);
+      }
+    }
+  }
+  std::erase_if(followed, [&](const TopicPartition& partition) { return !reached.contains(lone[partition]->leader); });
+  if (followed.empty()) return;
+  // The client retries until its timeout, so a change of the leader doesn't count.
+  const auto offsets = admin.ListOffsets({followed.begin(), followed.end()}, PartitionOffset::kEarliest);
+  if (!offsets.ok()) return;
+  for (const PartitionOffset& offset : *offsets) {
+    if (KafkaErrorOf(offset.status) != kafka_errors::kNotLeaderOrFollower) continue;
+    facts->refusing_leaders.push_back(*lone.at(offset.partition));
+  }
+}
+
 // Groups with members come first, since their lag matters most.
 std::vector<std::string> GroupsToSurvey(std::vector<GroupListing> listed) {
   std::stable_partition(listed.begin(), listed.end(), [](const GroupListing& each) { return each.state != "Empty"; });
@@ -97,6 +129,7 @@ void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
           {broker.broker, directory.path, directory.status, directory.usable_bytes, directory.total_bytes, reserve});
     }
   }
+  SurveyLeaders(admin, *described, facts);
   // The list needs every broker, and would wait for one that is known to be unreachable.
   if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return;
   const auto open = admin.ListTransactions({{"Ongoing", "PrepareCommit", "PrepareAbort"}, http::kLongTransaction});

@@ -17,7 +17,8 @@
 
 namespace quorate::node {
 
-// Adds the disks of the unfenced brokers in `facts`, and marks those brokers that don't respond.
+// Adds the disks of the unfenced brokers in `facts`, and marks those brokers that don't respond. Checks the
+// lone leaders in `facts` for missing records.
 void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
 
 struct GroupSurvey {

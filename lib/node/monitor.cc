@@ -22,6 +22,8 @@ constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
 constexpr absl::Duration kSurveyWait = absl::Seconds(1);     // also the least time between two surveys
 constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // of each request
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(10);
+// A broker that hangs delays a survey by its timeout. Prometheus and the page wait for ten seconds.
+constexpr absl::Duration kScrapeWaitMax = absl::Seconds(6);
 constexpr size_t kLagSeriesMax = 2000;
 
 std::vector<http::BrokerFacts> BrokersOf(const MetadataImage& image) {
@@ -90,7 +92,7 @@ absl::Status Monitor::Start(bool has_sockets) {
   if (!bind.ok()) return bind.status();
   const http::Sources sources{.live = [this] { return sources_.node->status().fault; },
                               .ready = [this] { return Readiness(sources_.node->status()); },
-                              .snapshot = [this] { return TakeSnapshot(); }};
+                              .snapshot = [this] { return TakeSnapshot(kScrapeWaitMax); }};
   absl::StatusOr<std::unique_ptr<http::Listener>> listener = http::Listener::Start(
       {.bind = *bind, .tls = net::TlsContext::Of(options_.security.http_tls), .log_sink = dependencies_.log_sink},
       [sources](const http::Request& request) { return http::Route(sources, request); }, dependencies_.executors);
@@ -113,6 +115,7 @@ void Monitor::Stop() {
     const MutexLock lock(mutex_);
     stopped_ = true;
     surveyed_.NotifyAll();
+    health_surveyed_.NotifyAll();
     http_endpoint_.reset();
     surveyor = std::move(surveyor_);
     watcher = std::move(watcher_);
@@ -163,7 +166,7 @@ http::PartitionFacts Monitor::PartitionsOf(const MetadataImage& image) {
   return facts;
 }
 
-http::Snapshot Monitor::TakeSnapshot() {
+http::Snapshot Monitor::TakeSnapshot(absl::Duration wait_max) {
   const NodeStatus status = sources_.node->status();
   http::Snapshot snapshot;
   snapshot.self = options_.id;
@@ -174,7 +177,7 @@ http::Snapshot Monitor::TakeSnapshot() {
   snapshot.facts = OwnFacts(status, snapshot.own_quorum);
   snapshot.facts.brokers = BrokersOf(*snapshot.image);
   snapshot.facts.partitions = PartitionsOf(*snapshot.image);
-  AddSurvey(&snapshot);
+  AddSurvey(wait_max, &snapshot);
   snapshot.problems = http::FindProblems(snapshot.facts);
   snapshot.time = dependencies_.clock->WallNow();
   MetricsBuilder metrics;
@@ -185,7 +188,11 @@ http::Snapshot Monitor::TakeSnapshot() {
   return snapshot;
 }
 
-void Monitor::AddSurvey(http::Snapshot* snapshot) {
+bool Monitor::HasRecentSurvey() const {
+  return survey_at_.has_value() && dependencies_.clock->Now() - *survey_at_ <= kSurveyAgeMax;
+}
+
+void Monitor::AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot) {
   const MutexLock lock(mutex_);
   snapshot->cluster = cluster_;
   // Without a leader every request would wait for its timeout.
@@ -198,11 +205,16 @@ void Monitor::AddSurvey(http::Snapshot* snapshot) {
     while (surveying_ && !stopped_ && surveyed_.WaitFor(mutex_, kSurveyWait)) {
     }
   }
+  while (wait_max > absl::ZeroDuration() && surveying_ && !stopped_ && !HasRecentSurvey() &&
+         health_surveyed_.WaitFor(mutex_, wait_max)) {
+  }
   snapshot->groups = groups_.groups;
   snapshot->groups_omitted = groups_.omitted;
-  if (!survey_at_.has_value() || clock.Now() - *survey_at_ > kSurveyAgeMax) return;
+  if (!HasRecentSurvey()) return;
   http::ClusterFacts& facts = snapshot->facts;
   facts.long_transactions = survey_.long_transactions;
+  facts.damaged_leaders = survey_.damaged_leaders;
+  facts.refusing_leaders = survey_.refusing_leaders;
   if (!facts.quorum.has_value() && survey_.quorum.has_value() && survey_.quorum->epoch == snapshot->own_quorum.epoch) {
     facts.quorum = survey_.quorum;
   }
@@ -237,12 +249,14 @@ void Monitor::Survey() {
     if (absl::StatusOr<QuorumDescription> quorum = admin_->DescribeQuorum(); quorum.ok())
       facts.quorum = *std::move(quorum);
     facts.brokers = BrokersOf(*image);
+    facts.partitions = PartitionsOf(*image);
     if (!stopped_) SurveyBrokers(*admin_, &facts);
   }
   {
     const MutexLock lock(mutex_);
     survey_ = std::move(facts);
     survey_at_ = dependencies_.clock->Now();
+    health_surveyed_.NotifyAll();
   }
   const bool has_groups = admin_ != nullptr && !stopped_ && image->FindTopic("__consumer_offsets").has_value();
   std::optional<GroupSurvey> groups = has_groups ? SurveyGroups(*admin_, stopped_) : GroupSurvey();

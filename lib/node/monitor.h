@@ -49,8 +49,8 @@ class Monitor {
   // Idempotent.
   void Stop();
 
-  // Waits up to a second for a survey.
-  http::Snapshot TakeSnapshot();
+  // Waits up to a second for a survey. If there is no recent one, it waits up to `wait_max` for the facts about health.
+  http::Snapshot TakeSnapshot(absl::Duration wait_max = absl::ZeroDuration());
   [[nodiscard]] std::optional<Endpoint> http_endpoint() const;
 
  private:
@@ -62,7 +62,8 @@ class Monitor {
   [[nodiscard]] absl::Status Readiness(const NodeStatus& status) const;
   [[nodiscard]] http::ClusterFacts OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const;
   http::PartitionFacts PartitionsOf(const MetadataImage& image);
-  void AddSurvey(http::Snapshot* snapshot);
+  [[nodiscard]] bool HasRecentSurvey() const QUORATE_REQUIRES(mutex_);
+  void AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot);
   void Survey();
   void CollectCluster(const http::Snapshot& snapshot, const NodeStatus& status, MetricsBuilder* out) const;
   void WatchAfter(absl::Duration delay);
@@ -76,6 +77,7 @@ class Monitor {
 
   mutable Mutex mutex_;
   CondVar surveyed_;
+  CondVar health_surveyed_;
   bool has_sockets_ QUORATE_GUARDED_BY(mutex_) = false;
   std::string cluster_ QUORATE_GUARDED_BY(mutex_);
   std::optional<Endpoint> http_endpoint_ QUORATE_GUARDED_BY(mutex_);

@@ -59,6 +59,18 @@ TEST_CASE("Partitions are summed by problem, gravest first", "[http]") {
   CHECK(absl::StartsWith(FindProblems(facts)[1].remedy, "The brokers run."));
 }
 
+TEST_CASE("A leader that lacks records comes before its under-replication", "[http]") {
+  ClusterFacts facts;
+  facts.partitions.Add("orders", 0, PartitionOn({1, 2, 3}, {1, 3}), 1);
+  facts.partitions.Add("orders", 1, PartitionOn({1, 2, 3}, {2}), 1);
+  facts.partitions.Add("sole", 0, PartitionOn({1}, {1}), 1);
+  REQUIRE(facts.partitions.lone_leaders.size() == 1);
+  facts.refusing_leaders = facts.damaged_leaders = facts.partitions.lone_leaders;
+  REQUIRE(KindsOf(facts) == Kinds{"leader_lacks_records", "leader_lacks_records", "under_replicated"});
+  CHECK(FindProblems(facts)[0].message == "broker 2 leads orders-1 but doesn't serve it");
+  CHECK(absl::StartsWith(FindProblems(facts)[1].message, "broker 2 leads orders-1 with damaged records"));
+}
+
 TEST_CASE("A long transaction is named as text", "[http]") {
   ClusterFacts facts;
   facts.long_transactions = {"a\nb", "c"};

@@ -2,6 +2,7 @@
 
     monitoring.py PROGRAM quick              one fault; ctest runs this
     monitoring.py PROGRAM faults             ten faults, and how soon each is named
+    monitoring.py PROGRAM survey             faults that only a survey of the brokers finds
     monitoring.py PROGRAM prometheus         promtool, and the shipped queries on a real Prometheus
     monitoring.py PROGRAM page DIRECTORY     the page in headless Chromium; the screenshots go to DIRECTORY
 
@@ -235,6 +236,48 @@ def faults(nodes: Nodes) -> None:
            "a data directory is removed")
 
 
+def survey(nodes: Nodes) -> None:
+    def await_problem(text: str) -> None:
+        wait_until(f"health says: {text}", lambda: text in health(nodes).stdout)
+        wait_until(f"the page says: {text}", lambda: text in str(status(nodes, 1)["problems"]))
+
+    nodes.format(*IDS)
+    nodes.start(*IDS)
+    nodes.wait_until_healthy()
+    # Broker 4 has its metadata log elsewhere, because the quorum would refuse an old copy of that.
+    nodes.settings[1]["metadata.log.dir"] = nodes.folder / "metadata-4"
+    nodes.add_broker(4)
+    del nodes.settings[1]["metadata.log.dir"]
+    nodes.tool("health", "--wait", 60)
+    nodes.tool("topics", "--create", "--topic", "restored", "--replica-assignment", "4:3,4:3,4:3")
+    produce(nodes, "restored", 3)
+    nodes.processes[4].send_signal(signal.SIGSTOP)
+    shutil.copytree(nodes.data(4), nodes.folder / "copy")
+    first = status(nodes, 1)
+    nodes.processes[4].send_signal(signal.SIGCONT)
+    require("unknown" not in str(first["quorum"]) and all(each["disks"] for each in first["brokers"][:3]),
+            f"a broker that hangs hides the others from the first view: {first}")
+
+    nodes.tool("health", "--wait", 60)
+    for _ in range(2):  # the second round brings the follower the high watermark
+        produce(nodes, "restored", 3)
+    nodes.stop(3, 4)
+    shutil.rmtree(nodes.data(4))
+    (nodes.folder / "copy").rename(nodes.data(4))
+    nodes.start(4, 3)
+    await_problem("but doesn't serve it")
+    nodes.tool("topics", "--delete", "--topic", "restored")
+
+    nodes.tool("health", "--wait", 60)
+    nodes.tool("topics", "--create", "--topic", "corrupt", "--replica-assignment", "4:3,4:3,4:3")
+    produce(nodes, "corrupt", 3)
+    nodes.stop(3, 4)
+    segment = next((nodes.data(4) / "corrupt-0").glob("*.log"))
+    segment.write_bytes(segment.read_bytes()[:-1] + b"?")
+    nodes.start(4)
+    await_problem("broker 4 leads corrupt-0 with damaged records")
+
+
 @contextmanager
 def traffic(nodes: Nodes) -> Iterator[None]:
     stop = threading.Event()
@@ -334,10 +377,11 @@ def page(nodes: Nodes) -> None:
     wait_until("the page has all groups", lambda: status(nodes, 1)["groups"]["matching"] == 3)
     shown = render("broken", "topic=wide-0", 1500)
     require("broker 3 is fenced" in shown and "2,000 under-replicated" in shown, shown)
+    require(">follower<" in shown, f"the quorum is unknown: {shown}")
     require("&lt;img src=x" in shown and shown.count("<") < 10_000, "the markup is lost, or the page is too large")
     print(f"With 10,000 partitions the page has {shown.count('</')} elements")
 
 
 if __name__ == "__main__":
     with three_nodes(sys.argv[1], SETTINGS) as cluster:
-        {"quick": quick, "faults": faults, "prometheus": prometheus, "page": page}[sys.argv[2]](cluster)
+        {mode.__name__: mode for mode in (quick, faults, survey, prometheus, page)}[sys.argv[2]](cluster)

@@ -9,14 +9,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} doesn't respond"
       - alert: QuorateUnavailable
-        expr: max by (job, kind) (quorate_health_problems{kind=~"no_quorum|partitions_offline|under_min_isr|disk_offline|disk_full"}) > 0
+        expr: max by (job, kind) (quorate_health_problems{kind=~"no_quorum|partitions_offline|leader_lacks_records|under_min_isr|disk_offline|disk_full"}) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "The cluster refuses some requests: {{ $labels.kind }}"
           description: Run quorate health for the remedy.
       - alert: QuorateAtRisk
-        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|partitions_offline|under_min_isr|disk_offline|disk_full|certificate_expiring"}) > 0
+        expr: max by (job, kind) (quorate_health_problems{kind!~"no_quorum|partitions_offline|leader_lacks_records|under_min_isr|disk_offline|disk_full|certificate_expiring"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
