@@ -23,6 +23,8 @@ TEST_CASE("a wrong reassignment file is refused with its cause", "[cli]") {
       {"", "has no list of partitions"},
       {"\n{", "line 2"},
       {R"({"topic": "t", "partition": 0})", "isn't like"},
+      {R"({"topic": "t", "partition": 0, "replicas": [1], "replicas": [2]})", "the key 'replicas' twice"},
+      {std::string(100'000, '[') + std::string(100'000, ']'), "levels deep"},
       {R"({"topic": "t", "partition": 0, "replicas": []})", "isn't like"},
       {R"({"topic": "t", "partition": 0, "replicas": [4294967297]})", "isn't like"},
       {R"({"topic": "t", "partition": 0, "replicas": [1, 1]})", "names a broker twice"},
@@ -57,6 +59,15 @@ TEST_CASE("the warning of an unregistration names the stranded partitions, and t
   CHECK_THAT(DescribeStranded(NodeId(1), topics),
              Catch::Contains("only replica of t-1: start it again, or delete these topics. Then run: quorate"));
   CHECK(DescribeStranded(NodeId(3), topics).empty());
+}
+
+TEST_CASE("the list of brokers shows a cordon", "[cli]") {
+  FakeCluster cluster;
+  cluster.configs[{ConfigResource::Type::kBroker, "3"}]["cordoned.log.dirs"] = "*";
+  cluster.dead_broker = "2";
+  const CommandResult table = Run(&cluster, {"quorate", "brokers", "--bootstrap-server", "localhost:9092"});
+  CHECK(table.exit_code == 0);
+  CHECK_THAT(table.out, Catch::Matches("BrokerId .*\n1 +running .*\n2 +running .*\n3 +cordoned .*\n"));
 }
 
 // A cluster in which t-0 moves from broker 1 to broker 2, until that is cancelled.

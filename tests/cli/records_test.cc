@@ -215,7 +215,7 @@ TEST_CASE("A JSON error has its place, and a number beyond its range is refused"
                Contains("an offset from -1 to 9223372036854775807"));
   }
   CHECK_THAT(error(R"({"partitions": [{"topic": "a", "partition": 4294967296, "offset": 1}]})"), Contains("entry"));
-  CHECK_THAT(error("{\"partitions\": " + std::string(50'000, '[') + std::string(50'000, ']') + "}"), Contains("entry"));
+  CHECK_THAT(error("{\"partitions\": " + std::string(50'000, '[') + std::string(50'000, ']') + "}"), Contains("deep"));
 }
 
 TEST_CASE("console-consumer refuses the properties that it can't honour", "[cli]") {

@@ -5,12 +5,14 @@
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cli/admin/reassignments.h"
 #include "cli/admin/replica_moves.h"
 #include "cli/commands.h"
 #include "cli/common/connection.h"
@@ -38,6 +40,19 @@ std::string StateOf(const BrokerDescription& broker) {
   return broker.fenced ? "fenced" : "running";
 }
 
+// Only a broker itself describes its configuration. One that hangs or refuses mustn't hold the list up, or fail it.
+std::set<NodeId> FindCordoned(const Context& context, AdminClientOptions options, const ClusterDescription& cluster) {
+  options.timeout = std::min(options.timeout, absl::Seconds(2));
+  const auto admin = context.make_admin(std::move(options));
+  std::set<NodeId> cordoned;
+  for (const BrokerDescription& broker : cluster.brokers) {
+    if (!admin.ok() || broker.fenced || cluster.stale) continue;
+    const auto configs = (*admin)->DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.id.value())}});
+    if (configs.ok() && std::ranges::any_of(*configs, HasCordon)) cordoned.insert(broker.id);
+  }
+  return cordoned;
+}
+
 std::map<NodeId, Work> WorkOf(const std::vector<TopicDescription>& topics) {
   std::map<NodeId, Work> work;
   for (const TopicDescription& topic : topics) {
@@ -53,7 +68,11 @@ std::map<NodeId, Work> WorkOf(const std::vector<TopicDescription>& topics) {
 }
 
 int RunBrokers(const BrokersArgs& args, const Context& context) {
-  const auto admin = Connect(context, args.connection);
+  absl::StatusOr<AdminClientOptions> options = ResolveConnection(context, args.connection);
+  if (!options.ok()) return Fail(context, options.status());
+  AdminClientOptions for_cordons{
+      .servers = options->servers, .timeout = options->timeout, .security = options->security};
+  const auto admin = context.make_admin(*std::move(options));
   if (!admin.ok()) return Fail(context, admin.status());
   absl::StatusOr<ClusterDescription> cluster = (*admin)->DescribeCluster();
   if (!cluster.ok()) return Fail(context, OfRead(cluster.status()));
@@ -62,6 +81,7 @@ int RunBrokers(const BrokersArgs& args, const Context& context) {
   WarnIfStale(context, cluster->stale);
   std::sort(cluster->brokers.begin(), cluster->brokers.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
   std::map<NodeId, Work> work = WorkOf(*topics);
+  const std::set<NodeId> cordoned = FindCordoned(context, std::move(for_cordons), *cluster);
   Json list = Json::array();
   std::vector<std::vector<std::string>> rows = {
       {"BrokerId", "State", "Leads", "Follows", "OutOfSync", "Controller", "Rack", "Endpoints"}};
@@ -72,11 +92,14 @@ int RunBrokers(const BrokersArgs& args, const Context& context) {
     for (const Endpoint& endpoint : broker.endpoints) {
       endpoints.push_back(absl::StrCat(endpoint.listener, endpoint.listener.empty() ? "" : "://", endpoint.Address()));
     }
-    rows.push_back({absl::StrCat(broker.id.value()), StateOf(broker), absl::StrCat(does.leads),
-                    absl::StrCat(does.follows), absl::StrCat(does.behind), active ? "active" : "-",
-                    broker.rack.empty() ? "-" : broker.rack, absl::StrJoin(endpoints, ",")});
+    const bool is_cordoned = cordoned.contains(broker.id);
+    const std::string state = is_cordoned && !broker.in_controlled_shutdown ? "cordoned" : StateOf(broker);
+    rows.push_back({absl::StrCat(broker.id.value()), state, absl::StrCat(does.leads), absl::StrCat(does.follows),
+                    absl::StrCat(does.behind), active ? "active" : "-", broker.rack.empty() ? "-" : broker.rack,
+                    absl::StrJoin(endpoints, ",")});
     list.push_back(Json{{"brokerId", broker.id.value()},
                         {"state", StateOf(broker)},
+                        {"cordoned", is_cordoned},
                         {"leads", does.leads},
                         {"follows", does.follows},
                         {"outOfSync", does.behind},

@@ -20,6 +20,7 @@
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
 #include "cli/common/output.h"
+#include "cli/common/partitions.h"
 
 namespace quorate::cli {
 namespace {
@@ -52,13 +53,9 @@ bool NamesTopic(const Json& entry) {
 absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path, const char* key) {
   const absl::StatusOr<std::string> text = ReadFile(context.files, path, kReassignmentFileBytesMax);
   if (!text.ok()) return text.status();
-  Json json;
-  try {
-    json = Json::parse(DecodeText(*text));
-  } catch (const Json::exception& error) {
-    const absl::string_view what = error.what();
-    return Bad(absl::StrCat(path, " isn't JSON: ", what.substr(what.find(' ') + 1)));
-  }
+  absl::StatusOr<Json> parsed = ParseJson(*text);
+  if (!parsed.ok()) return Bad(absl::StrCat(path, " isn't JSON: ", parsed.status().message()));
+  Json& json = *parsed;
   if (!json.is_object() || !json.contains(key) || !json[key].is_array() || json[key].empty())
     return Bad(absl::StrCat(path, " has no list of ", key));
   if (json.contains("version") && json["version"] != 1)

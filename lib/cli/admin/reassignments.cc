@@ -35,12 +35,7 @@ std::vector<NodeId> WithoutReplicas(std::vector<NodeId> replicas, const std::vec
 ConfigResource ResourceOfBroker(NodeId broker) { return {ConfigResource::Type::kBroker, absl::StrCat(broker.value())}; }
 
 // A broker that doesn't respond gets no replicas.
-bool AcceptsReplicas(const ResourceDescription& broker) {
-  return broker.status.ok() && std::ranges::none_of(broker.configs, [](const ConfigDescription& config) {
-           return config.key == kCordonKey && config.source == ConfigSource::kBroker &&
-                  absl::StripAsciiWhitespace(config.value.value_or("")) == "*";
-         });
-}
+bool AcceptsReplicas(const ResourceDescription& broker) { return broker.status.ok() && !HasCordon(broker); }
 
 absl::Status ReadBrokers(AdminClient& admin, ClusterPlacement* placement) {
   absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
@@ -101,6 +96,13 @@ absl::Status SendReassignments(AdminClient& admin, const std::vector<NewReassign
 }
 
 }  // namespace
+
+bool HasCordon(const ResourceDescription& broker) {
+  return std::ranges::any_of(broker.configs, [](const ConfigDescription& config) {
+    return config.key == kCordonKey && config.source == ConfigSource::kBroker &&
+           absl::StripAsciiWhitespace(config.value.value_or("")) == "*";
+  });
+}
 
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin) {
   ClusterPlacement placement;

@@ -27,6 +27,8 @@ struct ClusterPlacement {
 };
 
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin);
+// Whether a broker's configuration has the cordon.
+bool HasCordon(const ResourceDescription& broker);
 
 // Throttles the reassignments to `targets`, and those in progress, to `rate` bytes per second and broker.
 absl::Status SetThrottles(AdminClient& admin, const ClusterPlacement& placement, const ReplicaAssignments& targets,

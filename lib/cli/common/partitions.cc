@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <limits>
-#include <map>
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <set>
 #include <utility>
 
@@ -31,33 +29,60 @@ bool IsNumber(const Json& entry, const char* key, int64_t min, int64_t max) {
   return found->get<int64_t>() >= min;
 }
 
-// The error has the line, the column and the cause.
-absl::StatusOr<Json> ParseJson(const std::string& text) {
-  constexpr int kDepthMax = 64;               // deeper values are dropped, because copying and printing recurse
-  std::map<int, std::set<std::string>> keys;  // of the open object at each depth
-  std::optional<std::string> repeated;        // the parser would silently keep the last value
-  const auto keeps = [&](int depth, Json::parse_event_t event, const Json& value) {
-    if (depth >= kDepthMax) return false;
-    if (event == Json::parse_event_t::object_start) keys[depth + 1].clear();
-    if (event == Json::parse_event_t::key && !keys[depth].insert(value.get<std::string>()).second)
-      repeated = value.get<std::string>();
-    return true;
-  };
-  // The parser reports a position only in its exceptions, which end here.
-  try {
-    Json json = Json::parse(DecodeText(text), keeps);
-    if (repeated) return Bad(absl::StrCat("an object has the key '", *repeated, "' twice"));
-    return json;
-  } catch (const Json::exception& error) {
-    absl::string_view message = error.what();  // "[json.exception.parse_error.101] parse error at line 1, column 2: …"
-    message.remove_prefix(std::min(message.find("] ") + 2, message.size()));
-    return Bad(absl::StripPrefix(message, "parse error at "));
-  }
-}
-
 std::string ShownJson(const Json& value) { return value.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
+// Finds the first problem of a JSON text. The parser's own callback would take quadratic time for a list of objects.
+class JsonChecker final : public nlohmann::json_sax<Json> {
+ public:
+  [[nodiscard]] const std::string& problem() const { return problem_; }
+
+  bool null() override { return true; }
+  bool boolean(bool /*value*/) override { return true; }
+  bool number_integer(number_integer_t /*value*/) override { return true; }
+  bool number_unsigned(number_unsigned_t /*value*/) override { return true; }
+  bool number_float(number_float_t /*value*/, const string_t& /*text*/) override { return true; }
+  bool string(string_t& /*value*/) override { return true; }
+  bool binary(binary_t& /*value*/) override { return true; }
+  bool start_object(size_t /*size*/) override { return Enter(); }
+  bool end_object() override { return Leave(); }
+  bool start_array(size_t /*size*/) override { return Enter(); }
+  bool end_array() override { return Leave(); }
+  // The parser would silently keep the last value of a repeated key.
+  bool key(string_t& name) override {
+    return keys_.back().insert(name).second || Refuse(absl::StrCat("an object has the key '", name, "' twice"));
+  }
+  bool parse_error(size_t /*position*/, const std::string& /*token*/, const Json::exception& error) override {
+    absl::string_view message = error.what();  // "[json.exception.parse_error.101] parse error at line 1, column 2: …"
+    message.remove_prefix(std::min(message.find("] ") + 2, message.size()));
+    return Refuse(std::string(absl::StripPrefix(message, "parse error at ")));
+  }
+
+ private:
+  bool Enter() {
+    constexpr size_t kDepthMax = 64;  // copying and printing recurse
+    keys_.emplace_back();
+    return keys_.size() <= kDepthMax || Refuse(absl::StrCat("it is nested more than ", kDepthMax, " levels deep"));
+  }
+  bool Leave() {
+    keys_.pop_back();
+    return true;
+  }
+  bool Refuse(std::string problem) {
+    problem_ = std::move(problem);
+    return false;
+  }
+
+  std::vector<std::set<std::string>> keys_;  // of each open object or list
+  std::string problem_;
+};
+
 }  // namespace
+
+absl::StatusOr<Json> ParseJson(const std::string& text) {
+  const std::string decoded = DecodeText(text);
+  if (JsonChecker checker; !Json::sax_parse(decoded, &checker)) return Bad(checker.problem());
+  return Json::parse(decoded, nullptr, /*allow_exceptions=*/false);
+}
 
 absl::StatusOr<std::vector<PartitionEntry>> ParsePartitionFile(const std::string& text, const std::string& path,
                                                                bool offsets) {

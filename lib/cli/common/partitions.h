@@ -10,12 +10,16 @@
 #define QUORATE_CLI_COMMON_PARTITIONS_H_
 
 #include <cstdint>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 
 namespace quorate::cli {
+
+// Parses any JSON file of a user. It refuses a repeated key, and a syntax error has its line and column.
+absl::StatusOr<nlohmann::ordered_json> ParseJson(const std::string& text);
 
 struct PartitionEntry {
   std::string topic = {};
