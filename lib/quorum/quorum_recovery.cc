@@ -79,7 +79,10 @@ class StoppedReplica {
     if (stored_.log_end.end == Offset(0)) {
       return RefuseRecovery("the log in ", options_.path, " is empty: choose a directory that has records");
     }
-    const int64_t next = int64_t{stored_.epoch.value()} + raft::kRecoveryEpochGap;
+    // Two quorums that are formed from copies of one directory get different records at the same offsets. With equal
+    // epochs, too, a replica couldn't notice that.
+    const auto jitter = static_cast<int64_t>(SystemRandom()->Below(raft::kLeftBehindEpochGap / 2));
+    const int64_t next = int64_t{stored_.epoch.value()} + raft::kRecoveryEpochGap - jitter;
     if (next + raft::kLeftBehindEpochGap > raft::kEpochJumpMax) {
       return RefuseRecovery("this quorum is in epoch ", stored_.epoch.value(),
                             ", and empty nodes can't join one beyond ", raft::kEpochJumpMax,

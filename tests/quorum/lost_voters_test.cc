@@ -116,5 +116,18 @@ TEST_CASE("A new quorum is formed from one survivor, and fences the others until
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"100"}).value().results.front() == "111");
 }
 
+TEST_CASE("Quorums that are formed from equal directories begin in different epochs", "[quorum]") {
+  // The epochs are random, and four equal ones have a chance of 2^-51.
+  std::vector<Epoch> epochs;
+  for (int copy = 0; copy < 4; ++copy) {
+    QuorumCluster cluster(1);
+    cluster.StartAll();
+    REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"1"}).ok());
+    cluster.Crash(1);
+    epochs.push_back(FormNewQuorum(StorageOfMember(cluster, 1)).value());
+  }
+  CHECK(std::count(epochs.begin(), epochs.end(), epochs.front()) < 4);
+}
+
 }  // namespace
 }  // namespace quorate::quorum
