@@ -71,6 +71,8 @@ check_example() {
 case ${1:-} in
   --image-install)  # the second stage of the Dockerfile, before anything else is installed
     cp /check/quorate_*.deb /tmp/
+    # Installed-Size is in KiB, and counts no link as a copy of the program.
+    (($(dpkg-deb --field /tmp/quorate_*.deb Installed-Size) * 512 < $(dpkg-deb --fsys-tarfile /tmp/quorate_*.deb | wc -c)))
     sh -c "$(sed -n '/^FROM debian:12-slim/,$s/^RUN //p' /check/Dockerfile)"
     ;;
   --install)

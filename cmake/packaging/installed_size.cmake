@@ -1,0 +1,20 @@
+# Corrects the Installed-Size of the package `quorate`. CPack counts each of Kafka's tool names, which are symbolic
+# links, as another copy of the program. It runs this script after it has built the packages.
+list(FILTER CPACK_PACKAGE_FILES INCLUDE REGEX "/quorate_[^/]*\\.deb$")
+foreach(package IN LISTS CPACK_PACKAGE_FILES)
+  set(tree ${package}.tree)
+  file(REMOVE_RECURSE ${tree})
+  execute_process(COMMAND dpkg-deb --raw-extract ${package} ${tree} COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND du --summarize --apparent-size --block-size=1024 --exclude=DEBIAN ${tree}
+    OUTPUT_VARIABLE usage COMMAND_ERROR_IS_FATAL ANY)
+  string(REGEX MATCH "^[0-9]+" kibibytes "${usage}")
+  file(READ ${tree}/DEBIAN/control control)
+  string(REGEX REPLACE "Installed-Size: [0-9]+" "Installed-Size: ${kibibytes}" control "${control}")
+  file(WRITE ${tree}/DEBIAN/control "${control}")
+  # These two directories get their modes from the umask, which may be strict.
+  file(CHMOD ${tree} ${tree}/DEBIAN
+    PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
+  execute_process(COMMAND dpkg-deb --root-owner-group -Zgzip --build ${tree} ${package}
+    OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
+  file(REMOVE_RECURSE ${tree})
+endforeach()
