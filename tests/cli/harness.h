@@ -22,6 +22,7 @@ struct FakeCluster {
   std::map<std::string, TopicDescription> topics;
   QuorumDescription quorum;
   int brokers = 3;
+  bool brokers_run = false;
   absl::Status down;
   AdminClientOptions last_options;
   int calls = 0;
@@ -91,6 +92,7 @@ class FakeAdmin final : public AdminClient {
   absl::StatusOr<ClusterDescription> DescribeCluster() override {
     ClusterDescription description;
     for (int id = 1; id <= cluster_->brokers; ++id) description.brokers.emplace_back().id = NodeId(id);
+    for (BrokerDescription& broker : description.brokers) broker.fenced = !cluster_->brokers_run;
     return description;
   }
 

@@ -64,10 +64,11 @@ TEST_CASE("the warning of an unregistration names the stranded partitions, and t
 TEST_CASE("the list of brokers shows a cordon", "[cli]") {
   FakeCluster cluster;
   cluster.configs[{ConfigResource::Type::kBroker, "3"}]["cordoned.log.dirs"] = "*";
+  cluster.brokers_run = true;
   cluster.dead_broker = "2";
   const CommandResult table = Run(&cluster, {"quorate", "brokers", "--bootstrap-server", "localhost:9092"});
   CHECK(table.exit_code == 0);
-  CHECK_THAT(table.out, Catch::Matches("BrokerId .*\n1 +running .*\n2 +running .*\n3 +cordoned .*\n"));
+  CHECK_THAT(table.out, Catch::Matches("BrokerId.*\n1\\s+running\\s.*\n2\\s+running\\s.*\n3\\s+cordoned\\s.*\n"));
 }
 
 // A cluster in which t-0 moves from broker 1 to broker 2, until that is cancelled.
