@@ -1,13 +1,13 @@
-<!-- Kafka Streams, unchanged. tests/operations/exactly_once.py copies it and what it needs to build/streams. -->
+<!-- Kafka Connect, unchanged. tests/operations/exactly_once.py copies it and what it needs to build/applications. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>quorate</groupId>
-  <artifactId>streams</artifactId>
+  <artifactId>connect</artifactId>
   <version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
-      <artifactId>kafka-streams</artifactId>
+      <artifactId>connect-runtime</artifactId>
       <version>4.4.0</version>
     </dependency>
     <dependency>

@@ -1,4 +1,4 @@
-// Counts the records of each key of the topic "input" with exactly_once_v2, and writes every new count to "counts":
+// Counts the records of each key of the topic "input" with exactly_once_v2, and writes every new count to "streams":
 //
 //   java -cp 'libs/*:.' Counter HOST:PORT,… STATE_DIRECTORY
 import java.util.Properties;
@@ -26,7 +26,7 @@ public class Counter {
             .count()
             .toStream()
             .mapValues(count -> Long.toString(count))
-            .to("counts", Produced.with(Serdes.String(), Serdes.String()));
+            .to("streams", Produced.with(Serdes.String(), Serdes.String()));
         KafkaStreams streams = new KafkaStreams(builder.build(), options);
         streams.setUncaughtExceptionHandler(error -> {
             error.printStackTrace();
