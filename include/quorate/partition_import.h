@@ -1,7 +1,7 @@
 // File: quorate/partition_import.h
 //
 // Imports a partition's records from a Kafka broker, while both that broker and this node are stopped. It implements
-// `quorate storage import-partition` (docs/manual/cli.md).
+// `quorate storage import-partition` (docs/manual/cli.md). ExportPartition, below, goes the other way.
 //
 //   PartitionImport import;
 //   import.directory = "/var/lib/kafka/orders-0";
@@ -54,6 +54,20 @@ struct ImportedPartition {
 // source can't be imported, or not into this partition. kCorruption: a file is damaged; the message names it and the
 // byte position.
 absl::StatusOr<ImportedPartition> ImportPartition(const NodeOptions& options, const PartitionImport& import);
+
+// `directory` is the destination, of a topic without records. `topic` and `partition` are the source in this cluster.
+using PartitionExport = PartitionImport;
+
+struct ExportedPartition {
+  Offset start;
+  Offset end;
+  uint64_t aborted_transactions = 0;
+  uint64_t open_transactions = 0;  // they stay open in Kafka, until an operator aborts them
+};
+
+// Copies this node's replica to a stopped Kafka broker, with Kafka's indexes of aborted transactions. It blocks and
+// fails like ImportPartition.
+absl::StatusOr<ExportedPartition> ExportPartition(const NodeOptions& options, const PartitionExport& job);
 
 }  // namespace quorate
 

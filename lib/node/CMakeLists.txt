@@ -9,7 +9,7 @@ quorate_room(node
           cluster_faults.cc error_responses.cc leader_mover.cc
           log_dirs.cc log_reporter.cc logins.cc
           access_control.cc broker_probes.cc
-          first_format.cc scram_users.cc
+          first_format.cc kafka_partition.cc scram_users.cc
           cluster_survey.cc monitor.cc node_tls.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::controller quorate::groups quorate::grpc quorate::journal
           quorate::http quorate::kafka quorate::metadata quorate::quorum quorate::requests quorate::storage)

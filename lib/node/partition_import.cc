@@ -11,6 +11,8 @@
 #include "broker/batch_walk.h"
 #include "journal/catalog/catalog.h"
 #include "journal/import/log_copy.h"
+#include "journal/names.h"
+#include "node/kafka_partition.h"
 #include "node/records_directory.h"
 #include "node/stored_metadata.h"
 #include "partition/producers.h"
@@ -35,34 +37,40 @@ absl::Status Wait(Call call) {
   return response->get_future().get();
 }
 
-class Import {
+class Transfer {
  public:
-  Import(const NodeOptions& options, PartitionImport import) : options_(options), import_(std::move(import)) {
+  Transfer(const NodeOptions& options, PartitionImport import) : options_(options), import_(std::move(import)) {
     if (import_.files == nullptr) import_.files = PosixFileSystem();
     if (import_.log_sink == nullptr) import_.log_sink = NullLogSink();
     name_ = absl::StrCat(import_.topic, "-", import_.partition);
   }
 
-  absl::StatusOr<ImportedPartition> Run() {
+  absl::StatusOr<ImportedPartition> Import() {
     absl::Status status = OpenDirectory();
     if (status.ok()) status = FindPartition();
     if (status.ok()) status = OpenRecords();
+    if (status.ok()) status = CheckOutside();
     if (status.ok()) status = CheckPlaces();
     if (status.ok()) status = CopyAndImport();
     if (!status.ok()) return status;
     return result_;
   }
 
+  absl::StatusOr<ExportedPartition> Export();
+
  private:
   absl::Status OpenDirectory();
   absl::Status FindPartition();
   absl::Status OpenRecords();
+  absl::Status CheckOutside() const;
   absl::Status CheckPlaces();
+  absl::Status CloseRecords();
   absl::Status CopyAndImport();
   absl::Status CheckRoom() const;
 
   NodeOptions options_;
   PartitionImport import_;
+  bool is_export_ = false;
   std::string name_;  // topic-partition
   std::unique_ptr<DataDirectory> directory_;
   journal::PartitionKey key_;
@@ -72,7 +80,7 @@ class Import {
 };
 
 // The directory's lock shows whether the node is running.
-absl::Status Import::OpenDirectory() {
+absl::Status Transfer::OpenDirectory() {
   if (!options_.is_broker) return Bad("a node without the role broker holds no records: see process.roles");
   const absl::StatusOr<std::string> found = FindMetadataDirectory(options_, import_.files);
   if (!found.ok()) return found.status();
@@ -92,11 +100,12 @@ absl::Status Import::OpenDirectory() {
                                 ", but node.id is ", options_.id.value()));
 }
 
-absl::Status Import::FindPartition() {
+absl::Status Transfer::FindPartition() {
   const absl::StatusOr<MetadataImagePtr> image = node::ReadStoredMetadata(directory_.get(), import_.log_sink.get());
   if (!image.ok()) return image.status();
   const std::optional<TopicInfo> topic = (*image)->FindTopic(import_.topic);
   if (!topic.has_value()) {
+    if (is_export_) return Bad(absl::StrCat("this node knows no topic ", import_.topic));
     return Bad(absl::StrCat("this node knows no topic ", import_.topic,
                             ": create it, with as many partitions as it had, and stop the node only after that"));
   }
@@ -107,7 +116,7 @@ absl::Status Import::FindPartition() {
   if (!partition->HasReplica(options_.id)) {
     const std::string brokers =
         absl::StrJoin(partition->replicas, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
-    return Bad(absl::StrCat(name_, " is on other brokers (", brokers, "): import it there"));
+    return Bad(absl::StrCat(name_, " is on other brokers (", brokers, "): run the command there"));
   }
   key_ = {topic->id.value(), import_.partition};
   for (const NodeId id : partition->replicas) {
@@ -116,7 +125,7 @@ absl::Status Import::FindPartition() {
   return absl::OkStatus();
 }
 
-absl::Status Import::OpenRecords() {
+absl::Status Transfer::OpenRecords() {
   absl::StatusOr<node::RecordsDirectory> records =
       node::OpenRecords(options_, directory_->identity().cluster_id, directory_->identity().directory_id,
                         {import_.files, ThreadExecutorFactory(), SystemClock(), import_.log_sink});
@@ -125,16 +134,23 @@ absl::Status Import::OpenRecords() {
   return absl::OkStatus();
 }
 
-absl::Status Import::CheckPlaces() {
+absl::Status Transfer::CheckOutside() const {
   const absl::StatusOr<std::string> theirs = import_.files->AbsolutePath(import_.directory);
   if (!theirs.ok()) return theirs.status();
   for (const journal::DirectoryState& directory : records_.journal->Directories()) {
     const absl::StatusOr<std::string> ours = import_.files->AbsolutePath(directory.path);
     if (!ours.ok()) return ours.status();
     if (absl::StartsWith(absl::StrCat(*theirs, "/"), absl::StrCat(*ours, "/"))) {
+      if (is_export_) return Bad(absl::StrCat(import_.directory, " is this node's own: name Kafka's directory"));
       return Bad(absl::StrCat(import_.directory,
                               " lies in this node's own data directory, where it is in the way: move it elsewhere"));
     }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Transfer::CheckPlaces() {
+  for (const journal::DirectoryState& directory : records_.journal->Directories()) {
     // The journal doesn't know quorate.version during an import, so it creates a new partition in its first directory.
     const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
                                     [&](const journal::KnownPartition& known) { return known.key == key_; });
@@ -149,7 +165,7 @@ absl::Status Import::CheckPlaces() {
   return absl::OkStatus();
 }
 
-absl::Status Import::CheckRoom() const {
+absl::Status Transfer::CheckRoom() const {
   const absl::StatusOr<std::vector<std::string>> names = import_.files->List(import_.directory);
   uint64_t bytes = options_.broker.reserve_bytes;
   for (const std::string& name : names.ok() ? *names : std::vector<std::string>()) {
@@ -165,7 +181,7 @@ absl::Status Import::CheckRoom() const {
                                 " has ", *free, " free"));
 }
 
-absl::Status Import::CopyAndImport() {
+absl::Status Transfer::CopyAndImport() {
   if (absl::Status room = CheckRoom(); !room.ok()) return room;
   partition::Producers producers;
   journal::LogCopy job;
@@ -196,22 +212,60 @@ absl::Status Import::CopyAndImport() {
     status = Wait([&](auto done) { journal->SaveProducerSnapshot(key_, copy->end, note, std::move(done)); });
     if (!status.ok()) return status;
   }
-  // The directory still has all that the broker ever acknowledged.
-  if (const std::optional<int64_t> epoch = journal->LastBrokerEpoch(); epoch.has_value()) {
-    status = Wait([&](auto done) { journal->SetBrokerEpoch(*epoch, std::move(done)); });
-    if (!status.ok()) return status;
-  }
   result_.start = copy->start;
   result_.end = copy->end;
   result_.batches = copy->batches;
   result_.bytes = copy->bytes;
-  return Wait([&](auto done) { journal->Settle(kSettleMax, std::move(done)); });
+  return CloseRecords();
+}
+
+absl::Status Transfer::CloseRecords() {
+  journal::Journal* journal = records_.journal.get();
+  // The directory still has all that the broker ever acknowledged.
+  if (const std::optional<int64_t> epoch = journal->LastBrokerEpoch(); epoch.has_value()) {
+    absl::Status status = Wait([&](auto done) { journal->SetBrokerEpoch(*epoch, std::move(done)); });
+    if (!status.ok()) return status;
+  }
+  absl::Status status = Wait([&](auto done) { journal->Settle(kSettleMax, std::move(done)); });
+  records_.journal.reset();
+  return status;
+}
+
+// Opening and settling the journal completes the segments, even if the node has crashed.
+absl::StatusOr<ExportedPartition> Transfer::Export() {
+  is_export_ = true;
+  absl::StatusOr<std::string> destination = import_.files->AbsolutePath(import_.directory);
+  if (!destination.ok()) return destination.status();
+  while (absl::EndsWith(*destination, "/")) destination->pop_back();
+  import_.directory = *destination;
+  absl::Status status = OpenDirectory();
+  if (status.ok()) status = FindPartition();
+  if (status.ok()) status = OpenRecords();
+  if (!status.ok()) return status;
+  status = CheckOutside();
+  const std::vector<journal::DirectoryState> directories = records_.journal->Directories();
+  status.Update(CloseRecords());
+  if (!status.ok()) return status;
+  for (const journal::DirectoryState& directory : directories) {
+    const auto known = std::ranges::find(directory.partitions, key_, &journal::KnownPartition::key);
+    if (known == directory.partitions.end() || known->end == Offset(0)) continue;
+    if (known->damaged) {
+      return MakeError(Reason::kCorruption, Outcome::kNotApplied,
+                       absl::StrCat(name_, " is damaged here: export another replica, or let this one be repaired"));
+    }
+    return node::WriteKafkaPartition(journal::JoinPath(directory.path, name_), *known, import_);
+  }
+  return Bad(absl::StrCat(name_, " has never had a record here, so there is nothing to export"));
 }
 
 }  // namespace
 
 absl::StatusOr<ImportedPartition> ImportPartition(const NodeOptions& options, const PartitionImport& import) {
-  return Import(options, import).Run();
+  return Transfer(options, import).Import();
+}
+
+absl::StatusOr<ExportedPartition> ExportPartition(const NodeOptions& options, const PartitionExport& job) {
+  return Transfer(options, job).Export();
 }
 
 }  // namespace quorate

@@ -21,7 +21,8 @@ namespace quorate::cli {
 
 namespace {
 
-// import-partition: imports the records of a Kafka broker's partition into a local one.
+// import-partition: imports the records of a Kafka broker's partition into a local one. export-partition: the
+// other way.
 struct ImportArgs {
   std::string directory;
   std::string config;
@@ -42,16 +43,34 @@ std::function<void(uint64_t, uint64_t)> ProgressOn(std::ostream* err) {
   };
 }
 
-int RunStorageImport(const ImportArgs& args, const Context& context) {
-  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
-  if (!options.ok()) return Fail(context, options.status());
+PartitionImport JobOf(const ImportArgs& args, const Context& context) {
   PartitionImport import;
   import.directory = args.directory;
   import.topic = args.topic;
   import.partition = args.partition;
   import.files = context.files;
   import.on_progress = ProgressOn(context.err);
-  const absl::StatusOr<ImportedPartition> done = ImportPartition(*options, import);
+  return import;
+}
+
+int RunStorageExport(const ImportArgs& args, const Context& context) {
+  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
+  if (!options.ok()) return Fail(context, options.status());
+  const absl::StatusOr<ExportedPartition> done = ExportPartition(*options, JobOf(args, context));
+  if (!done.ok()) return Fail(context, done.status());
+  *context.out << "Exported " << args.topic << "-" << args.partition << ": offsets " << done->start.value() << " to "
+               << done->end.value() << ". Aborted transactions: " << done->aborted_transactions << ".\n";
+  if (done->open_transactions == 0) return kExitOk;
+  Warn(context, absl::StrCat("open transactions: ", done->open_transactions,
+                             ". In Kafka they hold read_committed consumers back, until you abort them with "
+                             "kafka-transactions.sh"));
+  return kExitOk;
+}
+
+int RunStorageImport(const ImportArgs& args, const Context& context) {
+  const absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
+  if (!options.ok()) return Fail(context, options.status());
+  const absl::StatusOr<ImportedPartition> done = ImportPartition(*options, JobOf(args, context));
   if (!done.ok()) return Fail(context, done.status());
   const std::string name = absl::StrCat(args.topic, "-", args.partition);
   *context.out << "Imported " << done->batches << " batches, " << done->bytes << " bytes, into " << name << ": offsets "
@@ -131,6 +150,22 @@ void AddImport(CLI::App* storage, Context* context) {
   command->callback([args, context] { context->exit_code = RunStorageImport(*args, *context); });
 }
 
+void AddExport(CLI::App* storage, Context* context) {
+  CLI::App* command = storage->add_subcommand(
+      "export-partition", "Copy a partition's records to a Kafka broker; both it and this node are stopped");
+  auto args = std::make_shared<ImportArgs>();
+  command->add_option("directory", args->directory, "The empty partition's directory in log.dirs of the Kafka broker")
+      ->type_name("DIRECTORY")
+      ->required();
+  command->add_option("-c,--config", args->config, "The node's properties file")->type_name("FILE")->required();
+  command->add_option("--topic", args->topic, "The topic here")->type_name("NAME")->required();
+  command->add_option("--partition", args->partition, "Its partition")
+      ->type_name("N")
+      ->check(CLI::NonNegativeNumber)
+      ->required();
+  command->callback([args, context] { context->exit_code = RunStorageExport(*args, *context); });
+}
+
 void AddRecovery(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand(
       "recover-quorum", "After a lost majority: show what stopped survivors hold, and form a new quorum from the best");
@@ -164,6 +199,7 @@ void AddStorageCommand(CLI::App* app, Context* context) {
   AddInfo(storage, context);
   AddVersions(storage, context);
   AddImport(storage, context);
+  AddExport(storage, context);
   AddRecovery(storage, context);
 }
 
