@@ -19,10 +19,21 @@ uint64_t BrokerMetrics::CountRefusal(wire::ErrorCode error, Instant now) {
   return count - refusals.logged.exchange(count);
 }
 
-void BrokerMetrics::OnOldestTransaction(std::optional<int64_t> before_ms, std::optional<int64_t> now_ms) {
+void BrokerMetrics::OnOldestTransaction(const PartitionId& id, std::optional<int64_t> before_ms,
+                                        std::optional<int64_t> now_ms) {
   const MutexLock lock(mutex_);
-  if (before_ms.has_value()) transactions_since_ms_.extract(*before_ms);
-  if (now_ms.has_value()) transactions_since_ms_.insert(*now_ms);
+  if (before_ms.has_value()) transactions_since_ms_.extract({*before_ms, id});
+  if (now_ms.has_value()) transactions_since_ms_.emplace(*now_ms, id);
+}
+
+std::vector<PartitionId> BrokerMetrics::OpenSince(int64_t wall_ms) const {
+  const MutexLock lock(mutex_);
+  std::vector<PartitionId> ids;
+  for (const auto& [since_ms, id] : transactions_since_ms_) {
+    if (since_ms >= wall_ms) break;
+    ids.push_back(id);
+  }
+  return ids;
 }
 
 void BrokerMetrics::Collect(int64_t wall_ms, MetricsBuilder* out) const {
@@ -40,7 +51,7 @@ void BrokerMetrics::Collect(int64_t wall_ms, MetricsBuilder* out) const {
   out->Histogram("quorate_journal_flush_duration_seconds", "Syncs of the journal.", journal_flush);
   const MutexLock lock(mutex_);
   const int64_t age_ms =
-      transactions_since_ms_.empty() ? 0 : std::max<int64_t>(wall_ms - *transactions_since_ms_.begin(), 0);
+      transactions_since_ms_.empty() ? 0 : std::max<int64_t>(wall_ms - transactions_since_ms_.begin()->first, 0);
   out->Gauge("quorate_oldest_open_transaction_seconds", "How long a replica's last stable offset has been held back.",
              static_cast<double>(age_ms) / 1000);
 }

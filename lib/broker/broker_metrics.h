@@ -11,10 +11,13 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <utility>
+#include <vector>
 
 #include "base/metrics.h"
 #include "base/mutex.h"
 #include "quorate/environment.h"
+#include "quorate/metadata.h"
 #include "wire/errors.h"
 
 namespace quorate::broker {
@@ -32,7 +35,9 @@ class BrokerMetrics {
 
   // A partition's oldest open transaction has changed. The arguments are the start times of the former and the present
   // one, or nullopt if none is open.
-  void OnOldestTransaction(std::optional<int64_t> before_ms, std::optional<int64_t> now_ms);
+  void OnOldestTransaction(const PartitionId& id, std::optional<int64_t> before_ms, std::optional<int64_t> now_ms);
+  // The replicas with a transaction that has been open since before `wall_ms`, the oldest first.
+  [[nodiscard]] std::vector<PartitionId> OpenSince(int64_t wall_ms) const;
 
   void Collect(int64_t wall_ms, MetricsBuilder* out) const;
 
@@ -46,7 +51,7 @@ class BrokerMetrics {
   std::array<Refusals, 256> refusals_;  // by the low byte of the error code
 
   mutable Mutex mutex_;
-  std::multiset<int64_t> transactions_since_ms_ QUORATE_GUARDED_BY(mutex_);
+  std::multiset<std::pair<int64_t, PartitionId>> transactions_since_ms_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::broker

@@ -166,7 +166,7 @@ void Partition::CarryOut() {
   }
   const std::optional<int64_t> oldest_ms = closed_ ? std::nullopt : replica_.producers().OldestOpenSinceMs();
   if (oldest_ms != oldest_transaction_ms_) {
-    context_->metrics->OnOldestTransaction(std::exchange(oldest_transaction_ms_, oldest_ms), oldest_ms);
+    context_->metrics->OnOldestTransaction(id_, std::exchange(oldest_transaction_ms_, oldest_ms), oldest_ms);
   }
   const bool fetch = effects_.fetch;
   const bool isr = effects_.isr;

@@ -48,6 +48,8 @@ absl::string_view Explanation(wire::ErrorCode error) {
       return "there is no coordinator at the moment";
     case wire::kGroupIdNotFound:
       return "the group doesn't exist";
+    case wire::kTransactionalIdNotFound:
+      return "the transactional id doesn't exist, or has expired";
     case wire::kNonEmptyGroup:
     case wire::kUnknownMemberId:
       return "the group has members";

@@ -245,6 +245,12 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
                       " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction),
                       ids.size() > 1 ? absl::StrCat(", like ", ids.size() - 1, " more") : ""),
          "Run quorate transactions describe; check its producer, and that its partitions take writes"});
+  } else if (!facts.held_partitions.empty()) {
+    problems.push_back(
+        {"transaction_open",
+         absl::StrCat("a transaction in ", absl::StrJoin(facts.held_partitions, ", "),
+                      " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction)),
+         "Run quorate transactions find-hanging --max-transaction-timeout 5, and abort those it lists"});
   }
   const auto rank = [](const HealthProblem& problem) {
     return std::find(std::begin(kProblemKinds), std::end(kProblemKinds), problem.kind);

@@ -93,7 +93,8 @@ struct ClusterFacts {
   PartitionFacts partitions = {};
   std::vector<std::string> long_transactions = {};  // their transactional ids
   std::vector<CertificateFacts> certificates = {};
-  absl::Time now = {};  // for the certificates
+  absl::Time now = {};                            // for the certificates
+  std::vector<std::string> held_partitions = {};  // "orders-3", with a long transaction; one for each leader
 };
 
 // Whether the leader hasn't heard from this voter for a few seconds. It compares only times of the leader's clock.

@@ -19,7 +19,7 @@ namespace {
 
 constexpr size_t kSurveyedGroupsMax = 1000;
 
-// Adds the broker's certificates, and returns its reserve. Apache Kafka describes neither.
+// Adds the broker's certificates and held partition, and returns its reserve. Apache Kafka describes none of them.
 int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
   const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
   if (!described.ok() || described->empty()) return 0;
@@ -27,6 +27,7 @@ int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* fac
   for (const ConfigDescription& config : described->front().configs) {
     const std::string value = config.value.value_or("");
     if (config.key == "quorate.data.reserve.bytes" && !absl::SimpleAtoi(value, &reserve)) reserve = 0;
+    if (config.key == kHeldPartitionKey) facts->held_partitions.push_back(value);
     if (const auto certificate = ParseCertificateConfig(broker, config.key, value)) {
       facts->certificates.push_back(*certificate);
     }

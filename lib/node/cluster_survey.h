@@ -17,6 +17,10 @@
 
 namespace quorate::node {
 
+// A read-only config of a broker. It exists while a partition that the broker leads has a long transaction, and names
+// it. Unlike the coordinators, the broker also knows hanging transactions.
+inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
+
 // Adds the disks of the unfenced brokers in `facts`, and marks those brokers that don't respond.
 void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
 

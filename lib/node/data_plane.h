@@ -61,6 +61,7 @@ struct DataPlaneDependencies {
   std::vector<FeatureRange> features;
   AccountsByListener accounts;
   kafka::OwnConfigs own_configs;
+  std::shared_ptr<broker::BrokerMetrics> metrics;
   ClusterFaults* faults = nullptr;  // null outside a TestCluster
   // The last disk failed, or an invariant broke, and no record will be accepted until the next start. Called once, on
   // any thread; must not block.
@@ -144,7 +145,7 @@ class DataPlane {
   std::vector<std::unique_ptr<File>> locks_;            // of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;
   const std::shared_ptr<broker::PeerContact> contact_ = std::make_shared<broker::PeerContact>();
-  const std::shared_ptr<broker::BrokerMetrics> metrics_ = std::make_shared<broker::BrokerMetrics>();
+  const std::shared_ptr<broker::BrokerMetrics> metrics_ = given_.metrics;
   std::weak_ptr<LogReporter> log_reporter_;  // set before the first metadata
   std::atomic<int16_t> quorate_version_{0};
   std::atomic<size_t> failed_directories_{0};

@@ -203,6 +203,7 @@ void Monitor::AddSurvey(http::Snapshot* snapshot) {
   if (!survey_at_.has_value() || clock.Now() - *survey_at_ > kSurveyAgeMax) return;
   http::ClusterFacts& facts = snapshot->facts;
   facts.long_transactions = survey_.long_transactions;
+  facts.held_partitions = survey_.held_partitions;
   if (!facts.quorum.has_value() && survey_.quorum.has_value() && survey_.quorum->epoch == snapshot->own_quorum.epoch) {
     facts.quorum = survey_.quorum;
   }

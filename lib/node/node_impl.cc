@@ -15,6 +15,7 @@
 #include "config/fields.h"
 #include "config/listener_security.h"
 #include "kafka/handlers/find_coordinator.h"
+#include "node/cluster_survey.h"
 #include "quorate/status.h"
 #include "requests/admin_types.h"
 
@@ -137,7 +138,7 @@ absl::Status NodeImpl::StartParts() {
   parts.image = [this] { return slot_.Load(); };
   parts.leadership = [this] { return hub_.leadership(); };
   parts.file = config::FileValues(options_);
-  parts.own_configs = [this] { return tls_.DescribeCertificates(); };
+  parts.own_configs = [this] { return DescribeOwnConfigs(); };
   parts.log_sink = dependencies_.log_sink;
   parts.authorizer = access_.authorizer();
   parts.quotas = access_.quotas();
@@ -211,7 +212,8 @@ absl::Status NodeImpl::OpenDataPlane() {
   parts.faults = dependencies_.faults;
   parts.accounts = accounts_;
   parts.own_configs.alter = std::bind_front(&NodeTls::AlterConfigs, &tls_, requests_.get());
-  parts.own_configs.describe = [this] { return tls_.DescribeCertificates(); };
+  parts.own_configs.describe = [this] { return DescribeOwnConfigs(); };
+  parts.metrics = broker_metrics_;
   parts.features = SupportedFeatures();
   parts.on_disk_failed = [this](const absl::Status& why) { OnDiskFailed(why); };
   for (const BoundListener& bound : ports_.listeners) parts.has_sockets |= bound.listener->SupportsKafka();
@@ -223,6 +225,20 @@ absl::Status NodeImpl::OpenDataPlane() {
 }
 
 // The parts that producers and consumers in this process need. They use them only while the node runs.
+config::Values NodeImpl::DescribeOwnConfigs() const {
+  config::Values configs = tls_.DescribeCertificates();
+  const MetadataImagePtr current = image();
+  const absl::Time long_ago = dependencies_.clock->WallNow() - http::kLongTransaction;
+  for (const PartitionId& id : broker_metrics_->OpenSince(absl::ToUnixMillis(long_ago))) {
+    // A follower may just be behind.
+    const std::optional<PartitionInfo> partition = current->FindPartition(id.topic, id.partition);
+    if (!partition.has_value() || partition->leader != options_.id) continue;
+    configs.emplace(kHeldPartitionKey, absl::StrCat(current->FindTopic(id.topic)->name, "-", id.partition));
+    break;
+  }
+  return configs;
+}
+
 RecordAccess::Parts NodeImpl::PartsForRecords() {
   RecordAccess::Parts parts;
   parts.self = options_.id;

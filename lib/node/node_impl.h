@@ -85,6 +85,7 @@ class NodeImpl final : public Node {
   absl::Status StartParts();
   void MakeEngine(NodeNetwork* network);
   absl::Status OpenDataPlane();
+  config::Values DescribeOwnConfigs() const;
   void MakeBroker();
   absl::Status Serve();
   // ---- On the strand
@@ -119,6 +120,7 @@ class NodeImpl final : public Node {
 
   AccessControl access_{options_, dependencies_.clock, dependencies_.log_sink};
   NodeTls tls_{options_, dependencies_};
+  const std::shared_ptr<broker::BrokerMetrics> broker_metrics_ = std::make_shared<broker::BrokerMetrics>();
   StatusBoard status_;
   ImageSlot slot_;
   std::unique_ptr<Executor> apply_;  // before what they run

@@ -1,6 +1,7 @@
 // The files of a partition are Kafka's: its own tools read ours, and we take over what it left.
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -171,6 +172,100 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
   shell(absl::StrCat("echo next | kcat -P -b ", node.server(), " -t ours"));
   CHECK(read("ours -o -1", "%o %s\\n") == "5000 next\n");
   CHECK(read("theirs", "%o %T %s\\n") == sent);
+}
+
+// Offsets 0 to 9: a plain record, a, b, abort of b, abort of a, a, commit of a, a, abort of a, b (open).
+constexpr const char* kTransactionsToExport = R"(
+import os, sys, time
+from confluent_kafka import Producer
+a, b, plain = (Producer({"bootstrap.servers": sys.argv[1], **more})
+               for more in ({"transactional.id": "a"}, {"transactional.id": "b"}, {}))
+def write(producer):
+    if producer is not plain: producer.begin_transaction()
+    producer.list_topics("orders")
+    producer.produce("orders", "x" * 100, timestamp=int(1000 * (time.time() - 3600)))
+    assert producer.flush(60) == 0
+a.init_transactions(); b.init_transactions()
+write(plain); write(a); write(b)
+b.abort_transaction()
+b = Producer({"bootstrap.servers": sys.argv[1], "transactional.id": "b", "transaction.timeout.ms": 900000})
+b.init_transactions()  # It returns after the previous marker is written.
+a.abort_transaction()
+write(a); a.commit_transaction()
+write(a); a.abort_transaction()
+Producer({"bootstrap.servers": sys.argv[1], "transactional.id": "a"}).init_transactions()
+write(b)
+os._exit(0)
+)";
+
+TEST_CASE("An export gives Kafka the aborted and the open transactions, and the log start offset", "[clients]") {
+  if (!Have("python3-confluent-kafka", {"/usr/bin/python3", "-c", "import confluent_kafka"})) return;
+  OneNode node;
+  node.Create("orders");
+  node.Create("unused");
+  const CommandOutput written =
+      RunCommand({"/usr/bin/python3", "-c", kTransactionsToExport, node.server()}, kClientPatience);
+  INFO(written.text);
+  REQUIRE(written.exit_code == 0);
+  const std::string json = node.cluster.path("offsets.json");
+  std::ofstream(json) << R"({"partitions": [{"topic": "orders", "partition": 0, "offset": 1}]})";
+  REQUIRE(RunCommand({Program(), "delete-records", "--bootstrap-server", node.server(), "--offset-json-file", json})
+              .exit_code == 0);
+
+  const std::string kafka = node.cluster.path("kafka");
+  const std::string directory = kafka + "/new-orders-0";
+  const auto run = [&](const std::string& to, const std::string& topic) {
+    return RunCommand({Program(), "storage", "export-partition", to, "-c", node.cluster.config(1), "--topic", topic,
+                       "--partition", "0"})
+        .text;
+  };
+  const auto read = [](const std::string& path) {
+    std::ifstream in(path, std::ios::binary);
+    return std::string(std::istreambuf_iterator<char>(in), {});
+  };
+  using Catch::Matchers::Contains;
+  CHECK_THAT(run(directory, "orders"), Contains("in use"));
+  node.cluster.Kill(1);  // Recent records are only in the journal.
+  CHECK_THAT(run(directory, "orders"), Contains("is no partition's directory"));
+  std::filesystem::create_directories(directory);
+  std::ofstream(directory + "/partition.metadata") << "theirs";
+  std::ofstream(directory + "/00000000000000000000.log") << "";
+  std::ofstream(kafka + "/log-start-offset-checkpoint") << "0\n2\nnew-orders 0 0\nother 3 7\n";
+  CHECK_THAT(run(directory, "unused"), Contains("nothing to export"));
+  CHECK_THAT(run(node.Directory("orders"), "orders"), Contains("is this node's own"));
+  CHECK_THAT(run(directory + "/", "orders"),
+             Contains("offsets 1 to 10. Aborted transactions: 3.") && Contains("open transactions: 1."));
+  CHECK_THAT(run(directory, "orders"), Contains("has records"));
+  CHECK(read(directory + "/partition.metadata") == "theirs");
+  CHECK(read(kafka + "/log-start-offset-checkpoint") == "0\n2\nnew-orders 0 1\nother 3 7\n");
+
+  // No coordinator knows the open transaction of an import, so it hangs.
+  CHECK(node.Import(directory, "unused").exit_code == 0);
+  node.Start();
+  const auto tool = [&](const char* name, std::vector<std::string> args) {
+    args.insert(args.begin(), {Program(), name, "--bootstrap-server", node.server()});
+    return RunCommand(args).text;
+  };
+  const auto hanging = [&](const char* broker) {
+    return tool("transactions", {"find-hanging", "--broker-id", broker});
+  };
+  CHECK_THAT(hanging("1"), Contains("unused"));
+  CHECK_THAT(tool("transactions", {"describe", "--transactional-id", "c"}), Contains("doesn't exist"));
+  CHECK_THAT(hanging("2"), Contains("StartOffset") && !Contains("unused"));
+  CHECK_THAT(tool("health", {}), Contains("transaction_open: a transaction in unused-0"));
+  CHECK(tool("transactions", {"abort", "--topic", "unused", "--partition", "0", "--start-offset", "9"}).empty());
+  CHECK_THAT(tool("health", {}), !Contains("unused-0"));
+
+  if (!Have("Kafka's tools", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-tools-[0-9]*.jar"}))
+    return;
+  // The deleted record is in the segment only if it was settled before the kill.
+  const bool has_deleted = std::filesystem::exists(directory + "/00000000000000000000.log");
+  const std::string first = absl::StrCat(directory, "/0000000000000000000", has_deleted ? 0 : 1);
+  CHECK_THAT(Dump({first + ".log", first + ".txnindex", directory + "/00000000000000000010.snapshot"}, {}),
+             Contains("firstOffset: 2 lastOffset: 3 lastStableOffset: 1") &&
+                 Contains("firstOffset: 1 lastOffset: 4 lastStableOffset: 5") &&
+                 Contains("firstOffset: 7 lastOffset: 8 lastStableOffset: 9") &&
+                 Contains("currentTxnFirstOffset: OptionalLong[9]"));
 }
 
 }  // namespace

@@ -26,7 +26,7 @@ struct TransactionsArgs {
   ConnectionArgs connection;
   OutputFormat format = OutputFormat::kHuman;
   std::string transactional_id, pattern, topic;
-  std::optional<int32_t> partition;
+  std::optional<int32_t> partition, broker;
   std::optional<int64_t> duration_ms;
   int64_t start_offset = -1;
   int64_t timeout_max_minutes = 15;
@@ -123,17 +123,28 @@ TableOrError AbortOneTransaction(AdminClient& admin, const TransactionsArgs& arg
   return TransactionsTable();
 }
 
+absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admin, const TransactionsArgs& args) {
+  if (args.partition.has_value()) return std::vector<TopicPartition>{{args.topic, *args.partition}};
+  const auto topics =
+      admin.DescribeTopics(args.topic.empty() ? std::nullopt : std::optional(std::vector<std::string>{args.topic}));
+  if (!topics.ok()) return topics.status();
+  std::vector<TopicPartition> partitions;
+  for (const TopicDescription& topic : *topics) {
+    if (!topic.status.ok()) return topic.status;
+    for (size_t index = 0; index < topic.partitions.size(); ++index) {
+      const std::vector<NodeId>& replicas = topic.partitions[index].replicas;
+      if (args.broker.has_value() && std::ranges::find(replicas, NodeId(*args.broker)) == replicas.end()) continue;
+      partitions.push_back({topic.name, static_cast<int32_t>(index)});
+    }
+  }
+  return partitions;
+}
+
 // A transaction hangs if it is older than any timeout, and no coordinator knows that it includes the partition.
 TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs& args) {
-  const auto topics = admin.DescribeTopics(std::vector<std::string>{args.topic});
-  if (!topics.ok()) return topics.status();
-  if (!topics->front().status.ok()) return topics->front().status;
-  std::vector<TopicPartition> partitions;
-  for (size_t index = 0; index < topics->front().partitions.size(); ++index) {
-    if (!args.partition.has_value()) partitions.push_back({args.topic, static_cast<int32_t>(index)});
-  }
-  if (args.partition.has_value()) partitions.push_back({args.topic, *args.partition});
-  const auto results = admin.DescribeProducers(partitions);
+  const absl::StatusOr<std::vector<TopicPartition>> partitions = PartitionsToSearch(admin, args);
+  if (!partitions.ok()) return partitions.status();
+  const auto results = partitions->empty() ? std::vector<PartitionProducers>() : admin.DescribeProducers(*partitions);
   if (!results.ok()) return results.status();
   const auto listings = admin.ListTransactions({.states = {"Ongoing", "PrepareCommit", "PrepareAbort"}});
   if (!listings.ok()) return listings.status();
@@ -154,7 +165,7 @@ TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs&
       const absl::Duration age = args.now - one.last_write;
       if (one.transaction_start < 0 || age < absl::Minutes(args.timeout_max_minutes)) continue;
       if (std::ranges::binary_search(coordinated[one.producer_id], result.partition)) continue;
-      table.rows.push_back({args.topic, result.partition.partition, one.producer_id, one.producer_epoch,
+      table.rows.push_back({result.partition.topic, result.partition.partition, one.producer_id, one.producer_epoch,
                             one.coordinator_epoch, one.transaction_start, UnixMillis(one.last_write),
                             absl::ToInt64Minutes(age)});
     }
@@ -181,11 +192,13 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
     });
   };
   const auto add_partition = [&](CLI::App* subcommand, bool required) {
-    subcommand->add_option("--topic", args->topic, "The topic")->type_name("NAME")->required();
+    CLI::Option* topic = subcommand->add_option("--topic", args->topic, "The topic")->type_name("NAME");
+    topic->required(required);
     subcommand->add_option("--partition", args->partition, "The partition")
         ->type_name("N")
         ->check(WholeNumber(0, INT32_MAX))
-        ->required(required);
+        ->required(required)
+        ->needs(topic);
     return subcommand;
   };
   CLI::App* list = add("list", "List the transactional ids", ListAllTransactions);
@@ -198,9 +211,12 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
       ->type_name("ID")
       ->required();
   add_partition(add("describe-producers", "List the producers of a partition", DescribePartitionProducers), true);
-  add_partition(add("find-hanging", "Find open transactions that no coordinator will end", FindHangingTransactions),
-                false)
-      ->add_option("--max-transaction-timeout", args->timeout_max_minutes, "Only those that are older [15]")
+  CLI::App* find = add_partition(
+      add("find-hanging", "Find open transactions that no coordinator will end", FindHangingTransactions), false);
+  find->add_option("--broker-id", args->broker, "Only in partitions with a replica on this broker")
+      ->type_name("ID")
+      ->check(WholeNumber(0, INT32_MAX));
+  find->add_option("--max-transaction-timeout", args->timeout_max_minutes, "Only those that are older [15]")
       ->type_name("MINUTES")
       ->check(WholeNumber(0, INT32_MAX));
   add_partition(add("abort", "Abort a hanging transaction in one partition", AbortOneTransaction), true)
