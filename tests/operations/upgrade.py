@@ -1,4 +1,5 @@
 """Upgrades a cluster of release 0.2 node by node under load, and requires that no acknowledged record is lost.
+Transactions are refused with their cause until the last node is upgraded, and work from then on.
 
     upgrade.py PROGRAM [PROGRAM_OF_0_2]
 
@@ -8,11 +9,13 @@ level of quorate.version.
 
 import sys
 
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
 from load import Load, steady_load
-from nodes import IDS, Nodes, require, three_nodes, wait_until
+from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 LAST_LEVEL = 2
 RAISED = f"event=quorate_version_raised level={LAST_LEVEL + 1}"
+TRANSACTIONS_ON = "event=quorate_version_raised level=4"
 RATE = 500
 
 
@@ -28,12 +31,53 @@ def install_this_release(nodes: Nodes, node: int) -> None:
     nodes.settings[node] = {}
 
 
-def restart(nodes: Nodes, load: Load, node: int, gracefully: bool) -> None:
+def restart(nodes: Nodes, load: Load, node: int, gracefully: bool, is_last: bool = False) -> None:
     (nodes.stop if gracefully else nodes.kill)(node)
     load.wait_for(RATE // 2)
+    # Release 0.2 itself lets a transactional producer wait, so no such node may run. A stand-in holds the level back
+    # only while it is the active controller.
+    if is_last and len(sys.argv) > 2:
+        require_refusal(nodes)
     nodes.start(node)
     nodes.wait_until_healthy()
     load.wait_for(RATE // 2)
+
+
+def transactional_producer(server: str) -> Producer:
+    producer = Producer({"bootstrap.servers": server, "transactional.id": "payer", "log_level": 0,
+                         "transaction.timeout.ms": 900_000, "reconnect.backoff.max.ms": 100})
+    producer.init_transactions(TIMEOUT_S)
+    return producer
+
+
+def require_refusal(nodes: Nodes) -> None:
+    try:
+        transactional_producer(nodes.servers)
+    except KafkaException as refusal:
+        require(refusal.args[0].fatal() and "quorate.version" in str(refusal), f"an unclear refusal: {refusal}")
+    else:
+        require(False, "a transactional producer has started too early")
+
+
+def pay(producer: Producer, value: str) -> None:
+    producer.begin_transaction()
+    producer.produce("payments", value)
+    require(producer.flush(TIMEOUT_S) == 0, f"{value} isn't delivered")
+
+
+def payments(nodes: Nodes) -> list[str]:
+    """The committed values, up to the one named last."""
+    consumer = Consumer({"bootstrap.servers": nodes.servers, "group.id": "auditor", "enable.auto.commit": False})
+    consumer.assign([TopicPartition("payments", 0, OFFSET_BEGINNING)])
+    values: list[str] = []
+
+    def has_last() -> bool:
+        values.extend(message.value().decode() for message in consumer.consume(10, 0.1) if not message.error())
+        return "last" in values
+
+    wait_until("the last payment is read", has_last)
+    consumer.close()
+    return values
 
 
 def main() -> None:
@@ -44,9 +88,16 @@ def main() -> None:
         nodes.start(*IDS)
         nodes.wait_until_healthy()
         nodes.create_topic("orders", 6)
+        nodes.create_topic("payments", 1)
+        plain = Producer({"bootstrap.servers": nodes.servers, "enable.idempotence": True})
+        plain.produce("payments", "old")
+        require(plain.flush(TIMEOUT_S) == 0, "the first payment isn't delivered")
+        del plain
         nodes.wait_until_healthy()
         with steady_load(nodes, "orders", RATE) as load:
             load.wait_for(RATE)
+            if len(sys.argv) == 2:
+                require_refusal(nodes)
             # A node can go back until the level has risen.
             for install in (install_this_release, install_last_release):
                 install(nodes, 1)
@@ -54,13 +105,22 @@ def main() -> None:
             require(not nodes.any_log_has(RAISED), "quorate.version rose beside nodes of the last release")
             for node in IDS:
                 install_this_release(nodes, node)
-                restart(nodes, load, node, gracefully=node != 2)
-            wait_until("quorate.version has risen", lambda: nodes.any_log_has(RAISED))
+                restart(nodes, load, node, gracefully=node != 2, is_last=node == IDS[-1])
+            wait_until("quorate.version has risen", lambda: nodes.any_log_has(TRANSACTIONS_ON))
+            nodes.wait_until_healthy()
+            producer = transactional_producer(nodes.servers)
+            pay(producer, "committed")
+            producer.commit_transaction(TIMEOUT_S)
+            pay(producer, "aborted")
+            producer.abort_transaction(TIMEOUT_S)
+            pay(producer, "last")
             # The directories hold the writes of both releases now.
             nodes.kill(*IDS)
             nodes.start(*IDS)
             nodes.wait_until_healthy()
             load.wait_for(RATE // 2)
+            producer.commit_transaction(TIMEOUT_S)
+            require((paid := payments(nodes)) == ["old", "committed", "last"], f"the payments are {paid}")
             print(load.finish())
         require(not nodes.any_log_has("event=halt "), "a node halted")
 
