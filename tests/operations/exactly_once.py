@@ -35,7 +35,11 @@ APPLICATIONS = ("librdkafka", "franz", *JVMS)
 PARTITIONS = 3
 KEYS = 10
 RATE = 15
-SETTINGS: dict[str, object] = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3}
+SETTINGS: dict[str, object] = {
+    "offsets.topic.num.partitions": 3,
+    "transaction.state.log.num.partitions": 3,
+    "quorate.start.backoff.max.ms": 0,  # So many kills look like a crash loop.
+}
 
 
 def copy(servers: str, name: str) -> None:
