@@ -8,8 +8,8 @@ write a topic of their name:
 * Kafka Streams counts them by key with exactly_once_v2.
 * A distributed Connect worker with exactly.once.source.support runs a source of the same records.
 
-A read_committed consumer must see each record of each topic once and in order. After each kill, all five must go on. The
-first run fetches the libraries with Maven into build/applications, and with Go.
+A read_committed consumer must see each record of each topic once and in order. After each kill, all five must go on.
+The first run fetches the libraries with Maven into build/applications, and with Go.
 """
 
 import argparse

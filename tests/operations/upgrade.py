@@ -8,6 +8,7 @@ level of quorate.version.
 """
 
 import sys
+from contextlib import suppress
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
 from load import Load, steady_load
@@ -48,6 +49,19 @@ def transactional_producer(server: str) -> Producer:
                          "transaction.timeout.ms": 900_000, "reconnect.backoff.max.ms": 100})
     producer.init_transactions(TIMEOUT_S)
     return producer
+
+
+def await_transactions(nodes: Nodes) -> Producer:
+    """A broker learns the level a moment after the controller."""
+    started: list[Producer] = []
+
+    def starts() -> bool:
+        with suppress(KafkaException):
+            started.append(transactional_producer(nodes.servers))
+        return bool(started)
+
+    wait_until("a transactional producer starts", starts)
+    return started[0]
 
 
 def require_refusal(nodes: Nodes) -> None:
@@ -107,8 +121,7 @@ def main() -> None:
                 install_this_release(nodes, node)
                 restart(nodes, load, node, gracefully=node != 2, is_last=node == IDS[-1])
             wait_until("quorate.version has risen", lambda: nodes.any_log_has(TRANSACTIONS_ON))
-            nodes.wait_until_healthy()
-            producer = transactional_producer(nodes.servers)
+            producer = await_transactions(nodes)
             pay(producer, "committed")
             producer.commit_transaction(TIMEOUT_S)
             pay(producer, "aborted")
