@@ -178,7 +178,8 @@ absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, c
       journal::CopyLog({job.files, from, job.directory, [&](const wire::Batch& batch) { transactions.Observe(batch); },
                         job.on_progress});
   absl::Status status = log.status();
-  if (status.ok() && (log->start != partition.start || log->end != partition.end)) {
+  // A compacted log may begin with a gap.
+  if (status.ok() && (log->start < partition.start || log->end != partition.end)) {
     status = journal::InvalidError(absl::StrCat(from, " has the offsets ", log->start.value(), " to ", log->end.value(),
                                                 " instead of ", partition.start.value(), " to ", partition.end.value(),
                                                 ": start the node, and shut it down gracefully"));
@@ -186,7 +187,7 @@ absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, c
   for (const std::string& path : *replaced) {
     if (status.ok()) status = job.files->Remove(path);
   }
-  ExportedPartition result{.start = partition.start, .end = partition.end};
+  ExportedPartition result{.start = log.ok() ? log->start : kNoOffset, .end = partition.end};
   if (status.ok()) status = PlaceKafkaFiles(job.files, job.directory, *log, transactions.Encode(*log, &result));
   status.Update(journal::RemoveCopy(job.files, job.directory));
   if (!status.ok()) return status;

@@ -248,14 +248,14 @@ absl::StatusOr<ExportedPartition> Transfer::Export() {
   if (!status.ok()) return status;
   for (const journal::DirectoryState& directory : directories) {
     const auto known = std::ranges::find(directory.partitions, key_, &journal::KnownPartition::key);
-    if (known == directory.partitions.end() || known->end == Offset(0)) continue;
+    if (known == directory.partitions.end() || known->end == known->start) continue;
     if (known->damaged) {
       return MakeError(Reason::kCorruption, Outcome::kNotApplied,
                        absl::StrCat(name_, " is damaged here: export another replica, or let this one be repaired"));
     }
     return node::WriteKafkaPartition(journal::JoinPath(directory.path, name_), *known, import_);
   }
-  return Bad(absl::StrCat(name_, " has never had a record here, so there is nothing to export"));
+  return Bad(absl::StrCat(name_, " has no records here, so there is nothing to export"));
 }
 
 }  // namespace
