@@ -17,6 +17,7 @@ CommandResult RunTransactions(FakeCluster* cluster, std::vector<std::string> arg
 TEST_CASE("A hanging transaction is found and aborted", "[cli]") {
   using Catch::Matchers::Contains;
   FakeCluster cluster;
+  cluster.topics["t"].name = "t";
   cluster.topics["t"].partitions.resize(1);
   cluster.transactions = {
       {.transactional_id = "a\x1b", .state = "Ongoing", .producer_id = 1, .partitions = {{"t", 0}}}};
