@@ -215,6 +215,7 @@ void Monitor::AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot) {
   facts.long_transactions = survey_.long_transactions;
   facts.damaged_leaders = survey_.damaged_leaders;
   facts.refusing_leaders = survey_.refusing_leaders;
+  facts.held_partitions = survey_.held_partitions;
   if (!facts.quorum.has_value() && survey_.quorum.has_value() && survey_.quorum->epoch == snapshot->own_quorum.epoch) {
     facts.quorum = survey_.quorum;
   }
