@@ -10,7 +10,7 @@ import socket
 import struct
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import cycle
 
@@ -18,6 +18,12 @@ TIMEOUT_S = 0.5
 INTERVAL_S = 0.02  # between an acknowledgement and the next write
 BACKOFF_S = 0.002
 GAP_S = 0.05
+
+Connect = Callable[[int], socket.socket]  # to a port, and logs in
+
+
+def connect_openly(port: int) -> socket.socket:
+    return socket.create_connection(("127.0.0.1", port), TIMEOUT_S)
 
 
 def crc32c(data: bytes) -> int:
@@ -45,9 +51,10 @@ def close_all(connections: dict[int, socket.socket]) -> None:
 
 
 class EagerWriter:
-    def __init__(self, ports: list[int], topic: str) -> None:
+    def __init__(self, ports: list[int], topic: str, connect: Connect) -> None:
         self.ports = ports
         self.topic = topic
+        self.connect = connect
         self.stopped = threading.Event()
         self.gaps: list[tuple[float, float]] = []  # as Load.gaps
         self.acknowledged_at: dict[int, float] = {}  # by partition
@@ -57,7 +64,7 @@ class EagerWriter:
         connection = silent.pop(port, None)
         in_flight = connection is not None
         if connection is None:
-            connection = socket.create_connection(("127.0.0.1", port), TIMEOUT_S)
+            connection = self.connect(port)
         with ExitStack() as stack:
             stack.enter_context(connection)
             while not self.stopped.is_set():
@@ -97,9 +104,9 @@ class EagerWriter:
 
 
 @contextmanager
-def eager_writer(ports: list[int], topic: str) -> Iterator[EagerWriter]:
+def eager_writer(ports: list[int], topic: str, connect: Connect) -> Iterator[EagerWriter]:
     """The topic has one partition for each broker."""
-    writer = EagerWriter(ports, topic)
+    writer = EagerWriter(ports, topic, connect)
     threads = [threading.Thread(target=writer.write, args=(partition,)) for partition in range(len(ports))]
     for thread in threads:
         thread.start()

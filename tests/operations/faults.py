@@ -21,9 +21,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from confluent_kafka.admin import AdminClient
-from eager_writer import EagerWriter, eager_writer
+from eager_writer import EagerWriter, connect_openly, eager_writer
 from load import Load, steady_load
 from nodes import IDS, TIMEOUT_S, Nodes, three_nodes, wait_until
+from secured import STYLES
 
 RATE = 300
 SETTINGS: dict[str, object] = {"quorate.data.journal.bytes": 256 << 20, "quorate.data.reserve.bytes": 64 << 20}
@@ -103,7 +104,7 @@ def replaced_disk(nodes: Nodes, node: int) -> Iterator[Hold]:
     shutil.rmtree(nodes.data(node))
     yield time.sleep
     nodes.run(nodes.program, "storage", "format", "-c", nodes.write_config(node), "-t", nodes.cluster_id,
-              "--ignore-formatted")
+              "--ignore-formatted", *nodes.format_options)
     nodes.start(node)
 
 
@@ -144,9 +145,15 @@ def mount_disks(nodes: Nodes, mounts: ExitStack) -> None:
 
 
 @contextmanager
-def loaded_cluster(program: str, settings: dict[str, object]) -> Iterator[tuple[Nodes, Load, EagerWriter]]:
+def loaded_cluster(program: str, settings: dict[str, object],
+                   style: str | None = None) -> Iterator[tuple[Nodes, Load, EagerWriter]]:
     with three_nodes(program, SETTINGS | settings) as nodes, ExitStack() as mounts:
         mount_disks(nodes, mounts)
+        client_settings, connect = CLIENT_SETTINGS, connect_openly
+        if style is not None:
+            clients = STYLES[style](nodes)
+            nodes.login = ["--command-config", str(clients.user)]
+            client_settings, connect = CLIENT_SETTINGS + clients.librdkafka, clients.connect
         nodes.format(*IDS)
         nodes.start(*IDS)
         nodes.wait_until_healthy()
@@ -154,8 +161,8 @@ def loaded_cluster(program: str, settings: dict[str, object]) -> Iterator[tuple[
         nodes.create_topic("pings", len(IDS), "segment.bytes=1048576")
         nodes.wait_until_healthy()
         with (
-            steady_load(nodes, "orders", RATE, CLIENT_SETTINGS) as load,
-            eager_writer(list(nodes.broker_ports.values()), "pings") as eager,
+            steady_load(nodes, "orders", RATE, client_settings) as load,
+            eager_writer(list(nodes.broker_ports.values()), "pings", connect) as eager,
         ):
             load.wait_for(RATE)
             yield nodes, load, eager
@@ -214,7 +221,7 @@ def check_records(load: Load, rounds: list[Round]) -> None:
             round_at(sent).duplicated += 1
 
 
-def run_faults(program: str, kinds: list[str], minutes: float, hold_s: float) -> bool:
+def run_faults(program: str, style: str | None, kinds: list[str], minutes: float, hold_s: float) -> bool:
     """A round that fails ends its cluster, whose logs stay. The run goes on with a new cluster."""
     end = time.monotonic() + 60 * minutes
     rounds: list[Round] = []
@@ -226,7 +233,7 @@ def run_faults(program: str, kinds: list[str], minutes: float, hold_s: float) ->
     while not is_over():
         first = len(rounds)
         try:
-            with loaded_cluster(program, {}) as (nodes, load, eager):
+            with loaded_cluster(program, {}, style) as (nodes, load, eager):
                 try:
                     while len(rounds) == first or not is_over():
                         rounds.append(Round(kinds[len(rounds) % len(kinds)], time.monotonic()))
@@ -299,13 +306,14 @@ def main() -> None:
     parser.add_argument("--minutes", type=float, default=0, help="repeat for so long [each fault once]")
     parser.add_argument("--hold", type=float, default=5, metavar="SECONDS", help="how long a fault lasts [5]")
     parser.add_argument("--fault", action="append", choices=FAULTS, help="only this kind; once for each")
+    parser.add_argument("--secured", choices=STYLES, help="SASL everywhere, or mutual TLS everywhere [open]")
     parser.add_argument("--no-faults", action="store_true", help="only the load; fails if a leader or an ISR changes")
     parser.add_argument("--burners", type=int, default=0, help="with --no-faults: processes that spin meanwhile [0]")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--in-namespaces", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
-    if arguments.no_faults and (arguments.fault or arguments.minutes <= 0):
-        parser.error("--no-faults needs --minutes, and takes no --fault")
+    if arguments.no_faults and (arguments.fault or arguments.secured or arguments.minutes <= 0):
+        parser.error("--no-faults needs --minutes, and takes neither --fault nor --secured")
     if arguments.burners and not arguments.no_faults:
         parser.error("--burners needs --no-faults")
     if not arguments.in_namespaces:
@@ -315,7 +323,8 @@ def main() -> None:
     if arguments.no_faults:
         passed = run_without_faults(arguments.program, arguments.minutes, arguments.burners)
     else:
-        passed = run_faults(arguments.program, arguments.fault or list(FAULTS), arguments.minutes, arguments.hold)
+        kinds = arguments.fault or list(FAULTS)
+        passed = run_faults(arguments.program, arguments.secured, kinds, arguments.minutes, arguments.hold)
     sys.exit(0 if passed else 1)
 
 

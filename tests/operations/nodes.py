@@ -63,6 +63,8 @@ class Nodes:
         self.groups: dict[int, int] = {}  # the Unix group of a node's process, by which a firewall tells nodes apart
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         self.commands: list[subprocess.Popen[str]] = []  # the operator's, in the background
+        self.login: list[str] = []  # the options with which the operator's commands log in
+        self.format_options: list[str] = []
         self.log_offsets: dict[int, int] = {}  # where the lines of a node's current process begin
         ports = free_ports(2 * len(IDS))
         self.broker_ports = dict(zip(IDS, ports[::2], strict=True))
@@ -77,7 +79,7 @@ class Nodes:
         return result.stdout
 
     def tool(self, name: str, *arguments: object) -> str:
-        return self.run(self.program, name, "--bootstrap-server", self.servers, *arguments)
+        return self.run(self.program, name, "--bootstrap-server", self.servers, *self.login, *arguments)
 
     def quorum_status(self) -> dict[str, str]:
         lines = self.tool("metadata-quorum", "describe", "--status").splitlines()
@@ -111,7 +113,8 @@ class Nodes:
 
     def format(self, *nodes: int) -> None:
         for node in nodes:
-            self.run(self.programs[node], "storage", "format", "-c", self.write_config(node), "-t", self.cluster_id)
+            self.run(self.programs[node], "storage", "format", "-c", self.write_config(node), "-t", self.cluster_id,
+                     *self.format_options)
 
     def start(self, *nodes: int) -> None:
         for node in nodes:
@@ -153,7 +156,7 @@ class Nodes:
         for node, process in self.processes.items():
             require(process.poll() is None, f"node {node} exited with {process.returncode}")
         for port in self.broker_ports.values():
-            command = [self.program, "topics", "--bootstrap-server", f"127.0.0.1:{port}", "--describe"]
+            command = [self.program, "topics", "--bootstrap-server", f"127.0.0.1:{port}", *self.login, "--describe"]
             for problem in ("--under-replicated-partitions", "--unavailable-partitions"):
                 result = subprocess.run([*command, problem], capture_output=True, timeout=TIMEOUT_S, check=False)
                 if result.returncode != 0 or result.stdout or result.stderr:

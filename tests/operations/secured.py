@@ -3,22 +3,36 @@
     secured.py PROGRAM
 
 In each style, records written with acks=all survive the kill of a node and of all nodes, and a stranger is refused.
+faults.py takes the same styles through all its faults.
 """
 
+import socket
+import ssl
+import struct
 import subprocess
 import sys
+from contextlib import ExitStack
+from dataclasses import dataclass
 from pathlib import Path
 
+from eager_writer import Connect, connect_openly
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 PROVIDERS = "org.apache.kafka.common.config.provider"
 PASSWORD = "correct-horse"
-COMMON: dict[str, object] = {
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "broker.heartbeat.interval.ms": 100,
-}
+AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+
+@dataclass
+class Clients:
+    """The ways in which clients log in: all but the stranger as a super user."""
+
+    user: Path  # properties for the commands
+    stranger: Path
+    librdkafka: tuple[str, ...]
+    connect: Connect
 
 
 def write_properties(path: Path, properties: dict[str, object]) -> Path:
@@ -26,7 +40,7 @@ def write_properties(path: Path, properties: dict[str, object]) -> Path:
     return path
 
 
-def name_listeners(nodes: Nodes, broker: str, controller: str, protocol: str) -> None:
+def secure_listeners(nodes: Nodes, broker: str, controller: str, protocol: str) -> None:
     for node in IDS:
         nodes.settings[node] |= {
             "listeners": f"{broker}://127.0.0.1:{nodes.broker_ports[node]},"
@@ -34,12 +48,25 @@ def name_listeners(nodes: Nodes, broker: str, controller: str, protocol: str) ->
             "listener.security.protocol.map": f"{broker}:{protocol},{controller}:{protocol}",
             "inter.broker.listener.name": broker,
             "controller.listener.names": controller,
+            "authorizer.class.name": AUTHORIZER,
         }
 
 
-def bitnami(nodes: Nodes) -> tuple[Path, Path]:
-    """Returns the client properties of a super user and of a stranger. The controllers use SCRAM too."""
-    name_listeners(nodes, "INTERNAL", "CONTROLLER", "SASL_PLAINTEXT")
+def connect_with_plain(port: int) -> socket.socket:
+    """After version 0 of SaslHandshake, the token and its response are bare frames."""
+    with ExitStack() as stack:
+        connection = stack.enter_context(connect_openly(port))
+        for frame in (struct.pack(">hhihh5s", 17, 0, 0, -1, 5, b"PLAIN"), f"\0inter_broker_user\0{PASSWORD}".encode()):
+            connection.sendall(struct.pack(">i", len(frame)) + frame)
+            with connection.makefile("rb") as stream:
+                stream.read(*struct.unpack(">i", stream.read(4)))
+        stack.pop_all()
+    return connection
+
+
+def bitnami(nodes: Nodes) -> Clients:
+    """The controllers use SCRAM too."""
+    secure_listeners(nodes, "INTERNAL", "CONTROLLER", "SASL_PLAINTEXT")
     secret = "${file:" + str(write_properties(nodes.folder / "secrets", {"password": PASSWORD})) + ":password}"
     users = ("user1", "inter_broker_user", "controller_user")
     for node in IDS:
@@ -55,8 +82,7 @@ def bitnami(nodes: Nodes) -> tuple[Path, Path]:
                 f'{SCRAM} username="controller_user" password="{secret}";',
             "super.users": ";".join(f"User:{user}" for user in users),
         }
-        scram = [f"--add-scram=SCRAM-SHA-512=[name={user},password={PASSWORD}]" for user in users]
-        nodes.run(nodes.program, "storage", "format", "-c", nodes.write_config(node), "-t", nodes.cluster_id, *scram)
+    nodes.format_options = [f"--add-scram=SCRAM-SHA-512=[name={user},password={PASSWORD}]" for user in users]
 
     def client(password: str) -> Path:
         return write_properties(nodes.folder / f"{len(password)}.properties", {
@@ -65,7 +91,9 @@ def bitnami(nodes: Nodes) -> tuple[Path, Path]:
             "sasl.jaas.config": f'{SCRAM} username="user1" password="{password}";',
         })
 
-    return client(PASSWORD), client("guess")
+    librdkafka = ("security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=user1",
+                  f"sasl.password={PASSWORD}")
+    return Clients(client(PASSWORD), client("guess"), librdkafka, connect_with_plain)
 
 
 def issue(folder: Path, name: str, authority: str | None) -> None:
@@ -80,8 +108,8 @@ def issue(folder: Path, name: str, authority: str | None) -> None:
               "-passout", f"pass:{PASSWORD}")
 
 
-def strimzi(nodes: Nodes) -> tuple[Path, Path]:
-    name_listeners(nodes, "REPLICATION-9091", "CONTROLPLANE-9090", "SSL")
+def strimzi(nodes: Nodes) -> Clients:
+    secure_listeners(nodes, "REPLICATION-9091", "CONTROLPLANE-9090", "SSL")
     for name, authority in (("ca", None), ("shop-kafka", "ca"), ("operator", "ca"), ("stranger", None)):
         issue(nodes.folder, name, authority)
     settings: dict[str, object] = {
@@ -103,7 +131,6 @@ def strimzi(nodes: Nodes) -> tuple[Path, Path]:
         }.items()}
     for node in IDS:
         nodes.settings[node] |= settings
-    nodes.format(*IDS)
 
     def client(name: str) -> Path:
         return write_properties(nodes.folder / f"{name}.properties", {
@@ -114,7 +141,16 @@ def strimzi(nodes: Nodes) -> tuple[Path, Path]:
             "ssl.truststore.location": nodes.folder / "ca.crt",
         })
 
-    return client("operator"), client("stranger")
+    trusted, certificate, key = (nodes.folder / name for name in ("ca.crt", "operator.crt", "operator.key"))
+    librdkafka = ("security.protocol=SSL", f"ssl.ca.location={trusted}", f"ssl.certificate.location={certificate}",
+                  f"ssl.key.location={key}")
+    context = ssl.create_default_context(cafile=trusted)
+    context.load_cert_chain(certificate, key)
+    return Clients(client("operator"), client("stranger"), librdkafka,
+                   lambda port: context.wrap_socket(connect_openly(port), server_hostname="127.0.0.1"))
+
+
+STYLES = {style.__name__: style for style in (bitnami, strimzi)}
 
 
 def check(nodes: Nodes, user: Path, stranger: Path) -> None:
@@ -131,6 +167,7 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
         result = command(user, "topics", "--describe", "--under-replicated-partitions")
         return result.returncode == 0 and not result.stdout
 
+    nodes.format(*IDS)
     nodes.start(*IDS)
     nodes.wait_until_ready()
     wait_until("the topic is created", lambda: command(
@@ -155,10 +192,11 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
 
 
 def main() -> None:
-    for style in (bitnami, strimzi):
-        with three_nodes(sys.argv[1], COMMON) as nodes:
-            check(nodes, *style(nodes))
-        print(f"{style.__name__}: ok")
+    for name, style in STYLES.items():
+        with three_nodes(sys.argv[1], {"broker.heartbeat.interval.ms": 100}) as nodes:
+            clients = style(nodes)
+            check(nodes, clients.user, clients.stranger)
+        print(f"{name}: ok")
 
 
 if __name__ == "__main__":
