@@ -341,6 +341,18 @@ class Checker {
   std::vector<OptionProblem> problems_;
 };
 
+// Finds the settings that seem to restrict access, but don't without an authorizer.
+void FindUnguarded(const NodeOptions& options, std::vector<OptionProblem>* found) {
+  constexpr char kNoEffect[] = "has no effect without authorizer.class.name: every client may do everything";
+  constexpr char kAllowEveryone[] = "allow.everyone.if.no.acl.found";
+  const AuthorizerOptions& authorizer = options.security.authorizer;
+  if (authorizer.enabled) return;
+  if (!authorizer.super_users.empty()) found->push_back({"super.users", kNoEffect, {}});
+  if (options.properties.contains(kAllowEveryone) && !authorizer.allow_everyone_if_no_acl_found) {
+    found->push_back({kAllowEveryone, kNoEffect, {}});
+  }
+}
+
 }  // namespace
 
 std::vector<OptionProblem> CheckOptions(const NodeOptions& options) { return Checker(options).Run(); }
@@ -389,6 +401,7 @@ std::vector<OptionProblem> QuestionableOptions(const NodeOptions& options) {
                      "is 0, and no snapshots are taken by bytes either: the log grows for ever",
                      {}});
   }
+  FindUnguarded(options, &found);
   return found;
 }
 

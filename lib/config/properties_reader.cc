@@ -19,6 +19,13 @@ bool HasOpenPemBlock(absl::string_view value) {
   return begin != absl::string_view::npos && !absl::StrContains(value.substr(begin), "-----END");
 }
 
+// A password on a line of its own is parsed as a key. It seldom has dots, and seldom leaves a value.
+bool LooksLikeKey(const Property& property) {
+  const auto is_usual = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; };
+  return std::ranges::all_of(property.key, is_usual) &&
+         std::ranges::count(property.key, '.') >= (property.value.empty() ? 3 : 1);
+}
+
 }  // namespace
 
 std::string Shown(absl::string_view value) {
@@ -39,6 +46,8 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   ParsedProperties parsed = ParseProperties(text);
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
   bool in_pem = false;
+  bool follows_secret = false;
+  bool lacks_secret = false;  // the secret's own line has no value
   for (Property& property : parsed.properties) {
     // If PEM text lacks its continuation backslashes, its lines are parsed as keys. They are secret, so no warning may
     // name them. Base64 has no dots, unlike real keys.
@@ -47,10 +56,16 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
     in_pem = is_pem_line ? property.key != "-----END" : HasOpenPemBlock(property.value);
     if (in_pem && !was_in_pem) Warn(property.line, "PEM text continues on the next line only after a backslash");
     if (is_pem_line) continue;
+    const bool is_unnamed =
+        follows_secret && (lacks_secret || !LooksLikeKey(property)) && Judge(property.key, property.value).foreign;
+    if (is_unnamed) unnamed_keys_.insert(property.key);
+    follows_secret = is_unnamed || IsSecretKey(property.key);
+    lacks_secret = !is_unnamed && property.value.empty();
     auto [it, is_new] = properties_.emplace(property.key, property);
     if (is_new) continue;
-    Warn(property.line, absl::StrCat(Shown(property.key), " is set a second time (first in line ", it->second.line,
-                                     "): the later value counts"));
+    Warn(property.line,
+         absl::StrCat(unnamed_keys_.contains(property.key) ? "this key" : Shown(property.key),
+                      " is set a second time (first in line ", it->second.line, "): the later value counts"));
     it->second = std::move(property);
   }
   for (const auto& [key, value] : overrides) properties_[key] = Property{key, value, 0};
@@ -168,7 +183,11 @@ void PropertiesReader::JudgeTheRest() {
       continue;
     }
     const KeyVerdict verdict = Judge(property->key, property->value);
-    if (verdict.foreign) foreign.push_back(property);
+    if (verdict.foreign && unnamed_keys_.contains(property->key)) {
+      Warn(property->line, "this line has no effect. If it belongs to the secret above it, a backslash is missing");
+    } else if (verdict.foreign) {
+      foreign.push_back(property);
+    }
     if (verdict.remark.empty()) continue;
     const std::string text = absl::StrCat("the key '", Shown(property->key), "' ", verdict.remark);
     if (verdict.tolerated) {

@@ -76,6 +76,7 @@ class PropertiesReader {
   std::map<std::string, Property> properties_;
   std::set<std::string> bad_keys_;
   std::set<std::string> used_keys_;
+  std::set<std::string> unnamed_keys_;             // may be parts of a secret, so messages give only their lines
   std::map<std::string, std::string> unresolved_;  // the values that have references, as they were written
   std::vector<std::pair<int, std::string>> problems_;
 };

@@ -94,6 +94,31 @@ TEST_CASE("No warning shows a key whose lines lack their backslashes") {
   }
 }
 
+TEST_CASE("A password that slipped onto a line of its own isn't shown") {
+  for (const char* const lines :
+       {"ssl.key.password=\\\n\nhush", "ssl.key.password=\nhush.x=y", "ssl.key.password=first\nhush half",
+        "ssl.key.password=\nhush\nssl.truststore.password=\nhush", "ssl.key.password=\nhush\nhush.hush",
+        "listener.name.client.scram-sha-512.sasl.jaas.config=M required \\ \nusername=a password=\n\"hush.x=\";"}) {
+    std::vector<std::string> warnings;
+    const auto options = ParseTlsNode(std::string(lines) + "\nsome.plugin=1", &warnings);
+    CHECK_THAT(absl::StrJoin(warnings, "\n") + options.status().ToString(),
+               Contains("a backslash is missing") && Contains("some.plugin") && !Contains("hush"));
+  }
+}
+
+TEST_CASE("Settings that restrict nothing without an authorizer draw a warning") {
+  const auto warned = [](const std::string& more) {
+    std::vector<std::string> warnings;
+    REQUIRE(ParseTlsNode(more, &warnings).status() == absl::OkStatus());
+    return absl::StrJoin(warnings, "\n");
+  };
+  for (const std::string more : {"super.users=User:a\n", "allow.everyone.if.no.acl.found=false\n"}) {
+    CHECK_THAT(warned(more), Contains("authorizer.class.name"));
+    CHECK_THAT(warned(more + "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+               !Contains("authorizer.class.name"));
+  }
+}
+
 TEST_CASE("Only a listener's store locations may be set at run time, and only for one broker") {
   const auto check = [](const std::string& key, const std::string& value, bool for_all) {
     return config::CheckBrokerConfigs({{key, value}}, for_all).ToString();
