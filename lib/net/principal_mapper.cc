@@ -137,16 +137,50 @@ absl::StatusOr<std::vector<ReplacementPart>> ParseReplacement(absl::string_view 
   return parts;
 }
 
-// Java names a group with (?<name>…), and this RE2 with (?P<name>…).
-std::string WithRe2GroupNames(absl::string_view regex) {
+// Consumes Java's \p{NAME} or \P{NAME}, and returns it in RE2's spelling. RE2 refuses the names that it lacks.
+std::string ConsumeNamedClass(absl::string_view* regex, bool in_class) {
+  constexpr absl::string_view kPosix[] = {"Alnum", "Alpha", "ASCII", "Blank", "Cntrl", "Digit", "Graph",
+                                          "Lower", "Print", "Punct", "Space", "Upper", "XDigit"};
+  const char letter = (*regex)[1];
+  const absl::string_view name = regex->substr(3, regex->find('}') - 3);
+  regex->remove_prefix(name.size() + 4);
+  if (std::ranges::count(kPosix, name) == 0) {
+    return absl::StrCat(letter == 'P' ? "\\P{" : "\\p{", absl::StripPrefix(name, "Is"), "}");
+  }
+  const std::string posix = absl::StrCat(letter == 'P' ? "[:^" : "[:", absl::AsciiStrToLower(name), ":]");
+  return in_class ? posix : absl::StrCat("[", posix, "]");
+}
+
+// Translates Java's named groups and classes. RE2 would silently read an intersection or a nested class as plain
+// characters, and so match other subjects than Kafka.
+absl::StatusOr<std::string> ToRe2(absl::string_view regex) {
   std::string result;
-  for (size_t i = 0; i < regex.size(); ++i) {
-    result += regex[i];
-    if (regex[i] == '\\' && i + 1 < regex.size()) {
-      result += regex[++i];
-    } else if (regex.substr(i, 3) == "(?<" && i + 3 < regex.size() && absl::ascii_isalpha(regex[i + 3])) {
-      result += "?P";
-      ++i;
+  const auto copy = [&](size_t size) {
+    absl::StrAppend(&result, regex.substr(0, size));
+    regex.remove_prefix(std::min(size, regex.size()));
+  };
+  const auto size_through = [&](absl::string_view end) { return std::min(regex.find(end), regex.size()) + end.size(); };
+  for (bool in_class = false; !regex.empty();) {
+    if (absl::StartsWithIgnoreCase(regex, "\\p{") && absl::StrContains(regex, '}')) {
+      result += ConsumeNamedClass(&regex, in_class);
+    } else if (regex.front() == '\\') {
+      copy(absl::StartsWith(regex, "\\Q") ? size_through("\\E") : 2);
+    } else if (in_class && absl::StartsWith(regex, "[:")) {
+      copy(size_through(":]"));
+    } else if (in_class && (regex.front() == '[' || absl::StartsWith(regex, "&&"))) {
+      return absl::InvalidArgumentError("has && or [ in a character class: RE2 can't intersect or nest classes");
+    } else if (in_class) {
+      in_class = regex.front() != ']';
+      copy(1);
+    } else if (regex.front() == '[') {
+      in_class = true;
+      copy(absl::StartsWith(regex, "[^") ? 2 : 1);
+      if (absl::StartsWith(regex, "]")) copy(1);  // a bracket in the first place doesn't close the class
+    } else if (absl::StartsWith(regex, "(?<") && regex.size() > 3 && absl::ascii_isalpha(regex[3])) {
+      copy(2);
+      result += 'P';
+    } else {
+      copy(1);
     }
   }
   return result;
@@ -219,11 +253,13 @@ absl::Status PrincipalMapper::Rule::Parse(absl::string_view* text) {
   }
   to_lower = absl::ConsumePrefix(text, "L");
   to_upper = !to_lower && absl::ConsumePrefix(text, "U");
-  regex = std::make_unique<RE2>(WithRe2GroupNames(*pattern), RE2::Quiet);
+  const absl::StatusOr<std::string> translated = ToRe2(*pattern);
+  if (!translated.ok()) return translated.status();
+  regex = std::make_unique<RE2>(*translated, RE2::Quiet);
   if (!regex->ok()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("has a regular expression that RE2 refuses (it has no lookaround "
-                     "and no backreferences): ",
+        absl::StrCat("has a regular expression that RE2 refuses (it has no lookaround, backreferences, possessive "
+                     "quantifiers or classes of Java's own): ",
                      ShownSubject(regex->error())));
   }
   absl::StatusOr<std::vector<ReplacementPart>> parts = ParseReplacement(*result, *regex);

@@ -188,6 +188,13 @@ TEST_CASE("Mapping rules give Kafka's principals", "[net]") {
   for (const char* const rules : {"RULE:(.*)/$1/LU", "RULE:(.*)/$1/L/", "RULE:(.*)/$1", "default", "RULE:(?=a)a/x/"}) {
     CHECK(map(rules, "a") == "invalid");
   }
+  CHECK(map(R"(RULE:^CN=(\p{Alpha}+)[\p{Digit}_]*\P{Alnum}$/$1/)", "CN=ann_7!") == "ann");
+  CHECK(map(R"(RULE:^CN=(\p{Alpha}+)$/$1/)", "CN=Zoë") == "no match");
+  CHECK(map(R"(RULE:^CN=(\p{IsLatin}+)[]\[]\Q[&&\E$/$1/)", "CN=Zoë][&&") == "Zoë");
+  CHECK(map("RULE:[(?<n>]+/x/", "P") == "no match");
+  for (const char* const regex : {"[a-z&&[^b]]", "[a[b]]", R"(\p{javaLowerCase})", R"(\p{Alpha)", R"([\p{})", "a++"}) {
+    CHECK(map(std::string("RULE:") + regex + "/x/", "a") == "invalid");
+  }
   // A backtracking matcher would overflow its stack here, or never return.
   CHECK(map("RULE:(a*)*b/x/", std::string(30'000, 'a')) == "no match");
 }
