@@ -32,6 +32,8 @@ constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // Every broker from Kafka 2.4 on supports this version.
 constexpr int16_t kApiVersionsVersion = 3;
+// The first response is small. With this limit, a TLS alert doesn't pass for the length of a frame.
+constexpr size_t kFirstResponseBytesMax = 1u << 20;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
 // The share of a SASL session's lifetime after which the next call renews it.
@@ -254,7 +256,7 @@ void ConnectionImpl::OnDialled(net::Dialled dialled) {
   if (dialled.tls_failed) return OnAttemptFailed(TlsFailure(dialled.status.message()), false);
   if (!dialled.status.ok()) return OnAttemptFailed(dialled.status, dialled.refused);
   net::FrameStreamOptions options;
-  options.frame_bytes_max = options_.response_bytes_max;
+  options.frame_bytes_max = kFirstResponseBytesMax;
   const std::shared_ptr<net::FrameStream> stream =
       net::FrameStream::Make(thread_, std::move(dialled.connection), options);
   const std::lock_guard<std::mutex> lock(mutex_);
@@ -306,6 +308,7 @@ absl::Status ConnectionImpl::OnApiVersionsLocked(absl::string_view frame) {
   if (!response.ok() || !reply.ok() || reply->error_code != wire::kNone) {
     return absl::DataLossError("what answers there isn't a Kafka broker");
   }
+  stream_->SetFrameBytesMax(options_.response_bytes_max);
   for (const auto& range : reply->api_keys) ranges_[range.api_key] = {range.min_version, range.max_version};
   if (options_.credentials.login == nullptr) return absl::OkStatus();
   if (!ranges_.contains(static_cast<int16_t>(wire::ApiKey::kSaslAuthenticate))) {

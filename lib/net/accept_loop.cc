@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/threads.h"
 #include "net/descriptor_budget.h"
@@ -47,6 +48,15 @@ constexpr size_t kDrainBytesMax = 64u << 10;
 constexpr size_t kShownBytesMax = 12;
 
 bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS; }
+
+// quorate's peers and its admin client recognize a TLS alert. Kafka's client would read it as a huge length, and run
+// out of memory.
+bool UnderstandsTlsAlert(absl::string_view first_bytes) {
+  constexpr absl::string_view kSniffedAdminClientId = "quorate-ad";
+  const WireProtocol protocol = Sniff(first_bytes);
+  return protocol == WireProtocol::kTcp ||
+         (protocol == WireProtocol::kKafka && absl::EndsWith(first_bytes, kSniffedAdminClientId));
+}
 
 }  // namespace
 
@@ -306,9 +316,8 @@ bool AcceptLoop::AdvancePlain(Pending* pending) {
     pending->bytes.append(buffer, static_cast<size_t>(n));
   } while (pending->bytes.size() < kSniffBytesMax && Sniff(pending->bytes) == WireProtocol::kUndecided);
   if (options_.tls == nullptr) return Dispatch(pending);
-  // A plaintext client gets no TLS alert, because Kafka's client would read it as a huge length and run out of memory.
-  return Sniff(pending->bytes) == WireProtocol::kTls ? BeginHandshake(pending)
-                                                     : Refuse(pending, "plain_on_tls_port", "");
+  if (Sniff(pending->bytes) == WireProtocol::kTls) return BeginHandshake(pending);
+  return Refuse(pending, "plain_on_tls_port", UnderstandsTlsAlert(pending->bytes) ? kTlsRefusal : "");
 }
 
 bool AcceptLoop::BeginHandshake(Pending* pending) {

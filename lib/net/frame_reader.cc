@@ -15,6 +15,8 @@ constexpr int kLengthBytes = 4;
 // A frame's initial buffer size, and the factor by which it grows as more bytes arrive.
 constexpr size_t kFirstBytes = 64u << 10;
 constexpr size_t kGrowth = 4;
+// The first two bytes of a TLS alert.
+constexpr uint32_t kTlsAlertStart = 0x1503;
 
 absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memory for a frame"); }
 
@@ -50,6 +52,9 @@ absl::StatusOr<bool> FrameReader::TakeLength(absl::string_view* bytes) {
     bytes->remove_prefix(1);
     ++length_bytes_;
     if (length_bytes_ == kLengthBytes && length_ > frame_bytes_max_) {
+      if (length_ >> 16 == kTlsAlertStart) {
+        return absl::UnauthenticatedError("the port expects TLS, and this side doesn't use it (security.protocol)");
+      }
       return absl::InvalidArgumentError(absl::StrCat("a frame of ", static_cast<int32_t>(length_),
                                                      " bytes is announced; at most ", frame_bytes_max_,
                                                      " are allowed"));

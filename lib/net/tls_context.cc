@@ -221,8 +221,8 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   return absl::OkStatus();
 }
 
-// Whether a node with these settings accepts its own certificate, from a server and from a client.
-bool TrustsItself(SSL_CTX* context) {
+// Whether a node with these settings accepts its own certificate, from a server and, if it asks for one, from a client.
+bool TrustsItself(SSL_CTX* context, TlsClientAuth client_auth) {
   X509* const own = SSL_CTX_get0_certificate(context);
   STACK_OF(X509)* chain = nullptr;
   if (own == nullptr || SSL_CTX_get0_chain_certs(context, &chain) != 1) return false;
@@ -231,7 +231,8 @@ bool TrustsItself(SSL_CTX* context) {
     return check != nullptr && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context), own, chain) == 1 &&
            X509_STORE_CTX_set_purpose(check.get(), purpose) == 1 && X509_verify_cert(check.get()) == 1;
   };
-  return verifies(X509_PURPOSE_SSL_SERVER) && verifies(X509_PURPOSE_SSL_CLIENT);
+  return verifies(X509_PURPOSE_SSL_SERVER) &&
+         (client_auth == TlsClientAuth::kNone || verifies(X509_PURPOSE_SSL_CLIENT));
 }
 
 bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
@@ -277,7 +278,7 @@ std::shared_ptr<TlsContext> TlsContext::Of(const std::optional<TlsOptions>& opti
 }
 
 absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Load(const TlsOptions& options,
-                                                                           const Loaded* previous) {
+                                                                           const Loaded* previous) const {
   const ClearsOpenSslErrors clears;
   auto loaded = std::make_shared<Loaded>();
   loaded->client_auth = options.client_auth;
@@ -300,12 +301,13 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Load(const
     set = CheckRenewal(previous->certificate.get(), own->chain.empty() ? nullptr : own->chain[0].get(), options);
   }
   if (!set.ok()) return set;
-  // Nodes with mutual TLS would refuse each other, and open connections would hide that until the next restart.
-  if (previous != nullptr && options.client_auth == TlsClientAuth::kRequired && TrustsItself(previous->context.get()) &&
-      !TrustsItself(context)) {
-    return BadTlsOptions(
+  // Nodes would refuse each other, and open connections would hide that until the next restart.
+  if (previous != nullptr && (is_between_members_ || options.client_auth == TlsClientAuth::kRequired) &&
+      TrustsItself(previous->context.get(), options.client_auth) && !TrustsItself(context, options.client_auth)) {
+    return BadTlsOptions(absl::StrCat(
         "this listener's trust store would refuse its own certificate: trust the authority first, and use a "
-        "certificate for both serverAuth and clientAuth");
+        "certificate for ",
+        options.client_auth == TlsClientAuth::kNone ? "serverAuth" : "both serverAuth and clientAuth"));
   }
 
   const auto ends_earlier = [](const CertificatePtr& a, const CertificatePtr& b) {

@@ -7,6 +7,7 @@
 #ifndef QUORATE_NET_TLS_CONTEXT_H_
 #define QUORATE_NET_TLS_CONTEXT_H_
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -47,6 +48,9 @@ class TlsContext {
   absl::Status Reload(const TlsOptions& options);
   // The result that Reload would have.
   [[nodiscard]] absl::Status CheckReload(const TlsOptions& options) const;
+  // Call it if members with these same settings connect to each other. A reload then fails if they would refuse the
+  // own certificate. With TlsClientAuth::kRequired, that is assumed.
+  void MarkAsBetweenMembers() { is_between_members_ = true; }
   // Reloads if a file has changed. It checks the files at most once a second, and new sessions call it too.
   void ReloadIfChanged();
   [[nodiscard]] TlsOptions options() const;
@@ -63,11 +67,12 @@ class TlsContext {
   struct Loaded;
 
   TlsContext(TlsOptions options, std::shared_ptr<LogSink> log_sink);
-  static absl::StatusOr<std::shared_ptr<const Loaded>> Load(const TlsOptions& options, const Loaded* previous);
+  absl::StatusOr<std::shared_ptr<const Loaded>> Load(const TlsOptions& options, const Loaded* previous) const;
   [[nodiscard]] absl::StatusOr<std::shared_ptr<const Loaded>> Current() const;
   absl::Status ReloadLocked(const TlsOptions& options) QUORATE_REQUIRES(reload_mutex_);
 
   const std::shared_ptr<LogSink> log_sink_;
+  std::atomic<bool> is_between_members_{false};
 
   // Held while files are read, so that sessions needn't wait for that. Taken before mutex_.
   Mutex reload_mutex_;

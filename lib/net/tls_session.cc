@@ -152,7 +152,8 @@ struct TlsCallbacks {
   static int OnVerified(int ok, X509_STORE_CTX* store) {
     if (ok == 1) return ok;
     auto* const ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
-    const X509* const certificate = X509_STORE_CTX_get_current_cert(store);
+    const X509* const certificate = X509_STORE_CTX_get0_cert(store);
+    const X509* const culprit = X509_STORE_CTX_get_current_cert(store);
     const int error = X509_STORE_CTX_get_error(store);
     std::string& problem = static_cast<TlsSession*>(SSL_get_app_data(ssl))->certificate_problem_;
     problem = absl::StrCat(SSL_is_server(ssl) == 1 ? "the client's" : "the server's", " certificate '",
@@ -170,7 +171,11 @@ struct TlsCallbacks {
         problem += "isn't signed by a trusted authority (ssl.truststore.location)";
         break;
       default:
-        absl::StrAppend(&problem, "is refused: ", X509_verify_cert_error_string(error));
+        problem += "is refused";
+        if (culprit != nullptr && X509_STORE_CTX_get_error_depth(store) > 0) {
+          absl::StrAppend(&problem, " because of its authority '", ShownSubject(SubjectOf(culprit)), "'");
+        }
+        absl::StrAppend(&problem, ": ", X509_verify_cert_error_string(error));
     }
     return ok;
   }

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/utf8.h"
+#include "config/listener_security.h"
 #include "config/tls_keys.h"
 #include "net/tls_context.h"
 #include "quorate/kafka_errors.h"
@@ -70,6 +71,8 @@ absl::Status LoadListenerTls(NodeOptions* options, const std::shared_ptr<LogSink
     const auto is_named = [&listener = name](const Endpoint& endpoint) { return endpoint.listener == listener; };
     const bool is_bound = std::any_of(options->listeners.begin(), options->listeners.end(), is_named);
     if (absl::Status loaded = LoadOneListener(name, is_bound, log_sink, &security.tls); !loaded.ok()) return loaded;
+    const bool is_between_nodes = options->IsControllerListener(name) || name == config::InterBrokerListener(*options);
+    if (security.tls.has_value() && is_bound && is_between_nodes) security.tls->context->MarkAsBetweenMembers();
   }
   if (options->security.http_tls.has_value() && options->http_listener.empty()) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "security.http_tls is set without http_listener");

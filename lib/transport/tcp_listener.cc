@@ -122,6 +122,7 @@ std::shared_ptr<net::TlsContext> OutgoingTls(const std::optional<TlsOptions>& tl
 SecurityOf DialWith(const std::optional<TlsOptions>& tls, TcpListener* listener, PeerTransportParts* parts) {
   const DialSecurity security{.tls = OutgoingTls(tls, listener, parts->options.log_sink)};
   if (security.tls != nullptr) parts->options.problem = security.tls->status();
+  if (security.tls != nullptr && !tls.has_value()) security.tls->MarkAsBetweenMembers();
   return [security](const Endpoint& /*to*/) { return security; };
 }
 

@@ -21,6 +21,7 @@
 #include "net/dial.h"
 #include "net/frame_stream.h"
 #include "net/output_queue.h"
+#include "net/sniffer.h"
 #include "net/tls_context.h"
 #include "net/tls_session.h"
 #include "quorate/system.h"
@@ -249,6 +250,16 @@ TEST_CASE("A client checks the server's authority, its name, and the common prot
   CHECK_THAT(port.Visit(TlsOptions{.trust_store_file = "/no/such/file"}), Contains("can't be read"));
 }
 
+TEST_CASE("A refused chain is named by the server's own certificate", "[net]") {
+  const TlsCertificate expired = MakeCertificateAuthority({.subject = "old", .lifetime = -absl::Hours(1)}).value();
+  TlsOptions options = TlsOptionsOf(IssueCertificate(expired, {"broker", {"127.0.0.1"}}).value(), expired);
+  options.certificate_pem += expired.certificate_pem;
+  TlsPort port(options);
+  CHECK_THAT(port.Visit(TestAuthority().Client()), Contains("'CN=broker' isn't signed by a trusted authority"));
+  CHECK_THAT(port.Visit(TlsOptionsOf({}, expired)),
+             Contains("'CN=broker' is refused because of its authority 'CN=old': certificate has expired"));
+}
+
 TEST_CASE("The wrong protocol on a port, an endless handshake and a stalled one are all ended", "[net]") {
   const TestAuthority authority;
   TlsPort plain(std::nullopt);
@@ -258,6 +269,7 @@ TEST_CASE("The wrong protocol on a port, an endless handshake and a stalled one 
   TlsPort port(authority.Server());
   CHECK(ExchangePlain(port, FirstRequest()).empty());
   CHECK(port.log->Gets("reason=plain_on_tls_port"));
+  CHECK(absl::StartsWith(ExchangePlain(port, absl::StrCat(kTcpPreamble, "P")), "\x15\x03"));
   // A ClientHello that announces 120,000 bytes, in records of 16 KiB.
   std::string hello = std::string("\x16\x03\x01\x00\x04\x01\x01\xd4\xc0", 9);
   for (int i = 0; i < 7; ++i) hello += std::string("\x16\x03\x01\x40\x00", 5) + std::string(16 << 10, 'x');
@@ -370,21 +382,26 @@ TEST_CASE("A changed file is loaded for new connections, and a bad one keeps the
   CHECK(open->Await(1) == "still there");
 }
 
-TEST_CASE("With mutual TLS, a reload must leave the listener's own certificate trusted", "[net]") {
+TEST_CASE("Between members or with mutual TLS, a reload must leave the own certificate trusted", "[net]") {
+  const TlsClientAuth client_auth = GENERATE(TlsClientAuth::kNone, TlsClientAuth::kRequested, TlsClientAuth::kRequired);
   const TestAuthority authority;
   const TestAuthority successor("successor");
-  const auto options_of = [](const TestAuthority& issuer, const std::string& trust_pem) {
+  const auto options_of = [&](const TestAuthority& issuer, const std::string& trust_pem) {
     const TlsCertificate own = issuer.Issue({"node", {"127.0.0.1"}});
     TlsOptions options;
     options.key_pem = own.key_pem;
     options.certificate_pem = own.certificate_pem;
     options.trust_pem = trust_pem;
-    options.client_auth = TlsClientAuth::kRequired;
+    options.client_auth = client_auth;
     return options;
   };
   const std::string old_pem = authority.own().certificate_pem;
   const std::string new_pem = successor.own().certificate_pem;
   const std::shared_ptr<TlsContext> context = TlsContext::Create(options_of(authority, old_pem)).value();
+  if (client_auth != TlsClientAuth::kRequired) {
+    CHECK(context->CheckReload(options_of(successor, old_pem)) == absl::OkStatus());
+    context->MarkAsBetweenMembers();
+  }
   CHECK_THAT(context->Reload(options_of(successor, old_pem)).ToString(), Contains("refuse its own certificate"));
   CHECK_THAT(context->Reload(options_of(authority, new_pem)).ToString(), Contains("refuse its own certificate"));
   CHECK(context->Reload(options_of(successor, old_pem + new_pem)) == absl::OkStatus());
