@@ -1,5 +1,6 @@
 #include "node/logins.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -16,6 +17,20 @@ bool IsLoopbackHost(const std::string& host) {
          (absl::StartsWith(host, "127.") && config::IsIpv4Literal(host));
 }
 
+// SCRAM's users belong to the cluster and not to a listener, so only ACLs tell clients from nodes, as in Kafka.
+void WarnOfScramPeers(const NodeOptions& options, LogSink& sink) {
+  if (options.security.authorizer.enabled) return;
+  const auto is_scram = [](SaslMechanism mechanism) { return mechanism != SaslMechanism::kPlain; };
+  for (const std::string& name : options.controller_listener_names) {
+    const std::optional<SaslServerOptions>& sasl = options.security.Of(name).sasl;
+    if (!options.is_controller || !sasl.has_value() || std::ranges::none_of(sasl->mechanisms, is_scram)) continue;
+    sink.Write(LogLevel::kWarning, "node",
+               absl::StrCat("event=scram_without_authorizer listener=", name,
+                            " effect=\"every SCRAM user can join the quorum, and read the metadata log with its "
+                            "credentials; set authorizer.class.name\""));
+  }
+}
+
 }  // namespace
 
 AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
@@ -30,6 +45,7 @@ AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& clu
 }
 
 void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink) {
+  WarnOfScramPeers(options, sink);
   std::vector<std::string> open;
   for (const Endpoint& endpoint : options.listeners) {
     const ListenerSecurity& listener = options.security.Of(endpoint.listener);

@@ -22,6 +22,7 @@ AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& clu
                                 const security::ScramLookup& lookup);
 
 // Writes one line about the listeners that other machines can reach, and that need neither a login nor a certificate.
+// Another line names a controller listener that admits every SCRAM user.
 void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink);
 
 }  // namespace quorate::node

@@ -9,6 +9,7 @@
 #include "requests/access_rules.h"
 #include "requests/broker_codec.h"
 #include "requests/change_log.h"
+#include "requests/methods.h"
 
 namespace quorate::requests {
 namespace {
@@ -334,6 +335,11 @@ absl::Status Service::Unwrap(const Row& row, absl::string_view* bytes, CallConte
 void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client,
                             RpcReply reply) {
   if (absl::Status refusal = Unwrap(row, &bytes, &client); !refusal.ok()) return std::move(reply)(std::move(refusal));
+  // Anyone could otherwise store ACLs in an open cluster, which would take effect once it is secured.
+  if (parts_.authorizer == nullptr && !client.forwarded && (row.method == kCreateAcls || row.method == kDeleteAcls)) {
+    return std::move(reply)(
+        MakeKafkaError(kafka_errors::kSecurityDisabled, "No Authorizer is configured on the broker"));
+  }
   bool forwarded = false;
   absl::StatusOr<AnyRequest> request = row.decode(bytes, &forwarded);
   if (!request.ok()) {
