@@ -13,6 +13,8 @@
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
 #include "cli/records/kafka_settings.h"
+#include "quorate/admin_client.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -46,7 +48,12 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
         return Bad(absl::StrCat(setting.where, ": '", setting.key, "' isn't a property that this client knows"));
       }
       // Programs that know different properties share these files, so this is only a warning, as in Kafka's tools.
-      Warn(context, absl::StrCat(setting.where, ": '", setting.key, "' isn't known, and has no effect"));
+      // A line that doesn't look like a property may be part of a password or of a key, after a missing backslash.
+      if (setting.value.empty() || !absl::StrContains(setting.key, '.')) {
+        Warn(context, absl::StrCat(setting.where, " isn't a known property, and has no effect"));
+      } else {
+        Warn(context, absl::StrCat(setting.where, ": '", setting.key, "' isn't known, and has no effect"));
+      }
       return absl::OkStatus();
     default: {
       const bool secret = absl::StrContains(setting.key, "password") || absl::StrContains(setting.key, "pem");
@@ -71,6 +78,25 @@ absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, con
   if (!security.ok()) return security.status();
   settings.insert(settings.end(), security->begin(), security->end());
   return settings;
+}
+
+// librdkafka sees only a closed connection if the port needs TLS or a login that it doesn't use. The admin client
+// learns the cause. OK: none was found.
+absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers, absl::Duration timeout) {
+  std::array<char, 32> protocol{};
+  size_t size = protocol.size();
+  rd_kafka_conf_get(rd_kafka_conf(client), "security.protocol", protocol.data(), &size);
+  if (absl::StrContains(protocol.data(), "ssl")) return absl::OkStatus();
+  AdminClientOptions options;
+  options.servers = ParseEndpointList(servers, "--bootstrap-server").value_or(std::vector<Endpoint>());
+  options.timeout = timeout;
+  const absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(std::move(options));
+  if (!admin.ok()) return absl::OkStatus();
+  const absl::Status status = (*admin)->DescribeCluster().status();
+  // The admin client has no login, so it says nothing about one that librdkafka has.
+  const bool lacks_login =
+      KafkaErrorOf(status) == kafka_errors::kIllegalSaslState && !absl::StrContains(protocol.data(), "sasl");
+  return lacks_login || absl::StrContains(status.message(), "expects TLS") ? status : absl::OkStatus();
 }
 
 struct ConfDeleter {
@@ -257,7 +283,15 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
       return RdOwned<const rd_kafka_metadata_t>(metadata);
     }
     if (refused_) return Unreachable();
-    if (!reported && left > part) Warn(context_, absl::StrCat(Unreachable().message(), "; trying again"));
+    if (left > part) {
+      const absl::Status trouble = Unreachable();
+      // A port that is closed is reported without delay. That error may be stale in later steps.
+      if (reported || !absl::StrContains(trouble.message(), "Connection refused")) {
+        const absl::Status mismatch = FindProtocolMismatch(client_, servers_, std::min(left - part, part));
+        if (!mismatch.ok()) return mismatch;
+      }
+      if (!reported) Warn(context_, absl::StrCat(trouble.message(), "; trying again"));
+    }
     rd_kafka_poll(client_, kBackoffMs);  // an error may come at once
   }
 }

@@ -74,6 +74,11 @@ int RunDev(const DevArgs& args, const Context& context) {
     return Fail(context, absl::StrCat("--dir ", args.directory, ": '~' isn't expanded"),
                 "Write the full path, or ./~ for a directory of that name");
   }
+  if (const std::string security = args.directory + "/security";
+      !args.secure && !args.directory.empty() && context.files->Exists(security).value_or(false)) {
+    return Fail(context, absl::StrCat("--dir ", args.directory, " holds a secured cluster"),
+                absl::StrCat("Add --secure, or delete ", security, " to open its data to every client"));
+  }
   RaiseFileLimit();
   absl::StatusOr<std::unique_ptr<Signals>> signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
