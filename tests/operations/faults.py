@@ -9,6 +9,7 @@ each data directory is a small tmpfs.
 import argparse
 import os
 import random
+import re
 import shutil
 import signal
 import statistics
@@ -104,8 +105,23 @@ def replaced_disk(nodes: Nodes, node: int) -> Iterator[Hold]:
     shutil.rmtree(nodes.data(node))
     yield time.sleep
     nodes.run(nodes.program, "storage", "format", "-c", nodes.write_config(node), "-t", nodes.cluster_id,
-              "--ignore-formatted", *nodes.format_options)
+              "--ignore-formatted")
     nodes.start(node)
+
+
+@contextmanager
+def lost_disks(nodes: Nodes, node: int) -> Iterator[Hold]:
+    """The metadata log goes too. The node gets no SCRAM users, so it must learn them from the others."""
+    metadata = Path(str(nodes.settings[node]["metadata.log.dir"]))
+    nodes.kill(node)
+    for directory in (nodes.data(node), metadata):
+        shutil.rmtree(directory)
+    yield time.sleep
+    nodes.run(nodes.program, "storage", "format", "-c", nodes.write_config(node), "-t", nodes.cluster_id)
+    nodes.start(node)
+    nodes.wait_until_ready()
+    (directory_id,) = re.findall(r"^directory\.id=(.+)", (metadata / "meta.properties").read_text(), re.MULTILINE)
+    wait_until("it is a voter again", lambda: directory_id in nodes.quorum_status()["CurrentVoters"])
 
 
 @contextmanager
@@ -130,7 +146,8 @@ def corrupted_disk(nodes: Nodes, node: int) -> Iterator[Hold]:
 
 FAULTS: dict[str, Fault] = {
     fault.__name__: fault
-    for fault in (killed, stopped, paused, slow, unreachable, cut_off, replaced_disk, full_disk, corrupted_disk)
+    for fault in (killed, stopped, paused, slow, unreachable, cut_off, replaced_disk, lost_disks, full_disk,
+                  corrupted_disk)
 }
 
 

@@ -15,6 +15,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
+from bare_calls import call_grpc, connect, serves_kafka
 from eager_writer import Connect, connect_openly
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
@@ -173,6 +174,11 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
     wait_until("the topic is created", lambda: command(
         user, "topics", "--create", "--if-not-exists", "--topic", "t", "--replication-factor", 3,
         "--config", "min.insync.replicas=2").returncode == 0)
+    # It runs in the background, because librdkafka is given a second first.
+    careless = write_properties(nodes.folder / "careless.properties", {"max.block.ms": 3_600_000, PASSWORD: ""})
+    nodes.commands.append(subprocess.Popen(
+        [nodes.program, "console-producer", "--topic", "t", "--bootstrap-server", nodes.servers, "--command-config",
+         careless], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
     for value, victims in (("one", IDS[:1]), ("two", IDS)):
         succeed("console-producer", "--topic", "t", "--command-property", "enable.idempotence=true", text=f"{value}\n")
         nodes.kill(*victims)
@@ -185,10 +191,57 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
     refused = command(stranger, "topics", "--list", "--timeout-ms", 3_600_000)
     require(refused.returncode == 1, "a stranger lists the topics")
     require("login as 'user1'" in refused.stderr or "certificate" in refused.stderr, refused.stderr)
+    for complaint in (nodes.commands[0].communicate(timeout=TIMEOUT_S)[1],
+                      command(careless, "topics", "--list", "--timeout-ms", 3_600_000).stderr):
+        require("expects TLS" in complaint or "requires a SASL login" in complaint, complaint)
+        require(PASSWORD not in complaint, "a stray line of a client's file is shown")
+    nodes.commands.clear()
     described = succeed("configs", "--describe", "--all", "--entity-type", "brokers", "--entity-name", 1)
     for secret in (PASSWORD, "PRIVATE KEY"):
         require(secret not in described and not nodes.any_log_has(secret), "a secret is shown")
     require(not nodes.any_log_has("no effect"), "a security key is said to have no effect")
+
+
+def enter_without_certificate(nodes: Nodes) -> None:
+    """W13: no protocol is served before the handshake, or after one without a certificate."""
+    context = ssl.create_default_context(cafile=nodes.folder / "ca.crt")
+    for port in (*nodes.broker_ports.values(), *nodes.controller_ports.values()):
+        require(not serves_kafka(connect(port)), "a TLS port serves plain Kafka")
+        require(call_grpc(port, "Admin/DescribeCluster") is None, "a TLS port serves plain gRPC")
+        require(not serves_kafka(context.wrap_socket(connect(port), server_hostname="127.0.0.1")),
+                "a client without a certificate is served")
+
+
+def replace_a_node(nodes: Nodes) -> None:
+    """W14: the others refuse a stranger on a voter's port, and don't fall back to plain text. W15: no open restart."""
+    nodes.kill(3)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(nodes.folder / "stranger.crt", nodes.folder / "stranger.key")
+    with socket.create_server(("127.0.0.1", nodes.controller_ports[3])) as server:
+        server.settimeout(TIMEOUT_S)
+        refusals = 0
+        while refusals < 3:
+            try:
+                context.wrap_socket(server.accept()[0], server_side=True).close()
+                require(False, "a node accepts a stranger's certificate")
+            except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
+                pass  # the node gave this attempt up
+            except ssl.SSLError as error:
+                require("ALERT_UNKNOWN_CA" in str(error), f"a node's handshake ends with {error}")
+                refusals += 1
+    for key in ("create.topic.policy.class.name", "listener.name.replication-9091.ssl.client.auht"):
+        result = subprocess.run([nodes.program, "server", nodes.write_config(3), "--override", f"{key}=required"],
+                                capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        require(result.returncode == 1 and key in result.stderr, f"{key}: {result.stderr}")
+
+
+def forget_the_authorizer(nodes: Nodes) -> None:
+    warning = "event=scram_without_authorizer listener=CONTROLLER"
+    require(not nodes.any_log_has(warning), "a node with an authorizer warns of its absence")
+    nodes.kill(3)
+    del nodes.settings[3]["authorizer.class.name"]
+    nodes.start(3)
+    wait_until("it warns that SCRAM users can be peers", lambda: warning in nodes.log(3))
 
 
 def main() -> None:
@@ -196,6 +249,11 @@ def main() -> None:
         with three_nodes(sys.argv[1], {"broker.heartbeat.interval.ms": 100}) as nodes:
             clients = style(nodes)
             check(nodes, clients.user, clients.stranger)
+            if style is strimzi:
+                enter_without_certificate(nodes)
+                replace_a_node(nodes)
+            else:
+                forget_the_authorizer(nodes)
         print(f"{name}: ok")
 
 

@@ -1,29 +1,42 @@
-"""Secures an open cluster by three rolling restarts under load, as docs/manual/security.md says.
+"""Secures an open cluster by three rolling restarts under load, and renews its certificates (docs/manual/security.md).
 
     securing.py PROGRAM [SSL | SASL_SSL]
 
 The second argument is the protocol of the controllers' new listener. No acknowledged record may be lost.
 """
 
+import ssl
 import subprocess
 import sys
 from pathlib import Path
 
+from bare_calls import call_grpc
 from load import Load, steady_load
 from nodes import IDS, TIMEOUT_S, Nodes, free_ports, require, three_nodes, wait_until
+from secured import issue
 
 RATE = 200
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 ACCOUNTS = f'{PLAIN} username="node" password="n-secret" user_node="n-secret" user_app="a-secret";'
 
 
-def make_certificate(folder: Path) -> tuple[Path, Path]:
-    """One self-signed certificate for all nodes. Returns the key store and the trust store."""
-    key, certificate, store = folder / "node.key", folder / "node.crt", folder / "node.pem"
-    Nodes.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", 2,
-              "-subj", "/CN=node", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate)
-    store.write_text(key.read_text() + certificate.read_text())
-    return store, certificate
+def make_key_store(folder: Path, name: str, authority: str | None) -> Path:
+    """One certificate serves all nodes. The rename keeps them from reading half a file."""
+    issue(folder, "node", authority)
+    (folder / "next.pem").write_text((folder / "node.key").read_text() + (folder / "node.crt").read_text())
+    return (folder / "next.pem").rename(folder / name)
+
+
+def renew(nodes: Nodes, ports: list[int], *login: object) -> None:
+    foreign = make_key_store(nodes.folder, "foreign.pem", None)
+    command = [nodes.program, "configs", "--bootstrap-server", nodes.servers, *login, "--alter", "--broker", 1,
+               "--add-config", f"listener.name.secure.ssl.keystore.location={foreign}"]
+    result = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+    require("refuse its own certificate" in result.stderr, f"the brokers would refuse each other: {result.stderr}")
+    make_key_store(nodes.folder, "node.pem", "ca")
+    renewed = (nodes.folder / "node.crt").read_text()
+    wait_until("all nodes show the new certificate",
+               lambda: all(ssl.get_server_certificate(("127.0.0.1", port)) == renewed for port in ports))
 
 
 def client_config(folder: Path, trust: Path, user: str, password: str) -> Path:
@@ -61,7 +74,11 @@ def main() -> None:
         nodes.wait_until_ready()
         for topic in ("before", "after"):
             nodes.create_topic(topic, 3)
-        store, trust = make_certificate(nodes.folder)
+        for method in ("Admin/CreateAcls", "Admin/DeleteAcls"):
+            trailers = call_grpc(nodes.broker_ports[1], method, b"\x78\x01")  # it claims to be forwarded
+            require(b"No Authorizer" in (trailers or b""), f"{method} works without an authorizer")
+        issue(nodes.folder, "ca", None)
+        store, trust = make_key_store(nodes.folder, "node.pem", "ca"), nodes.folder / "ca.crt"
         ports = free_ports(2 * len(IDS))
         clients = dict(zip(IDS, ports[::2], strict=True))
         quorum = dict(zip(IDS, ports[1::2], strict=True))
@@ -98,7 +115,7 @@ def main() -> None:
         close_the_old: dict[str, object] = {
             "controller.listener.names": "QUORUM",
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            "super.users": "User:node;User:CN=node",
+            "super.users": "User:node;User:CN=node,O=io.strimzi",
         }
         nodes.servers = ",".join(f"127.0.0.1:{port}" for port in clients.values())
         as_node = ("--command-config", client_config(nodes.folder, trust, "node", "n-secret"))
@@ -106,6 +123,7 @@ def main() -> None:
                  "sasl.password=n-secret")
         with steady_load(nodes, "after", RATE, login) as load:
             load.wait_for(RATE // 10)
+            renew(nodes, ports, *as_node)
             roll(nodes, load, {node: close_the_old | {"listeners": new[node]} for node in IDS}, *as_node)
             print(load.finish())
 

@@ -102,6 +102,9 @@ def check_dev(folder: Path) -> None:
             write(servers, value)
             require(read_first(servers) == b"first", "--dir loses records")
     require("a cluster of 3 nodes" in refusal("dev", "--port", 0, "--dir", folder / "kept"), "--nodes may change")
+    with running(log, "dev", "--secure", "--port", 0, "--dir", folder / "secured") as dev:
+        await_line(dev, log, "kcat -F")
+    require("Add --secure" in refusal("dev", "--port", 0, "--dir", folder / "secured"), "a secured cluster opens")
 
 
 def check_compose(folder: Path) -> None:

@@ -2,7 +2,7 @@
 
     ways_in.py PROGRAM
 
-tests/node/access_test.cc has the others.
+secured.py has W13 to W15, tests/service/secured_member_test.cc W5, and tests/node/access*_test.cc the others.
 """
 
 import socket
@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 
+from bare_calls import call_grpc, connect, serves_kafka
 from nodes import IDS, TIMEOUT_S, Nodes, free_ports, require, three_nodes, wait_until
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -117,13 +118,14 @@ def is_throttled(port: int) -> bool:
         return struct.unpack(">iii", connection.recv(12, socket.MSG_WAITALL))[2] > 0
 
 
-def is_served(port: int) -> bool:
-    with socket.create_connection(("127.0.0.1", port), TIMEOUT_S) as connection:
-        connection.sendall(struct.pack(">ihhih", 10, 18, 0, 0, -1))  # ApiVersions
-        try:
-            return connection.recv(4) != b""
-        except ConnectionResetError:
-            return False
+def call_grpc_without_rights(nodes: Nodes, ports: dict[int, int]) -> None:
+    """W1, W3, W6: a clients' port judges the admin methods and has no others, and a SASL port has no gRPC."""
+    for node in IDS:
+        require(b"authorization failed" in (call_grpc(ports[node], "Admin/DescribeQuorum") or b""), "gRPC is open")
+        for method in ("Controller/BrokerGone", "Peer/Exchange", "Replicas/Fetch", "Replicas/Produce", "Kafka/Ask"):
+            require(b"doesn't serve" in (call_grpc(ports[node], method) or b""), f"a clients' port serves {method}")
+        for port in (nodes.broker_ports[node], nodes.controller_ports[node]):
+            require(call_grpc(port, "Admin/DescribeCluster") is None, "a SASL port serves gRPC")
 
 
 def main() -> None:
@@ -136,6 +138,7 @@ def main() -> None:
                      "acls --add --allow-principal User:ANONYMOUS --allow-host 127.0.0.1 "
                      f"--operation Read --topic {TOPIC}"):
             wait_until(line, lambda line=line: admin(nodes, line))
+        call_grpc_without_rights(nodes, ports)
         pipeline_without_rights(ports[1])
         for line in ("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster",
                      "configs --alter --entity-type users --entity-name ANONYMOUS "
@@ -144,7 +147,8 @@ def main() -> None:
         wait_until("the client is throttled", lambda: is_throttled(ports[1]))
         line = "configs --alter --entity-type ips --entity-default --add-config connection_creation_rate=1"
         require(admin(nodes, line), line)
-        wait_until("the address is over its rate", lambda: not all(is_served(ports[1]) for _ in range(30)))
+        wait_until("the address is over its rate",
+                   lambda: not all(serves_kafka(connect(ports[1])) for _ in range(30)))
         join_without_rights(nodes)  # on the nodes' listeners, which that rate spares
     print("ok")
 

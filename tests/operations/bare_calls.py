@@ -1,0 +1,42 @@
+"""Single requests on a bare socket, for the ways in that no client library takes."""
+
+import socket
+import ssl
+import struct
+from contextlib import suppress
+
+from nodes import TIMEOUT_S
+
+DATA, HEADERS, SETTINGS = 0, 1, 4  # the types of HTTP/2's frames
+END_STREAM, END_HEADERS = 1, 4
+
+
+def connect(port: int) -> socket.socket:
+    return socket.create_connection(("127.0.0.1", port), TIMEOUT_S)
+
+
+def serves_kafka(connection: socket.socket) -> bool:
+    """Sends ApiVersions, and closes the connection."""
+    with connection, suppress(ConnectionError, ssl.SSLError):
+        connection.sendall(struct.pack(">ihhih", 10, 18, 0, 0, -1))
+        return connection.recv(4) != b""
+    return False
+
+
+def call_grpc(port: int, method: str, payload: bytes = b"") -> bytes | None:
+    """Returns the trailers, in which gRPC writes its message uncompressed. None: the port closed the connection."""
+    def frame(kind: int, flags: int, stream: int, body: bytes) -> bytes:
+        return len(body).to_bytes(3) + struct.pack(">BBI", kind, flags, stream) + body
+
+    fields = {":method": "POST", ":scheme": "http", ":path": f"/quorate.v1.{method}", ":authority": "localhost",
+              "content-type": "application/grpc", "te": "trailers", "grpc-timeout": "100S"}
+    headers = b"".join(bytes([0, len(key), *key.encode(), len(text), *text.encode()]) for key, text in fields.items())
+    with connect(port) as connection, connection.makefile("rb") as responses, suppress(ConnectionError):
+        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0, b"") +
+                           frame(HEADERS, END_HEADERS, 1, headers) +
+                           frame(DATA, END_STREAM, 1, struct.pack(">BI", 0, len(payload)) + payload))
+        while header := responses.read(9):
+            body = responses.read(int.from_bytes(header[:3]))
+            if header[3] == HEADERS and header[4] & END_STREAM:
+                return body
+    return None
