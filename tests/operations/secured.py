@@ -3,22 +3,37 @@
     secured.py PROGRAM
 
 In each style, records written with acks=all survive the kill of a node and of all nodes, and a stranger is refused.
+faults.py takes the same styles through all its faults.
 """
 
+import socket
+import ssl
+import struct
 import subprocess
 import sys
+from contextlib import ExitStack
+from dataclasses import dataclass
 from pathlib import Path
 
+from bare_calls import call_grpc, connect, serves_kafka
+from eager_writer import Connect, connect_openly
 from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 PROVIDERS = "org.apache.kafka.common.config.provider"
 PASSWORD = "correct-horse"
-COMMON: dict[str, object] = {
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "broker.heartbeat.interval.ms": 100,
-}
+AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+
+@dataclass
+class Clients:
+    """The ways in which clients log in: all but the stranger as a super user."""
+
+    user: Path  # properties for the commands
+    stranger: Path
+    librdkafka: tuple[str, ...]
+    connect: Connect
 
 
 def write_properties(path: Path, properties: dict[str, object]) -> Path:
@@ -26,7 +41,7 @@ def write_properties(path: Path, properties: dict[str, object]) -> Path:
     return path
 
 
-def name_listeners(nodes: Nodes, broker: str, controller: str, protocol: str) -> None:
+def secure_listeners(nodes: Nodes, broker: str, controller: str, protocol: str) -> None:
     for node in IDS:
         nodes.settings[node] |= {
             "listeners": f"{broker}://127.0.0.1:{nodes.broker_ports[node]},"
@@ -34,12 +49,25 @@ def name_listeners(nodes: Nodes, broker: str, controller: str, protocol: str) ->
             "listener.security.protocol.map": f"{broker}:{protocol},{controller}:{protocol}",
             "inter.broker.listener.name": broker,
             "controller.listener.names": controller,
+            "authorizer.class.name": AUTHORIZER,
         }
 
 
-def bitnami(nodes: Nodes) -> tuple[Path, Path]:
-    """Returns the client properties of a super user and of a stranger. The controllers use SCRAM too."""
-    name_listeners(nodes, "INTERNAL", "CONTROLLER", "SASL_PLAINTEXT")
+def connect_with_plain(port: int) -> socket.socket:
+    """After version 0 of SaslHandshake, the token and its response are bare frames."""
+    with ExitStack() as stack:
+        connection = stack.enter_context(connect_openly(port))
+        for frame in (struct.pack(">hhihh5s", 17, 0, 0, -1, 5, b"PLAIN"), f"\0inter_broker_user\0{PASSWORD}".encode()):
+            connection.sendall(struct.pack(">i", len(frame)) + frame)
+            with connection.makefile("rb") as stream:
+                stream.read(*struct.unpack(">i", stream.read(4)))
+        stack.pop_all()
+    return connection
+
+
+def bitnami(nodes: Nodes) -> Clients:
+    """The controllers use SCRAM too."""
+    secure_listeners(nodes, "INTERNAL", "CONTROLLER", "SASL_PLAINTEXT")
     secret = "${file:" + str(write_properties(nodes.folder / "secrets", {"password": PASSWORD})) + ":password}"
     users = ("user1", "inter_broker_user", "controller_user")
     for node in IDS:
@@ -55,8 +83,7 @@ def bitnami(nodes: Nodes) -> tuple[Path, Path]:
                 f'{SCRAM} username="controller_user" password="{secret}";',
             "super.users": ";".join(f"User:{user}" for user in users),
         }
-        scram = [f"--add-scram=SCRAM-SHA-512=[name={user},password={PASSWORD}]" for user in users]
-        nodes.run(nodes.program, "storage", "format", "-c", nodes.write_config(node), "-t", nodes.cluster_id, *scram)
+    nodes.format_options = [f"--add-scram=SCRAM-SHA-512=[name={user},password={PASSWORD}]" for user in users]
 
     def client(password: str) -> Path:
         return write_properties(nodes.folder / f"{len(password)}.properties", {
@@ -65,7 +92,9 @@ def bitnami(nodes: Nodes) -> tuple[Path, Path]:
             "sasl.jaas.config": f'{SCRAM} username="user1" password="{password}";',
         })
 
-    return client(PASSWORD), client("guess")
+    librdkafka = ("security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=user1",
+                  f"sasl.password={PASSWORD}")
+    return Clients(client(PASSWORD), client("guess"), librdkafka, connect_with_plain)
 
 
 def issue(folder: Path, name: str, authority: str | None) -> None:
@@ -80,8 +109,8 @@ def issue(folder: Path, name: str, authority: str | None) -> None:
               "-passout", f"pass:{PASSWORD}")
 
 
-def strimzi(nodes: Nodes) -> tuple[Path, Path]:
-    name_listeners(nodes, "REPLICATION-9091", "CONTROLPLANE-9090", "SSL")
+def strimzi(nodes: Nodes) -> Clients:
+    secure_listeners(nodes, "REPLICATION-9091", "CONTROLPLANE-9090", "SSL")
     for name, authority in (("ca", None), ("shop-kafka", "ca"), ("operator", "ca"), ("stranger", None)):
         issue(nodes.folder, name, authority)
     settings: dict[str, object] = {
@@ -103,7 +132,6 @@ def strimzi(nodes: Nodes) -> tuple[Path, Path]:
         }.items()}
     for node in IDS:
         nodes.settings[node] |= settings
-    nodes.format(*IDS)
 
     def client(name: str) -> Path:
         return write_properties(nodes.folder / f"{name}.properties", {
@@ -114,7 +142,16 @@ def strimzi(nodes: Nodes) -> tuple[Path, Path]:
             "ssl.truststore.location": nodes.folder / "ca.crt",
         })
 
-    return client("operator"), client("stranger")
+    trusted, certificate, key = (nodes.folder / name for name in ("ca.crt", "operator.crt", "operator.key"))
+    librdkafka = ("security.protocol=SSL", f"ssl.ca.location={trusted}", f"ssl.certificate.location={certificate}",
+                  f"ssl.key.location={key}")
+    context = ssl.create_default_context(cafile=trusted)
+    context.load_cert_chain(certificate, key)
+    return Clients(client("operator"), client("stranger"), librdkafka,
+                   lambda port: context.wrap_socket(connect_openly(port), server_hostname="127.0.0.1"))
+
+
+STYLES = {style.__name__: style for style in (bitnami, strimzi)}
 
 
 def check(nodes: Nodes, user: Path, stranger: Path) -> None:
@@ -131,11 +168,17 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
         result = command(user, "topics", "--describe", "--under-replicated-partitions")
         return result.returncode == 0 and not result.stdout
 
+    nodes.format(*IDS)
     nodes.start(*IDS)
     nodes.wait_until_ready()
     wait_until("the topic is created", lambda: command(
         user, "topics", "--create", "--if-not-exists", "--topic", "t", "--replication-factor", 3,
         "--config", "min.insync.replicas=2").returncode == 0)
+    # It runs in the background, because librdkafka is given a second first.
+    careless = write_properties(nodes.folder / "careless.properties", {"max.block.ms": 3_600_000, PASSWORD: ""})
+    nodes.commands.append(subprocess.Popen(
+        [nodes.program, "console-producer", "--topic", "t", "--bootstrap-server", nodes.servers, "--command-config",
+         careless], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
     for value, victims in (("one", IDS[:1]), ("two", IDS)):
         succeed("console-producer", "--topic", "t", "--command-property", "enable.idempotence=true", text=f"{value}\n")
         nodes.kill(*victims)
@@ -148,17 +191,70 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
     refused = command(stranger, "topics", "--list", "--timeout-ms", 3_600_000)
     require(refused.returncode == 1, "a stranger lists the topics")
     require("login as 'user1'" in refused.stderr or "certificate" in refused.stderr, refused.stderr)
+    for complaint in (nodes.commands[0].communicate(timeout=TIMEOUT_S)[1],
+                      command(careless, "topics", "--list", "--timeout-ms", 3_600_000).stderr):
+        require("expects TLS" in complaint or "requires a SASL login" in complaint, complaint)
+        require(PASSWORD not in complaint, "a stray line of a client's file is shown")
+    nodes.commands.clear()
     described = succeed("configs", "--describe", "--all", "--entity-type", "brokers", "--entity-name", 1)
     for secret in (PASSWORD, "PRIVATE KEY"):
         require(secret not in described and not nodes.any_log_has(secret), "a secret is shown")
     require(not nodes.any_log_has("no effect"), "a security key is said to have no effect")
 
 
+def enter_without_certificate(nodes: Nodes) -> None:
+    """W13: no protocol is served before the handshake, or after one without a certificate."""
+    context = ssl.create_default_context(cafile=nodes.folder / "ca.crt")
+    for port in (*nodes.broker_ports.values(), *nodes.controller_ports.values()):
+        require(not serves_kafka(connect(port)), "a TLS port serves plain Kafka")
+        require(call_grpc(port, "Admin/DescribeCluster") is None, "a TLS port serves plain gRPC")
+        require(not serves_kafka(context.wrap_socket(connect(port), server_hostname="127.0.0.1")),
+                "a client without a certificate is served")
+
+
+def replace_a_node(nodes: Nodes) -> None:
+    """W14: the others refuse a stranger on a voter's port, and don't fall back to plain text. W15: no open restart."""
+    nodes.kill(3)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(nodes.folder / "stranger.crt", nodes.folder / "stranger.key")
+    with socket.create_server(("127.0.0.1", nodes.controller_ports[3])) as server:
+        server.settimeout(TIMEOUT_S)
+        refusals = 0
+        while refusals < 3:
+            try:
+                context.wrap_socket(server.accept()[0], server_side=True).close()
+                require(False, "a node accepts a stranger's certificate")
+            except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
+                pass  # the node gave this attempt up
+            except ssl.SSLError as error:
+                require("ALERT_UNKNOWN_CA" in str(error), f"a node's handshake ends with {error}")
+                refusals += 1
+    for key in ("create.topic.policy.class.name", "listener.name.replication-9091.ssl.client.auht"):
+        result = subprocess.run([nodes.program, "server", nodes.write_config(3), "--override", f"{key}=required"],
+                                capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+        require(result.returncode == 1 and key in result.stderr, f"{key}: {result.stderr}")
+
+
+def forget_the_authorizer(nodes: Nodes) -> None:
+    warning = "event=scram_without_authorizer listener=CONTROLLER"
+    require(not nodes.any_log_has(warning), "a node with an authorizer warns of its absence")
+    nodes.kill(3)
+    del nodes.settings[3]["authorizer.class.name"]
+    nodes.start(3)
+    wait_until("it warns that SCRAM users can be peers", lambda: warning in nodes.log(3))
+
+
 def main() -> None:
-    for style in (bitnami, strimzi):
-        with three_nodes(sys.argv[1], COMMON) as nodes:
-            check(nodes, *style(nodes))
-        print(f"{style.__name__}: ok")
+    for name, style in STYLES.items():
+        with three_nodes(sys.argv[1], {"broker.heartbeat.interval.ms": 100}) as nodes:
+            clients = style(nodes)
+            check(nodes, clients.user, clients.stranger)
+            if style is strimzi:
+                enter_without_certificate(nodes)
+                replace_a_node(nodes)
+            else:
+                forget_the_authorizer(nodes)
+        print(f"{name}: ok")
 
 
 if __name__ == "__main__":
