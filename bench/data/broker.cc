@@ -6,9 +6,11 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <random>
 #include <string>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -25,10 +27,19 @@ namespace {
 constexpr absl::Duration kStartPatience = absl::Seconds(60);
 constexpr int16_t kTopicMetadataVersion = 9;
 constexpr int16_t kCreateTopicsVersion = 5;
+constexpr int16_t kDeleteTopicsVersion = 5;
 
 std::vector<std::string> With(std::vector<std::string> command, const std::vector<std::string>& more) {
   command.insert(command.end(), more.begin(), more.end());
   return command;
+}
+
+// Kafka's own command for this would start a virtual machine each time.
+std::string NewUuid() {
+  std::random_device random;
+  std::string bytes(16, 'q');  // the first stays, because a UUID must not begin with a dash
+  for (size_t i = 1; i < bytes.size(); ++i) bytes[i] = static_cast<char>(random());
+  return absl::WebSafeBase64Escape(bytes);
 }
 
 }  // namespace
@@ -43,14 +54,16 @@ BrokerOptions Quorate(const std::string& program, const std::string& folder, int
 }
 
 BrokerOptions Kafka(const std::string& libraries, const std::string& folder, int nodes, bool durable) {
-  const std::vector<std::string> java = {"/usr/bin/env", "java", "-Xms256M",      "-Xmx1G",
-                                         "-XX:+UseG1GC", "-cp",  libraries + "/*"};
+  const std::vector<std::string> java = {"/usr/bin/env", "java", "-cp", libraries + "/*"};
   std::string more = absl::StrCat("offsets.topic.replication.factor=", nodes, "\n");
   // Kafka's way to have each record on disk before it is acknowledged.
   if (durable) absl::StrAppend(&more, "log.flush.interval.messages=1\n");
   return {.name = "kafka",
-          .storage = With(java, {"kafka.tools.StorageTool"}),
-          .server = With(java, {"kafka.Kafka"}),
+          .storage = With(java, {"-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool"}),
+          // The options of kafka-server-start.sh.
+          .server =
+              With(java, {"-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+                          "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "kafka.Kafka"}),
           .folder = folder,
           .more = more,
           .nodes = nodes};
@@ -63,18 +76,18 @@ absl::StatusOr<std::unique_ptr<Brokers>> Brokers::Make(BrokerOptions options) {
   if (::mkdtemp(folder.data()) == nullptr) return absl::ErrnoToStatus(errno, "no folder for data can be made");
   brokers->folder_ = folder;
   CleanUpFolder(folder);
-  brokers->ports_ = testing::FreePorts(2 * nodes);
-  if (brokers->ports_.size() != 2 * static_cast<size_t>(nodes)) return absl::UnavailableError("no free ports");
+  const int ports = (brokers->options_.tls ? 3 : 2) * nodes;
+  brokers->ports_ = testing::FreePorts(ports);
+  if (brokers->ports_.size() != static_cast<size_t>(ports)) return absl::UnavailableError("no free ports");
   brokers->processes_.resize(static_cast<size_t>(nodes));
-  const auto uuid = [&] {
-    return std::string(
-        absl::StripAsciiWhitespace(testing::RunCommand(With(brokers->options_.storage, {"random-uuid"})).text));
-  };
+  if (brokers->options_.tls) {
+    if (absl::Status made = brokers->MakeCertificate(); !made.ok()) return made;
+  }
   std::vector<std::string> controllers;
   for (int id = 1; id <= nodes; ++id) {
-    controllers.push_back(absl::StrCat(id, "@localhost:", brokers->ports_[2 * (id - 1) + 1], ":", uuid()));
+    controllers.push_back(absl::StrCat(id, "@localhost:", brokers->ports_[2 * (id - 1) + 1], ":", NewUuid()));
   }
-  const std::string cluster_id = uuid();
+  const std::string cluster_id = NewUuid();
   for (int id = 1; id <= nodes; ++id) {
     std::ofstream(brokers->file(id)) << brokers->Properties(id);
     const testing::CommandOutput formatted = testing::RunCommand(
@@ -96,19 +109,34 @@ std::string Brokers::file(int id) const { return absl::StrCat(folder_, "/node-",
 std::string Brokers::log(int id) const { return absl::StrCat(folder_, "/node-", id, ".log"); }
 std::string Brokers::data(int id) const { return absl::StrCat(folder_, "/data-", id); }
 
+absl::Status Brokers::MakeCertificate() {
+  const std::string key = folder_ + "/key.pem", certificate = folder_ + "/certificate.pem";
+  const testing::CommandOutput made =
+      testing::RunCommand({"/usr/bin/env", "openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj",
+                           "/CN=localhost", "-keyout", key, "-out", certificate});
+  if (made.exit_code != 0) return absl::InternalError(absl::StrCat("openssl made no certificate: ", made.text));
+  std::ofstream(folder_ + "/keystore.pem") << testing::ReadText(key) << testing::ReadText(certificate);
+  return absl::OkStatus();
+}
+
 std::string Brokers::Properties(int id) const {
   std::vector<std::string> controllers;
   for (int other = 1; other <= options_.nodes; ++other) {
     controllers.push_back(absl::StrCat("localhost:", ports_[2 * (other - 1) + 1]));
   }
-  const std::string listeners =
+  std::string listeners =
       absl::StrCat("PLAINTEXT://localhost:", port(id), ",CONTROLLER://localhost:", ports_[2 * (id - 1) + 1]);
+  std::string tls;
+  if (options_.tls) {
+    absl::StrAppend(&listeners, ",SSL://localhost:", tls_port(id));
+    tls = absl::StrCat("ssl.keystore.type=PEM\nssl.keystore.location=", folder_, "/keystore.pem\n");
+  }
   return absl::StrCat("process.roles=broker,controller\nnode.id=", id,
                       "\ncontroller.quorum.bootstrap.servers=", absl::StrJoin(controllers, ","),
                       "\nlisteners=", listeners, "\nadvertised.listeners=", listeners,
                       "\ninter.broker.listener.name=PLAINTEXT\ncontroller.listener.names=CONTROLLER\n"
-                      "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\nlog.dirs=",
-                      data(id), "\n", options_.more);
+                      "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL\nlog.dirs=",
+                      data(id), "\n", tls, options_.more);
 }
 
 absl::Status Brokers::Start(int id) {
@@ -172,6 +200,18 @@ absl::Status Brokers::CreateTopic(const std::string& name, int partitions, int r
   };
   return testing::WaitUntil(led, kStartPatience) ? absl::OkStatus()
                                                  : absl::DeadlineExceededError("a partition has no leader");
+}
+
+absl::Status Brokers::DeleteTopic(const std::string& name) {
+  wire::DeleteTopicsRequest request;
+  request.topic_names = {name};
+  request.timeout_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(kStartPatience));
+  const auto client = KafkaClient::Connect(port(1));
+  if (!client.ok()) return client.status();
+  const auto response = (*client)->Call<wire::DeleteTopicsResponse>(request, kDeleteTopicsVersion);
+  if (!response.ok()) return response.status();
+  if (response->responses.size() == 1 && response->responses[0].error_code == 0) return absl::OkStatus();
+  return absl::InternalError(absl::StrCat("the topic ", name, " wasn't deleted"));
 }
 
 double Brokers::CpuSeconds(int id) const {

@@ -24,6 +24,7 @@ struct BrokerOptions {
   std::string folder;                // where data go
   std::string more;                  // further lines of the configuration
   int nodes = 1;
+  bool tls = false;  // a further listener for clients, with a self-signed certificate
 };
 
 // The two systems. `libraries`: the folder with Kafka's jars.
@@ -43,23 +44,27 @@ class Brokers {
 
   [[nodiscard]] int nodes() const { return options_.nodes; }
   [[nodiscard]] int port(int id) const { return ports_[2 * (id - 1)]; }
-  [[nodiscard]] double CpuSeconds(int id) const;     // of the process that runs now
-  [[nodiscard]] double PeakMemoryMib(int id) const;  // likewise
+  [[nodiscard]] int tls_port(int id) const { return ports_[2 * options_.nodes + id - 1]; }
+  [[nodiscard]] pid_t pid(int id) const { return processes_[id - 1]->pid(); }  // of the process that runs now
+  [[nodiscard]] double CpuSeconds(int id) const;                               // likewise
+  [[nodiscard]] double PeakMemoryMib(int id) const;                            // likewise
   [[nodiscard]] std::string log(int id) const;
   [[nodiscard]] std::string data(int id) const;
 
   // Waits until each partition has a leader.
   absl::Status CreateTopic(const std::string& name, int partitions, int replicas,
                            const std::map<std::string, std::string>& configs = {});
+  absl::Status DeleteTopic(const std::string& name);
 
  private:
   explicit Brokers(BrokerOptions options) : options_(std::move(options)) {}
+  absl::Status MakeCertificate();
   [[nodiscard]] std::string Properties(int id) const;
   [[nodiscard]] std::string file(int id) const;
 
   const BrokerOptions options_;
   std::string folder_;
-  std::vector<int> ports_;  // broker and controller of each node
+  std::vector<int> ports_;  // broker and controller of each node, then those for TLS
   std::vector<std::unique_ptr<testing::Process>> processes_;
 };
 

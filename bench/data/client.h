@@ -1,5 +1,5 @@
 // A neutral client of Kafka's protocol: as little work as possible, so that what is measured is the broker, whichever
-// it is. It blocks, has one connection, and sends frames that were encoded once again and again.
+// it is. It has one connection, and sends frames that were encoded once again and again.
 //
 // Not thread-safe.
 #ifndef QUORATE_BENCH_DATA_CLIENT_H_
@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -15,11 +16,17 @@
 #include "wire/codec.h"
 #include "wire/frame.h"
 
+struct ssl_st;
+
 namespace quorate::bench {
+
+// The client offers only this suite of TLS 1.3, so that all systems do the same work.
+inline constexpr char kCipherSuite[] = "TLS_AES_256_GCM_SHA384";
 
 class KafkaClient {
  public:
-  static absl::StatusOr<std::unique_ptr<KafkaClient>> Connect(int port);
+  // Connects over loopback. With TLS, the certificate isn't checked, and the process must ignore SIGPIPE.
+  static absl::StatusOr<std::unique_ptr<KafkaClient>> Connect(int port, bool tls = false);
   ~KafkaClient();
   KafkaClient(const KafkaClient&) = delete;
   KafkaClient& operator=(const KafkaClient&) = delete;
@@ -43,19 +50,36 @@ class KafkaClient {
   absl::StatusOr<Response> ReceiveAs(int16_t version) {
     const absl::StatusOr<absl::string_view> frame = Receive();
     if (!frame.ok()) return frame.status();
-    const absl::StatusOr<wire::ResponseFrame> answer =
-        wire::DecodeResponseFrame(*frame, wire::ApiOf(Response::kKey), version);
-    if (!answer.ok()) return answer.status();
-    return wire::Decode<Response>(answer->body, version);
+    return Decode<Response>(*frame, version);
   }
+  template <typename Response>
+  static absl::StatusOr<Response> Decode(absl::string_view frame, int16_t version) {
+    const absl::StatusOr<wire::ResponseFrame> response =
+        wire::DecodeResponseFrame(frame, wire::ApiOf(Response::kKey), version);
+    if (!response.ok()) return response.status();
+    return wire::Decode<Response>(response->body, version);
+  }
+
+  // These calls never block. They serve a caller that polls several sockets.
+  [[nodiscard]] int socket() const { return socket_; }
+  // Removes from `bytes` as much as the socket takes. The next call must bring the rest.
+  absl::Status SendSome(absl::string_view* bytes);
+  absl::Status ReceiveSome();
+  // The next complete response without its length; valid until more is received.
+  std::optional<absl::string_view> TakeResponse();
 
  private:
   explicit KafkaClient(int socket) : socket_(socket) {}
   static wire::RequestHeader Header(wire::ApiKey key, int16_t version);
-  absl::Status ReadExactly(char* to, size_t bytes);
+  absl::Status StartTls();
+  absl::Status TlsStatus(int result);
+  absl::Status WaitFor(int16_t events);
 
   const int socket_;
-  std::string answer_;
+  ssl_st* tls_ = nullptr;
+  std::string input_;
+  size_t taken_ = 0;     // bytes of `input_` that were returned
+  size_t received_ = 0;  // bytes of `input_` that are filled
 };
 
 }  // namespace quorate::bench

@@ -1,28 +1,29 @@
-// What is measured, a function for each kind of row. All of them use the same client and the same frames for each
-// system.
+// The frames that all systems get, and the rows that time a single event: a start, a failover, a topic's creation.
 #ifndef QUORATE_BENCH_DATA_ROWS_H_
 #define QUORATE_BENCH_DATA_ROWS_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "data/broker.h"
+#include "wire/messages/produce.h"
 
 namespace quorate::bench {
 
-struct Throughput {
-  double mb_per_cpu_second = 0;  // of the broker's CPU
-  double mb_per_second = 0;
-};
+inline constexpr int16_t kProduceVersion = 9;
 
-// `bytes` in batches of `batch_bytes` over 12 partitions, acks=-1, five requests on their way. On one node.
-absl::StatusOr<Throughput> Write(Brokers& brokers, size_t batch_bytes, uint64_t bytes);
-// Reads what was written to the topic of the last Write with this size, from its beginning.
-absl::StatusOr<Throughput> Read(Brokers& brokers, size_t batch_bytes);
-
-// The median of `count` writes of one record of 100 bytes, one after the other, acks=-1.
-absl::StatusOr<double> OneAtATimeMs(Brokers& brokers, int replicas, int count);
+// One batch of about `bytes`, of records of a KiB (or one smaller one) that no codec would make smaller.
+std::string Batch(size_t bytes);
+// A request with acks=-1 that brings `batch` to each of the partitions.
+std::string ProduceFrame(const std::string& topic, const std::vector<int>& partitions, absl::string_view batch);
+// Fails with the first error in the response.
+absl::Status CheckProduced(const wire::ProduceResponse& response);
+absl::Status ReceiveProduced(KafkaClient& client);
+// The topic's partitions by the id of their leader.
+absl::StatusOr<std::map<int, std::vector<int>>> PartitionsByLeader(KafkaClient& client, const std::string& topic);
 
 // From the start of the process to the first acknowledged record, for a topic that exists.
 absl::StatusOr<double> StartToFirstRecordMs(Brokers& brokers);

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Records through quorate's broker and through Apache Kafka 4.4, row by row in turn, on this machine, with one client.
 #
-#   bench/data/run.sh                 all rows; about ten minutes
-#   bench/data/run.sh --quick         fewer records
-#   bench/data/run.sh --only write    rows whose name has this in it; further flags go to the program (data --help)
+#   bench/data/run.sh                      all rows; about 50 minutes, and 20 GB of disk
+#   bench/data/run.sh --quick              a second for each, to see that all works
+#   bench/data/run.sh --rows write,tls     rows whose names begin so; further flags go to the program (data --help)
 #
 # The first run fetches Kafka's jars from Maven Central (130 MB) into build/kafka. Results: build/data.
 set -euo pipefail
@@ -18,7 +18,7 @@ esac
 
 setup_packages build clients
 libraries=$SETUP_ROOT/build/kafka
-if [[ ! -e $libraries/complete ]]; then
+if [[ ! -e $libraries/complete || $SETUP_ROOT/bench/data/pom.xml -nt $libraries/complete ]]; then
   setup_say "Fetching Apache Kafka with Maven"
   setup_run "mvn" kafka mvn -B -q -f "$SETUP_ROOT/bench/data/pom.xml" dependency:copy-dependencies \
     -DoutputDirectory="$libraries"

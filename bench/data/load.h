@@ -1,0 +1,73 @@
+// Producers and a consumer that cost as little as possible, because they share the cores with the brokers. One thread
+// drives all connections of a load, with frames that are encoded once.
+#ifndef QUORATE_BENCH_DATA_LOAD_H_
+#define QUORATE_BENCH_DATA_LOAD_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "support/histogram.h"
+
+namespace quorate::bench {
+
+int64_t MonotonicNanos();
+
+// A topic as clients see it.
+struct Destination {
+  std::string topic = {};
+  int partitions = 1;
+  std::vector<int> ports = {};  // of the nodes 1, 2, …
+  bool tls = false;
+  bool has_metadata = true;  // false: node 1 takes all partitions
+  std::string folder = {};   // a load fails before it fills this file system
+};
+
+// Reports a batch by its partition and base offset, with a time in MonotonicNanos.
+using OnBatch = std::function<void(int partition, int64_t offset, int64_t nanos)>;
+
+struct Load {
+  size_t batch_bytes = 64 << 10;
+  size_t batches_per_request = 1;
+  int producers = 4;     // each has a connection to each leader
+  size_t in_flight = 5;  // requests of a connection
+  // 0: as fast as the brokers respond. Otherwise requests follow a schedule, from which their latency counts.
+  double bytes_per_second = 0;
+  absl::Duration time = absl::Minutes(5);
+  uint64_t bytes_min = 0;                   // extends the time, at most to its fourfold
+  uint64_t bytes_max = UINT64_MAX;          // ends the load early
+  const std::atomic<bool>* stop = nullptr;  // likewise
+  OnBatch on_acknowledged = nullptr;        // gets the time at which the request began
+};
+
+struct Interval {
+  uint64_t bytes = 0;
+  int64_t longest_nanos = 0;  // of the requests that ended in it
+};
+inline constexpr int64_t kIntervalNanos = 250'000'000;
+
+struct Traffic {
+  uint64_t bytes = 0;
+  double seconds = 0;
+  Histogram latency = {};
+  std::vector<Interval> timeline = {};
+  int reconnects = 0;  // after errors; the time until the next acknowledgement counts as a latency
+
+  void Record(int64_t at_nanos, uint64_t more_bytes, int64_t latency_nanos);
+};
+
+// Writes with acks=-1.
+absl::StatusOr<Traffic> Produce(const Destination& to, const Load& load);
+
+// Reads all partitions from their start at node 1, with the fetch sizes of Kafka's consumer. Returns the bytes read
+// once it has reached their end and `is_complete` is set.
+absl::StatusOr<uint64_t> Consume(const Destination& from, const std::atomic<bool>& is_complete,
+                                 const OnBatch& on_batch = nullptr);
+
+}  // namespace quorate::bench
+
+#endif  // QUORATE_BENCH_DATA_LOAD_H_

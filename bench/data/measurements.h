@@ -1,0 +1,66 @@
+// The rows that put a system under load. Each leaves its topics to the caller.
+#ifndef QUORATE_BENCH_DATA_MEASUREMENTS_H_
+#define QUORATE_BENCH_DATA_MEASUREMENTS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "data/load.h"
+#include "data/system.h"
+
+namespace quorate::bench {
+
+inline constexpr int kBusyPartitions = 8;
+
+struct Figure {
+  std::string key;    // in the JSON; ends with the unit
+  std::string label;  // in the table
+  double value = 0;
+};
+
+struct Measurement {
+  std::vector<Figure> figures = {};
+  std::vector<Interval> timeline = {};
+  std::string note = {};
+};
+
+struct Extent {
+  absl::Duration time;
+  uint64_t bytes_min = 0;   // of a sustained write
+  uint64_t disk_bytes = 0;  // the most that a topic may take
+};
+
+// ---- sustained.cc
+
+// The figures of a load that has just ended. The first is its MB/s.
+Measurement DescribeWrites(const System& system, const Traffic& traffic, const Resources& before);
+
+// Small and large batches, synced or not, with a consumer: the paths that Kafka's virtual machine must compile.
+absl::Status WarmUp(System& system, absl::Duration time, bool tls);
+
+absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,
+                                            bool tls);
+absl::StatusOr<Measurement> OneRecordAtATime(System& system, const Extent& extent, bool tls);
+// A consumer reads a topic once, beside a steady producer of another.
+absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool cold);
+// From the scheduled time of a batch of 64 KiB until a consumer has it.
+absl::StatusOr<Measurement> EndToEnd(System& system, const Extent& extent, double bytes_per_second);
+
+// ---- real_clients.cc. Both are idempotent, and compress JSON records. Bytes count before compression.
+
+absl::StatusOr<Measurement> LibrdkafkaWrites(System& system, const Extent& extent, const std::string& codec);
+// `libraries`: the folder with Kafka's jars.
+absl::StatusOr<Measurement> PerfTestWrites(System& system, const Extent& extent, const std::string& codec,
+                                           const std::string& libraries);
+
+// ---- overhead.cc. These start their own brokers from `plain`, and compare their CPU time per request.
+
+absl::StatusOr<Measurement> CostOfAcls(const BrokerOptions& plain, absl::Duration time);
+absl::StatusOr<Measurement> CostOfMetrics(const BrokerOptions& plain, absl::Duration time);
+
+}  // namespace quorate::bench
+
+#endif  // QUORATE_BENCH_DATA_MEASUREMENTS_H_

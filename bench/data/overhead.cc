@@ -1,0 +1,233 @@
+// Differences of a percent or two between configurations of one broker.
+//
+// Three kinds of noise are larger than that. The machine's speed drifts, so all variants run at once, and take short
+// slices of load in the order ABBA. The cost of a wake-up depends on the cores involved, so all share one core. Two
+// processes of one program differ by their memory layout, so each round starts new ones and yields one ratio.
+#include <sched.h>
+
+#include <algorithm>
+#include <cmath>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "data/measurements.h"
+#include "data/rows.h"
+#include "quorate/acl.h"
+#include "support/samples.h"
+#include "support/wait.h"
+#include "wire/messages/acls.h"
+
+namespace quorate::bench {
+namespace {
+
+constexpr char kAllowedTopic[] = "payments.orders.eu-west.created";
+constexpr char kDeniedTopic[] = "payments.salaries";
+constexpr int16_t kCreateAclsVersion = 2;
+constexpr int kBurstRequests = 5;  // as many as a producer has in flight
+constexpr int kSliceBursts = 100;
+constexpr int64_t kRoundNanos = 1'000'000'000;
+
+struct Variant {
+  std::string key;
+  std::string label;
+  std::string properties = {};
+  std::function<absl::Status(KafkaClient&)> prepare = nullptr;
+  std::function<absl::Status()> each_second = nullptr;
+};
+
+struct Running {
+  std::unique_ptr<Brokers> brokers;
+  std::unique_ptr<KafkaClient> client;
+};
+
+absl::Status SendSlice(KafkaClient& client, const std::string& burst) {
+  for (int i = 0; i < kSliceBursts; ++i) {
+    absl::Status status = client.Send(burst);
+    for (int request = 0; request < kBurstRequests && status.ok(); ++request) status = ReceiveProduced(client);
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Running> StartVariant(BrokerOptions options, const Variant& variant, const std::string& burst) {
+  options.more += variant.properties;
+  auto brokers = StartBrokers(std::move(options));
+  if (!brokers.ok()) return brokers.status();
+  auto client = KafkaClient::Connect((*brokers)->port(1));
+  if (!client.ok()) return client.status();
+  absl::Status status = CreateOpenTopic(**brokers, kAllowedTopic, 1);
+  if (status.ok() && variant.prepare != nullptr) status = variant.prepare(**client);
+  if (status.ok() && variant.each_second != nullptr) status = variant.each_second();
+  for (int i = 0; i < 4 && status.ok(); ++i) status = SendSlice(**client, burst);
+  if (!status.ok()) return status;
+  return Running{*std::move(brokers), *std::move(client)};
+}
+
+// Appends each variant's CPU time per request, in microseconds, to its element of `costs`.
+absl::Status RunRound(const BrokerOptions& plain, const std::vector<Variant>& variants,
+                      std::vector<std::vector<double>>& costs) {
+  std::string burst;
+  for (int i = 0; i < kBurstRequests; ++i) burst += ProduceFrame(kAllowedTopic, {0}, Batch(180));
+  // Each round begins with another variant.
+  std::vector<size_t> order;
+  for (size_t i = 0; i < variants.size(); ++i) order.push_back((i + costs[0].size()) % variants.size());
+  std::vector<Running> running(variants.size());
+  for (const size_t i : order) {
+    absl::StatusOr<Running> started = StartVariant(plain, variants[i], burst);
+    if (!started.ok()) return started.status();
+    running[i] = *std::move(started);
+  }
+  // The time between a broker's slices counts too, because its background threads work then.
+  std::vector<double> before;
+  for (const Running& one : running) before.push_back(ProcessCpuSeconds(one.brokers->pid(1)));
+  for (const Variant& variant : variants) {
+    if (variant.each_second == nullptr) continue;
+    if (absl::Status done = variant.each_second(); !done.ok()) return done;
+  }
+  int slices = 0;
+  for (const int64_t began = MonotonicNanos(); slices % 2 != 0 || MonotonicNanos() - began < kRoundNanos; ++slices) {
+    for (const size_t i : order) {
+      if (absl::Status sent = SendSlice(*running[i].client, burst); !sent.ok()) return sent;
+    }
+    std::ranges::reverse(order);
+  }
+  for (size_t i = 0; i < variants.size(); ++i) {
+    costs[i].push_back((ProcessCpuSeconds(running[i].brokers->pid(1)) - before[i]) * 1e6 /
+                       (slices * kSliceBursts * kBurstRequests));
+  }
+  return absl::OkStatus();
+}
+
+// The index from either end of `count` sorted samples that encloses their distribution's median with 95 % confidence,
+// by the sign test. With fewer than six samples, even their whole range has less.
+size_t ConfidenceIndex(size_t count) {
+  double exactly = std::pow(0.5, count), at_most = exactly;
+  for (size_t index = 0;; ++index) {
+    exactly *= static_cast<double>(count - index) / static_cast<double>(index + 1);
+    at_most += exactly;
+    if (at_most > 0.025) return index;
+  }
+}
+
+absl::StatusOr<Measurement> CompareVariants(const BrokerOptions& plain, const std::vector<Variant>& variants,
+                                            absl::Duration time) {
+  cpu_set_t all, one;
+  CPU_ZERO(&one);
+  CPU_SET(::sched_getcpu(), &one);
+  if (::sched_getaffinity(0, sizeof all, &all) != 0 || ::sched_setaffinity(0, sizeof one, &one) != 0) {
+    return absl::ErrnoToStatus(errno, "the benchmark can't be bound to a core");
+  }
+  const absl::Cleanup unbind = [&] { ::sched_setaffinity(0, sizeof all, &all); };
+
+  const auto rounds = static_cast<size_t>(std::clamp<int64_t>(absl::ToInt64Seconds(time), 1, 1000));
+  std::vector<std::vector<double>> costs(variants.size());
+  for (size_t round = 0; round < rounds; ++round) {
+    if (absl::Status ran = RunRound(plain, variants, costs); !ran.ok()) return ran;
+  }
+  Measurement result;
+  if (rounds < 6) result.note = "a confidence of 95 % needs at least 6 seconds";
+  for (size_t i = 0; i < variants.size(); ++i) {
+    result.figures.push_back({variants[i].key + "_us", "CPU per request with " + variants[i].label + ", us",
+                              Percentile(Sorted(costs[i]), 50)});
+  }
+  for (size_t i = 1; i < variants.size(); ++i) {
+    for (size_t base = 0; base < i; ++base) {
+      std::vector<double> ratios;
+      for (size_t round = 0; round < rounds; ++round) ratios.push_back(costs[i][round] / costs[base][round]);
+      std::ranges::sort(ratios);
+      const std::string key = absl::StrCat(variants[i].key, "_to_", variants[base].key);
+      const std::string label = absl::StrCat(variants[i].label, " / ", variants[base].label);
+      const size_t index = ConfidenceIndex(rounds);
+      result.figures.push_back({key, label + ", median", (ratios[(rounds - 1) / 2] + ratios[rounds / 2]) / 2});
+      result.figures.push_back({key + "_low", label + ", 95 % confidence from", ratios[index]});
+      result.figures.push_back({key + "_high", label + ", 95 % confidence to", ratios[rounds - 1 - index]});
+    }
+  }
+  return result;
+}
+
+wire::CreateAclsRequest::AclCreation WriteAcl(const std::string& principal, const std::string& name,
+                                              AclPatternType pattern,
+                                              AclPermission permission = AclPermission::kAllow) {
+  return {.resource_type = static_cast<int8_t>(AclResourceType::kTopic),
+          .resource_name = name,
+          .resource_pattern_type = static_cast<int8_t>(pattern),
+          .principal = principal,
+          .host = "*",
+          .operation = static_cast<int8_t>(AclOperation::kWrite),
+          .permission_type = static_cast<int8_t>(permission)};
+}
+
+// Half of the ACLs are prefixed, with 30 different lengths. One in a hundred covers the producer's topic for another
+// user.
+absl::Status CreateAcls(KafkaClient& client, size_t count) {
+  std::vector<wire::CreateAclsRequest::AclCreation> acls;
+  for (size_t i = 0; i + 2 < count; ++i) {
+    std::string name = absl::StrCat(i % 4 < 2 ? "payments." : "", "team-", i, ".");
+    name.resize(std::max(name.size(), 8 + i / 2 % 30), 'x');
+    if (i % 100 < 1) name = kAllowedTopic;
+    acls.push_back(WriteAcl(absl::StrCat("User:service-", i), name,
+                            i % 2 == 0 ? AclPatternType::kLiteral : AclPatternType::kPrefixed));
+  }
+  acls.push_back(WriteAcl("User:ANONYMOUS", "payments.", AclPatternType::kPrefixed));
+  acls.push_back(WriteAcl("User:ANONYMOUS", kDeniedTopic, AclPatternType::kLiteral, AclPermission::kDeny));
+  for (size_t first = 0; first < acls.size(); first += 1000) {
+    const wire::CreateAclsRequest request{{acls.data() + first, acls.data() + std::min(first + 1000, acls.size())}};
+    const auto response = client.Call<wire::CreateAclsResponse>(request, kCreateAclsVersion);
+    if (!response.ok()) return response.status();
+    for (const auto& result : response->results) {
+      if (result.error_code != 0)
+        return absl::InternalError("an ACL was refused: " + result.error_message.value_or(""));
+    }
+  }
+  // The last ACL proves that all are effective, and that the producer is no super user.
+  const std::string frame = ProduceFrame(kDeniedTopic, {0}, Batch(180));
+  const auto is_denied = [&] {
+    if (!client.Send(frame).ok()) return false;
+    const auto response = client.ReceiveAs<wire::ProduceResponse>(kProduceVersion);
+    return response.ok() &&
+           response->responses.at(0).partition_responses.at(0).error_code == wire::kTopicAuthorizationFailed;
+  };
+  return testing::WaitUntil(is_denied, absl::Seconds(10)) ? absl::OkStatus()
+                                                          : absl::InternalError("the ACLs have no effect");
+}
+
+}  // namespace
+
+absl::StatusOr<Measurement> CostOfAcls(const BrokerOptions& plain, absl::Duration time) {
+  // The cluster has no ACL, which lets the client create the others without being a super user.
+  const std::string authorizer =
+      "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found="
+      "true\n";
+  return CompareVariants(
+      plain,
+      {{"none", "no authorizer"},
+       {"few", "5 ACLs", authorizer, [](KafkaClient& client) { return CreateAcls(client, 5); }},
+       {"many", "10,000 ACLs", authorizer, [](KafkaClient& client) { return CreateAcls(client, 10'000); }}},
+      time);
+}
+
+absl::StatusOr<Measurement> CostOfMetrics(const BrokerOptions& plain, absl::Duration time) {
+  const std::vector<int> ports = testing::FreePorts(1);
+  if (ports.empty()) return absl::UnavailableError("no free ports");
+  const auto scrape = [port = ports[0]] {
+    const std::string response =
+        testing::SendBytes(port, "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
+                           absl::Seconds(10))
+            .value_or("");
+    if (absl::StrContains(response, "quorate_request_bytes_total")) return absl::OkStatus();
+    return absl::InternalError("a scrape brought no metrics: " + response.substr(0, 200));
+  };
+  return CompareVariants(plain,
+                         {{"off", "no listener"},
+                          {"on", "a scrape each second",
+                           absl::StrCat("quorate.http.listener=127.0.0.1:", ports[0], "\n"), nullptr, scrape}},
+                         time);
+}
+
+}  // namespace quorate::bench

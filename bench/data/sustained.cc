@@ -1,0 +1,194 @@
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "data/measurements.h"
+
+namespace quorate::bench {
+namespace {
+
+constexpr size_t kRecordBatchBytes = 180;  // one record of about 100 bytes
+
+double Megabytes(uint64_t bytes) { return static_cast<double>(bytes) / 1e6; }
+double PercentileMs(const Traffic& traffic, double p) {
+  return static_cast<double>(traffic.latency.Percentile(p)) / 1e6;
+}
+
+// Runs the load while a consumer follows it.
+absl::StatusOr<Traffic> ProduceAndConsume(const Destination& topic, const Load& load,
+                                          const OnBatch& on_consumed = nullptr) {
+  std::atomic<bool> is_complete = false;
+  absl::Status consumed;
+  std::thread consumer([&] { consumed = Consume(topic, is_complete, on_consumed).status(); });
+  absl::StatusOr<Traffic> traffic = Produce(topic, load);
+  is_complete = true;
+  consumer.join();
+  return consumed.ok() ? std::move(traffic) : consumed;
+}
+
+}  // namespace
+
+Measurement DescribeWrites(const System& system, const Traffic& traffic, const Resources& before) {
+  const Resources used = system.UsedOnceIdle() - before;
+  const double replicated = static_cast<double>(traffic.bytes) * system.nodes();
+  Measurement result{{{"mb_per_s", "MB/s", Megabytes(traffic.bytes) / traffic.seconds},
+                      {"mb_per_cpu_s", "MB per CPU second", Megabytes(traffic.bytes) / used.cpu_seconds},
+                      {"p99_ms", "p99, ms", PercentileMs(traffic, 99)},
+                      {"longest_ms", "longest wait, ms", PercentileMs(traffic, 100)},
+                      {"written", "bytes written per byte", used.written_bytes / replicated}},
+                     traffic.timeline};
+  if (used.device_bytes > 0)
+    result.figures.push_back({"device", "the same at the device", used.device_bytes / replicated});
+  if (traffic.reconnects > 0)
+    result.note = absl::StrCat("the producers reconnected after ", traffic.reconnects, " errors");
+  return result;
+}
+
+absl::Status WarmUp(System& system, absl::Duration time, bool tls) {
+  struct Phase {
+    size_t batch_bytes;
+    size_t batches_per_request;
+    bool synced;
+  };
+  constexpr Phase kPhases[] = {
+      {kRecordBatchBytes, 1, false}, {4 << 10, 4, false}, {4 << 10, 1, true}, {64 << 10, 1, false}};
+  const auto plain = system.CreateTopic(kBusyPartitions);
+  if (!plain.ok()) return plain.status();
+  System syncing = system.WithTopicConfig("flush.messages", "1");
+  const auto synced = syncing.CreateTopic(kBusyPartitions);
+  if (!synced.ok()) return synced.status();
+  const auto encrypted = tls ? system.CreateTopic(kBusyPartitions, tls) : plain;
+  if (!encrypted.ok()) return encrypted.status();
+  for (const Phase& phase : kPhases) {
+    for (const Destination* topic : {&*plain, &*encrypted}) {
+      if (phase.synced) topic = &*synced;
+      const Load load{.batch_bytes = phase.batch_bytes,
+                      .batches_per_request = phase.batches_per_request,
+                      .time = time / 8,
+                      .bytes_max = 1'000'000'000};
+      const bool has_consumer = system.nodes() == 1 && !topic->tls && !phase.synced;
+      const auto traffic = has_consumer ? ProduceAndConsume(*topic, load) : Produce(*topic, load);
+      if (!traffic.ok()) return traffic.status();
+    }
+  }
+  if (absl::Status deleted = system.DeleteTopics(); !deleted.ok()) return deleted;
+  return syncing.DeleteTopics();
+}
+
+absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,
+                                            bool tls) {
+  // Many partitions would need tiny segments for retention, so their load ends when the disk's share is used.
+  const bool is_scattered = partitions > kBusyPartitions;
+  const auto topic = system.CreateTopic(partitions, tls, is_scattered ? 0 : extent.disk_bytes);
+  if (!topic.ok()) return topic.status();
+  const Load load{.batch_bytes = batch_bytes,
+                  .batches_per_request = is_scattered ? size_t{16} : size_t{1},
+                  .time = extent.time,
+                  .bytes_min = extent.bytes_min,
+                  .bytes_max = is_scattered && !system.is_floor() ? extent.disk_bytes / system.nodes() : UINT64_MAX};
+  const Resources before = system.UsedOnceIdle();
+  const double client_before = ProcessCpuSeconds(::getpid());
+  const auto traffic = Produce(*topic, load);
+  if (!traffic.ok()) return traffic.status();
+  const double client_cores = (ProcessCpuSeconds(::getpid()) - client_before) / traffic->seconds;
+  absl::FPrintF(stderr, "  %.0f MB in %.1f s; the client took %.2f cores\n", Megabytes(traffic->bytes),
+                traffic->seconds, client_cores);
+  Measurement result = DescribeWrites(system, *traffic, before);
+  if (traffic->bytes >= load.bytes_max) {
+    absl::StrAppendFormat(&result.note, "%s--gigabytes ended it after %.1f s", result.note.empty() ? "" : "; ",
+                          traffic->seconds);
+  }
+  return result;
+}
+
+absl::StatusOr<Measurement> OneRecordAtATime(System& system, const Extent& extent, bool tls) {
+  const auto topic = system.CreateTopic(1, tls);
+  if (!topic.ok()) return topic.status();
+  Load load{.batch_bytes = kRecordBatchBytes, .producers = 1, .in_flight = 1, .time = extent.time / 20};
+  if (const auto warm = Produce(*topic, load); !warm.ok()) return warm.status();
+  load.time = extent.time / 5;
+  const auto traffic = Produce(*topic, load);
+  if (!traffic.ok()) return traffic.status();
+  return Measurement{
+      {{"p50_ms", "p50, ms", PercentileMs(*traffic, 50)}, {"p99_ms", "p99, ms", PercentileMs(*traffic, 99)}}};
+}
+
+absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool cold) {
+  const auto backlog = system.CreateTopic(kBusyPartitions);
+  if (!backlog.ok()) return backlog.status();
+  const auto bytes = std::min(static_cast<uint64_t>(absl::ToDoubleSeconds(extent.time) * 200e6), extent.disk_bytes / 4);
+  if (const auto filled = Produce(*backlog, {.bytes_max = bytes}); !filled.ok()) return filled.status();
+  (void)system.UsedOnceIdle();
+  system.SyncFiles(/*evict=*/cold);
+
+  const auto live = system.CreateTopic(kBusyPartitions);
+  if (!live.ok()) return live.status();
+  Load steady{.batch_bytes = 4 << 10, .bytes_per_second = 4e6, .time = extent.time / 5};
+  const Resources at_start = system.UsedOnceIdle();
+  const auto alone = Produce(*live, steady);
+  if (!alone.ok()) return alone.status();
+  const Resources before = system.Used();
+
+  std::atomic<bool> has_caught_up = false;
+  const std::atomic<bool> is_complete = true;
+  absl::StatusOr<uint64_t> read;
+  double seconds = 0;
+  std::thread consumer([&] {
+    const int64_t began = MonotonicNanos();
+    read = Consume(*backlog, is_complete);
+    seconds = static_cast<double>(MonotonicNanos() - began) / 1e9;
+    has_caught_up = true;
+  });
+  steady.time = absl::Hours(1);
+  steady.stop = &has_caught_up;
+  const auto meanwhile = Produce(*live, steady);
+  consumer.join();
+  if (!read.ok()) return read.status();
+  if (!meanwhile.ok()) return meanwhile.status();
+  const Resources used = system.Used() - before;
+  return Measurement{
+      {{"mb_per_s", "MB/s", Megabytes(*read) / seconds},
+       {"mb_per_cpu_s", "MB per CPU second, the producer's included", Megabytes(*read) / used.cpu_seconds},
+       {"from_disk", "bytes from the disk per byte", used.read_bytes / static_cast<double>(*read)},
+       {"producer_cpu_percent", "the producer's share of that CPU, %",
+        100 * (before - at_start).cpu_seconds / alone->seconds * seconds / used.cpu_seconds},
+       {"alone_p99_ms", "the producer's p99 alone, ms", PercentileMs(*alone, 99)},
+       {"meanwhile_p99_ms", "its p99 meanwhile, ms", PercentileMs(*meanwhile, 99)}}};
+}
+
+absl::StatusOr<Measurement> EndToEnd(System& system, const Extent& extent, double bytes_per_second) {
+  const auto topic = system.CreateTopic(kBusyPartitions);
+  if (!topic.ok()) return topic.status();
+  std::map<std::pair<int, int64_t>, int64_t> scheduled, consumed;  // times by partition and offset
+  const Load load{.bytes_per_second = bytes_per_second,
+                  .time = extent.time,
+                  .bytes_max = extent.disk_bytes,
+                  .on_acknowledged = [&](int partition, int64_t offset, int64_t at) {
+                    scheduled[{partition, offset}] = at;
+                  }};
+  (void)system.UsedOnceIdle();
+  const int64_t began = MonotonicNanos();
+  const auto produced = ProduceAndConsume(*topic, load, [&](int partition, int64_t offset, int64_t at) {
+    consumed[{partition, offset}] = at;
+  });
+  if (!produced.ok()) return produced.status();
+  Traffic traffic;
+  for (const auto& [batch, at] : scheduled) {
+    const auto arrival = consumed.find(batch);
+    if (arrival == consumed.end()) return absl::DataLossError("the consumer didn't get an acknowledged batch");
+    traffic.Record(arrival->second - began, load.batch_bytes, arrival->second - at);
+  }
+  return Measurement{{{"mb_per_s", "MB/s", Megabytes(produced->bytes) / produced->seconds},
+                      {"p50_ms", "p50, ms", PercentileMs(traffic, 50)},
+                      {"p99_ms", "p99, ms", PercentileMs(traffic, 99)},
+                      {"longest_ms", "longest, ms", PercentileMs(traffic, 100)}},
+                     traffic.timeline};
+}
+
+}  // namespace quorate::bench

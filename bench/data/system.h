@@ -1,0 +1,78 @@
+// A running system that rows measure: quorate, Kafka or the floor, with its topics and the resources that it uses.
+//
+// Not thread-safe. Its processes and files end with the last copy.
+#ifndef QUORATE_BENCH_DATA_SYSTEM_H_
+#define QUORATE_BENCH_DATA_SYSTEM_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "data/broker.h"
+#include "data/load.h"
+
+namespace quorate::bench {
+
+// Totals since the processes started.
+struct Resources {
+  double cpu_seconds = 0;    // without the compiler threads of a Java virtual machine
+  double written_bytes = 0;  // as the kernel charges them to the processes
+  double read_bytes = 0;     // from the disk
+  // Of the whole machine: bytes that the device wrote, and dirty pages that it will write. 0 if there is no such
+  // device.
+  double device_bytes = 0;
+
+  Resources operator-(const Resources& before) const;
+};
+
+// In steps of a nanosecond.
+double ProcessCpuSeconds(pid_t pid);
+
+absl::StatusOr<std::unique_ptr<Brokers>> StartBrokers(BrokerOptions options);
+
+// The topic's partitions are open, and have a record each.
+absl::Status CreateOpenTopic(Brokers& brokers, const std::string& name, int partitions,
+                             const std::map<std::string, std::string>& configs = {});
+
+class System {
+ public:
+  static absl::StatusOr<System> Start(BrokerOptions options);
+  static absl::StatusOr<System> StartFloor(const std::string& folder, int nodes);
+  // The same processes, whose new topics get this setting.
+  [[nodiscard]] System WithTopicConfig(const std::string& key, const std::string& value) const;
+
+  [[nodiscard]] int nodes() const { return static_cast<int>(pids_.size()); }
+  [[nodiscard]] bool is_floor() const { return brokers_ == nullptr; }
+
+  // Each node has a replica. Retention keeps all replicas together below `disk_bytes`, unless that is 0.
+  absl::StatusOr<Destination> CreateTopic(int partitions, bool tls = false, uint64_t disk_bytes = 0);
+  // Returns when their files are gone and the system is idle.
+  absl::Status DeleteTopics();
+
+  [[nodiscard]] Resources Used() const;
+  // Waits until the background work has ended.
+  [[nodiscard]] Resources UsedOnceIdle() const;
+  // Of the largest node.
+  [[nodiscard]] double ResidentMib() const;
+  // Syncs the system's files, and with `evict` drops them from the page cache.
+  void SyncFiles(bool evict) const;
+
+ private:
+  [[nodiscard]] std::vector<std::string> Files() const;
+
+  std::string folder_;
+  std::shared_ptr<Brokers> brokers_;
+  std::vector<std::shared_ptr<testing::Process>> floors_;
+  std::vector<pid_t> pids_;
+  std::vector<int> ports_;
+  std::map<std::string, std::string> topic_configs_;
+  std::vector<std::string> topics_;
+};
+
+}  // namespace quorate::bench
+
+#endif  // QUORATE_BENCH_DATA_SYSTEM_H_
