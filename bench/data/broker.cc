@@ -60,10 +60,10 @@ BrokerOptions Kafka(const std::string& libraries, const std::string& folder, int
   if (durable) absl::StrAppend(&more, "log.flush.interval.messages=1\n");
   return {.name = "kafka",
           .storage = With(java, {"-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool"}),
-          // The options of kafka-server-start.sh.
-          .server =
-              With(java, {"-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-                          "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "kafka.Kafka"}),
+          // The options of kafka-server-start.sh, and compiler threads that stay, so that their time can be read.
+          .server = With(java, {"-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+                                "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
+                                "-XX:-UseDynamicNumberOfCompilerThreads", "kafka.Kafka"}),
           .folder = folder,
           .more = more,
           .nodes = nodes};

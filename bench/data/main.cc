@@ -108,6 +108,9 @@ class Testbed {
       if (status.ok() && has_codecs_ && nodes == 1) status = LibrdkafkaWrites(*system, {time / 10}, codec).status();
     }
     status.Update(system->DeleteTopics());
+    const Resources used = system->Used();
+    absl::FPrintF(stderr, "  it has worked for %.0f and compiled for %.0f CPU seconds\n", used.cpu_seconds,
+                  used.compiler_seconds);
     return status.ok() ? system : status;
   }
 
@@ -133,7 +136,8 @@ Row LoadRow(const std::string& name, const std::string& title, int nodes, const 
             if (!system.ok()) return system.status();
             absl::StatusOr<Measurement> result = measure(*system, testbed.ExtentFor(system_name));
             const absl::Status deleted = system->DeleteTopics();
-            return deleted.ok() || !result.ok() ? result : deleted;
+            if (result.ok() && !deleted.ok()) result->notes.push_back(deleted.ToString());
+            return result;
           }};
 }
 
@@ -263,7 +267,10 @@ class Report {
       if (!values_.contains(line)) lines_.push_back(line);
       values_[line][system] = figure.value;
     }
-    if (!measurement.note.empty()) results_.notes.push_back(absl::StrCat(row, ", ", system, ": ", measurement.note));
+    for (const std::string& note : measurement.notes) {
+      absl::FPrintF(stderr, "  %s\n", note);
+      results_.notes.push_back(absl::StrCat(row, ", ", system, ": ", note));
+    }
     if (measurement.timeline.size() < 2) return;
     Chart::Line rate{system, {}}, wait{system, {}};
     for (size_t i = 0; i < measurement.timeline.size(); ++i) {
@@ -360,19 +367,16 @@ int Run(const Flags& flags, const std::vector<Row>& rows, Results* results) {
       absl::FPrintF(stderr, "[%d s] %s, %s\n", (MonotonicNanos() - began) / 1'000'000'000, row.name, system);
       const absl::StatusOr<Measurement> measurement = row.measure(testbed, system);
       report.Add(row.name, row.title, system,
-                 measurement.value_or(Measurement{.note = measurement.status().ToString()}));
-      if (measurement.ok()) continue;
-      ++failed;
-      absl::FPrintF(stderr, "  error: %s\n", measurement.status().message());
+                 measurement.value_or(Measurement{.notes = {measurement.status().ToString()}}));
+      if (!measurement.ok()) ++failed;
     }
     if (i + 1 < rows.size() && rows[i + 1].nodes == row.nodes) continue;
     for (const auto& [name, system] : testbed.running()) {
       if (!system.ok()) continue;
-      report.Add(
-          row.nodes == 1 ? "memory" : "three.memory",
-          row.nodes == 1 ? "after these rows" : "three nodes, after these rows", name,
-          {{{"resident_mib", "resident memory of " + std::string(row.nodes == 1 ? "the" : "the largest") + " node, MiB",
-             system->ResidentMib()}}});
+      absl::FPrintF(stderr, "memory, %s\n", name);
+      report.Add(row.nodes == 1 ? "memory" : "three.memory",
+                 row.nodes == 1 ? "after these rows" : "three nodes, after these rows", name,
+                 {{{"resident_mib", "resident memory of a node, MiB", system->ResidentMib()}}});
     }
     testbed.StopAll();
   }

@@ -24,7 +24,7 @@ struct Figure {
 struct Measurement {
   std::vector<Figure> figures = {};
   std::vector<Interval> timeline = {};
-  std::string note = {};
+  std::vector<std::string> notes = {};
 };
 
 struct Extent {
@@ -44,7 +44,7 @@ absl::Status WarmUp(System& system, absl::Duration time, bool tls);
 absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,
                                             bool tls);
 absl::StatusOr<Measurement> OneRecordAtATime(System& system, const Extent& extent, bool tls);
-// A consumer reads a topic once, beside a steady producer of another.
+// A consumer reads one backlog alone, and a second one beside a steady producer.
 absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool cold);
 // From the scheduled time of a batch of 64 KiB until a consumer has it.
 absl::StatusOr<Measurement> EndToEnd(System& system, const Extent& extent, double bytes_per_second);

@@ -130,7 +130,7 @@ absl::StatusOr<Measurement> CompareVariants(const BrokerOptions& plain, const st
     if (absl::Status ran = RunRound(plain, variants, costs); !ran.ok()) return ran;
   }
   Measurement result;
-  if (rounds < 6) result.note = "a confidence of 95 % needs at least 6 seconds";
+  if (rounds < 6) result.notes = {"a confidence of 95 % needs at least 6 seconds"};
   for (size_t i = 0; i < variants.size(); ++i) {
     result.figures.push_back({variants[i].key + "_us", "CPU per request with " + variants[i].label + ", us",
                               Percentile(Sorted(costs[i]), 50)});

@@ -53,6 +53,13 @@ void OnDelivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
                             rd_kafka_message_latency(message) * 1000);
 }
 
+// Bytes written per byte would show only the codec's ratio.
+Measurement DescribeCompressedWrites(const System& system, const Traffic& traffic, const Resources& before) {
+  Measurement result = DescribeWrites(system, traffic, before);
+  std::erase_if(result.figures, [](const Figure& figure) { return figure.key == "written" || figure.key == "device"; });
+  return result;
+}
+
 }  // namespace
 
 absl::StatusOr<Measurement> LibrdkafkaWrites(System& system, const Extent& extent, const std::string& codec) {
@@ -62,6 +69,7 @@ absl::StatusOr<Measurement> LibrdkafkaWrites(System& system, const Extent& exten
   auto settings = kProducerSettings;
   settings.insert(settings.end(), {{"bootstrap.servers", absl::StrCat("localhost:", destination->ports[0])},
                                    {"broker.address.family", "v4"},
+                                   {"log_level", "3"},
                                    {"compression.type", codec},
                                    {"queue.buffering.max.kbytes", "32768"}});  // as Java's buffer.memory
   Deliveries deliveries;
@@ -106,7 +114,7 @@ absl::StatusOr<Measurement> LibrdkafkaWrites(System& system, const Extent& exten
   }
   if (absl::Status flushed = flush(); !flushed.ok()) return flushed;
   deliveries.traffic.seconds = static_cast<double>(MonotonicNanos() - deliveries.began) / 1e9;
-  return DescribeWrites(system, deliveries.traffic, before);
+  return DescribeCompressedWrites(system, deliveries.traffic, before);
 }
 
 absl::StatusOr<Measurement> PerfTestWrites(System& system, const Extent& extent, const std::string& codec,
@@ -149,7 +157,7 @@ absl::StatusOr<Measurement> PerfTestWrites(System& system, const Extent& extent,
                   &per_second, &longest_ms, &p99_ms) != 3) {
     return absl::InternalError(absl::StrCat("producer-perf-test failed:\n", output.text.substr(0, 4000)));
   }
-  Measurement result = DescribeWrites(
+  Measurement result = DescribeCompressedWrites(
       system, {.bytes = count * kJsonRecordBytes, .seconds = static_cast<double>(count) / per_second}, before);
   for (Figure& figure : result.figures) {
     if (figure.key == "p99_ms") figure.value = p99_ms;

@@ -45,8 +45,13 @@ Measurement DescribeWrites(const System& system, const Traffic& traffic, const R
                      traffic.timeline};
   if (used.device_bytes > 0)
     result.figures.push_back({"device", "the same at the device", used.device_bytes / replicated});
-  if (traffic.reconnects > 0)
-    result.note = absl::StrCat("the producers reconnected after ", traffic.reconnects, " errors");
+  if (traffic.reconnects > 0) {
+    result.notes.push_back(absl::StrCat("the producers reconnected after ", traffic.reconnects, " errors"));
+  }
+  if (used.compiler_seconds > used.cpu_seconds / 4) {
+    result.notes.push_back(absl::StrFormat("Java compiled for %.1f s beside %.1f s of work; raise --warm-up",
+                                           used.compiler_seconds, used.cpu_seconds));
+  }
   return result;
 }
 
@@ -101,8 +106,7 @@ absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent
                 traffic->seconds, client_cores);
   Measurement result = DescribeWrites(system, *traffic, before);
   if (traffic->bytes >= load.bytes_max) {
-    absl::StrAppendFormat(&result.note, "%s--gigabytes ended it after %.1f s", result.note.empty() ? "" : "; ",
-                          traffic->seconds);
+    result.notes.push_back(absl::StrFormat("--gigabytes ended it after %.1f s", traffic->seconds));
   }
   return result;
 }
@@ -120,29 +124,38 @@ absl::StatusOr<Measurement> OneRecordAtATime(System& system, const Extent& exten
 }
 
 absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool cold) {
-  const auto backlog = system.CreateTopic(kBusyPartitions);
-  if (!backlog.ok()) return backlog.status();
-  const auto bytes = std::min(static_cast<uint64_t>(absl::ToDoubleSeconds(extent.time) * 200e6), extent.disk_bytes / 4);
-  if (const auto filled = Produce(*backlog, {.bytes_max = bytes}); !filled.ok()) return filled.status();
+  // Each read has its own topic, because a broker may remember that it has verified a range.
+  const auto bytes = std::min(static_cast<uint64_t>(absl::ToDoubleSeconds(extent.time) * 100e6), extent.disk_bytes / 4);
+  Destination backlogs[2];
+  for (Destination& backlog : backlogs) {
+    const auto topic = system.CreateTopic(kBusyPartitions);
+    if (!topic.ok()) return topic.status();
+    if (const auto filled = Produce(*topic, {.bytes_max = bytes}); !filled.ok()) return filled.status();
+    backlog = *topic;
+  }
   (void)system.UsedOnceIdle();
   system.SyncFiles(/*evict=*/cold);
+
+  const std::atomic<bool> is_complete = true;
+  const Resources before = system.Used();
+  const int64_t began = MonotonicNanos();
+  absl::StatusOr<uint64_t> read = Consume(backlogs[0], is_complete);
+  if (!read.ok()) return read.status();
+  const double seconds = static_cast<double>(MonotonicNanos() - began) / 1e9;
+  const Resources used = system.Used() - before;
+  Measurement result{{{"mb_per_s", "MB/s", Megabytes(*read) / seconds},
+                      {"mb_per_cpu_s", "MB per CPU second", Megabytes(*read) / used.cpu_seconds},
+                      {"from_disk", "bytes from the disk per byte", used.read_bytes / static_cast<double>(*read)}}};
 
   const auto live = system.CreateTopic(kBusyPartitions);
   if (!live.ok()) return live.status();
   Load steady{.batch_bytes = 4 << 10, .bytes_per_second = 4e6, .time = extent.time / 5};
-  const Resources at_start = system.UsedOnceIdle();
+  (void)system.UsedOnceIdle();
   const auto alone = Produce(*live, steady);
   if (!alone.ok()) return alone.status();
-  const Resources before = system.Used();
-
   std::atomic<bool> has_caught_up = false;
-  const std::atomic<bool> is_complete = true;
-  absl::StatusOr<uint64_t> read;
-  double seconds = 0;
   std::thread consumer([&] {
-    const int64_t began = MonotonicNanos();
-    read = Consume(*backlog, is_complete);
-    seconds = static_cast<double>(MonotonicNanos() - began) / 1e9;
+    read = Consume(backlogs[1], is_complete);
     has_caught_up = true;
   });
   steady.time = absl::Hours(1);
@@ -151,15 +164,9 @@ absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool c
   consumer.join();
   if (!read.ok()) return read.status();
   if (!meanwhile.ok()) return meanwhile.status();
-  const Resources used = system.Used() - before;
-  return Measurement{
-      {{"mb_per_s", "MB/s", Megabytes(*read) / seconds},
-       {"mb_per_cpu_s", "MB per CPU second, the producer's included", Megabytes(*read) / used.cpu_seconds},
-       {"from_disk", "bytes from the disk per byte", used.read_bytes / static_cast<double>(*read)},
-       {"producer_cpu_percent", "the producer's share of that CPU, %",
-        100 * (before - at_start).cpu_seconds / alone->seconds * seconds / used.cpu_seconds},
-       {"alone_p99_ms", "the producer's p99 alone, ms", PercentileMs(*alone, 99)},
-       {"meanwhile_p99_ms", "its p99 meanwhile, ms", PercentileMs(*meanwhile, 99)}}};
+  result.figures.push_back({"alone_p99_ms", "a producer's p99 alone, ms", PercentileMs(*alone, 99)});
+  result.figures.push_back({"meanwhile_p99_ms", "its p99 meanwhile, ms", PercentileMs(*meanwhile, 99)});
+  return result;
 }
 
 absl::StatusOr<Measurement> EndToEnd(System& system, const Extent& extent, double bytes_per_second) {

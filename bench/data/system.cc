@@ -67,8 +67,8 @@ double DeviceBytes(const std::string& folder) {
 }  // namespace
 
 Resources Resources::operator-(const Resources& before) const {
-  return {cpu_seconds - before.cpu_seconds, written_bytes - before.written_bytes, read_bytes - before.read_bytes,
-          device_bytes - before.device_bytes};
+  return {cpu_seconds - before.cpu_seconds, compiler_seconds - before.compiler_seconds,
+          written_bytes - before.written_bytes, read_bytes - before.read_bytes, device_bytes - before.device_bytes};
 }
 
 double ProcessCpuSeconds(pid_t pid) {
@@ -186,7 +186,9 @@ Resources System::Used() const {
   Resources used{.device_bytes = DeviceBytes(folder_)};
   for (const pid_t pid : pids_) {
     const std::string io = absl::StrCat("/proc/", pid, "/io");
-    used.cpu_seconds += ProcessCpuSeconds(pid) - CompilerCpuSeconds(pid);
+    const double compiling = CompilerCpuSeconds(pid);
+    used.compiler_seconds += compiling;
+    used.cpu_seconds += ProcessCpuSeconds(pid) - compiling;
     used.written_bytes += KernelNumber(io, "\nwrite_bytes:");
     used.read_bytes += KernelNumber(io, "\nread_bytes:");
   }

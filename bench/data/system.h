@@ -19,9 +19,10 @@ namespace quorate::bench {
 
 // Totals since the processes started.
 struct Resources {
-  double cpu_seconds = 0;    // without the compiler threads of a Java virtual machine
-  double written_bytes = 0;  // as the kernel charges them to the processes
-  double read_bytes = 0;     // from the disk
+  double cpu_seconds = 0;       // without the following
+  double compiler_seconds = 0;  // CPU time of the compiler threads of a Java virtual machine
+  double written_bytes = 0;     // as the kernel charges them to the processes
+  double read_bytes = 0;        // from the disk
   // Of the whole machine: bytes that the device wrote, and dirty pages that it will write. 0 if there is no such
   // device.
   double device_bytes = 0;
