@@ -52,7 +52,7 @@ struct Flags {
   Names systems = kAllSystems;
   Names settings;
   double seconds = 0;
-  double warm_up = 20;
+  double warm_up = 120;
   uint64_t gigabytes = 16;
   uint64_t megabytes = 1000;
   bool quick = false;
@@ -101,16 +101,15 @@ class Testbed {
     options.tls = has_tls_ && nodes == 1;
     absl::StatusOr<System> system = System::Start(options);
     if (!system.ok() || name != kKafka || flags_.warm_up == 0) return system;
-    const absl::Duration time = absl::Seconds(flags_.warm_up) * (nodes + 1) / 2;
-    absl::FPrintF(stderr, "  Kafka warms up for %s\n", absl::FormatDuration(time));
-    absl::Status status = WarmUp(*system, time, options.tls);
+    const absl::Duration time = absl::Seconds(flags_.warm_up);
+    absl::FPrintF(stderr, "  Kafka warms up for at most about %s\n", absl::FormatDuration(time));
+    absl::Status status;
     for (const char* codec : {"lz4", "zstd"}) {
-      if (status.ok() && has_codecs_ && nodes == 1) status = LibrdkafkaWrites(*system, {time / 10}, codec).status();
+      if (!status.ok() || !has_codecs_ || nodes > 1) break;
+      status = LibrdkafkaWrites(*system, {std::min(time / 8, absl::Seconds(3))}, codec).status();
     }
+    if (status.ok()) status = WarmUp(*system, time, options.tls);
     status.Update(system->DeleteTopics());
-    const Resources used = system->Used();
-    absl::FPrintF(stderr, "  it has worked for %.0f and compiled for %.0f CPU seconds\n", used.cpu_seconds,
-                  used.compiler_seconds);
     return status.ok() ? system : status;
   }
 
@@ -404,7 +403,7 @@ int Main(int argc, char** argv) {
       .Add("--seconds", &flags.seconds,
            "of a sustained row; others take a part. By default 30, and longer until quorate has taken 4 GiB")
       .Range(0.1, 86'400.0);
-  parser.Add("--warm-up", &flags.warm_up, "seconds of load that one Kafka node gets first; three get twice as many")
+  parser.Add("--warm-up", &flags.warm_up, "seconds after which Kafka is measured, even if Java still compiles")
       .Range(0.0, 3600.0);
   parser.Add("--set", &flags.settings, "KEY=VALUE for quorate's configuration");
   parser.Add("--gigabytes", &flags.gigabytes, "the disk space of a row's topics; journals take 1 GiB each beside it")

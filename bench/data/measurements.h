@@ -38,8 +38,8 @@ struct Extent {
 // The figures of a load that has just ended. The first is its MB/s.
 Measurement DescribeWrites(const System& system, const Traffic& traffic, const Resources& before);
 
-// Small and large batches, synced or not, with a consumer: the paths that Kafka's virtual machine must compile.
-absl::Status WarmUp(System& system, absl::Duration time, bool tls);
+// Runs the paths of the rows until Java has compiled them, or until the round in which `time_max` passes.
+absl::Status WarmUp(System& system, absl::Duration time_max, bool tls);
 
 absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,
                                             bool tls);

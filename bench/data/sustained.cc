@@ -8,12 +8,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/time/clock.h"
 #include "data/measurements.h"
 
 namespace quorate::bench {
 namespace {
 
 constexpr size_t kRecordBatchBytes = 180;  // one record of about 100 bytes
+// Java counts as warm when its compilers take less than this share of the time of its other threads.
+constexpr double kWarmCompilerShare = 0.2;
 
 double Megabytes(uint64_t bytes) { return static_cast<double>(bytes) / 1e6; }
 double PercentileMs(const Traffic& traffic, double p) {
@@ -32,6 +35,35 @@ absl::StatusOr<Traffic> ProduceAndConsume(const Destination& topic, const Load& 
   return consumed.ok() ? std::move(traffic) : consumed;
 }
 
+// Java discards compiled code when a branch is first taken, so each round also creates topics, rolls segments and
+// deletes.
+absl::Status WarmUpRound(System& system, absl::Duration step, bool tls) {
+  struct Phase {
+    bool synced;
+    bool tls;
+    bool has_consumer;
+  };
+  for (const Phase& phase :
+       {Phase{true, false, false}, Phase{false, tls, false}, Phase{false, false, system.nodes() == 1}}) {
+    System configured = system.WithTopicConfig("segment.bytes", "4194304");
+    if (phase.synced) configured = configured.WithTopicConfig("flush.messages", "1");
+    const auto topic = configured.CreateTopic(kBusyPartitions, phase.tls);
+    if (!topic.ok()) return topic.status();
+    for (const size_t batch_bytes : {kRecordBatchBytes, size_t{4} << 10, size_t{64} << 10}) {
+      // Two producers leave time to the compilers.
+      const Load load{.batch_bytes = batch_bytes,
+                      .batches_per_request = batch_bytes == 4 << 10 ? size_t{4} : size_t{1},
+                      .producers = 2,
+                      .time = phase.synced ? step / 2 : step,
+                      .bytes_max = 500'000'000};
+      const auto traffic = phase.has_consumer ? ProduceAndConsume(*topic, load) : Produce(*topic, load);
+      if (!traffic.ok()) return traffic.status();
+    }
+    if (absl::Status deleted = configured.DeleteTopics(/*wait=*/false); !deleted.ok()) return deleted;
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 Measurement DescribeWrites(const System& system, const Traffic& traffic, const Resources& before) {
@@ -48,42 +80,25 @@ Measurement DescribeWrites(const System& system, const Traffic& traffic, const R
   if (traffic.reconnects > 0) {
     result.notes.push_back(absl::StrCat("the producers reconnected after ", traffic.reconnects, " errors"));
   }
-  if (used.compiler_seconds > used.cpu_seconds / 4) {
+  if (used.compiler_seconds > kWarmCompilerShare * used.cpu_seconds) {
     result.notes.push_back(absl::StrFormat("Java compiled for %.1f s beside %.1f s of work; raise --warm-up",
                                            used.compiler_seconds, used.cpu_seconds));
   }
   return result;
 }
 
-absl::Status WarmUp(System& system, absl::Duration time, bool tls) {
-  struct Phase {
-    size_t batch_bytes;
-    size_t batches_per_request;
-    bool synced;
-  };
-  constexpr Phase kPhases[] = {
-      {kRecordBatchBytes, 1, false}, {4 << 10, 4, false}, {4 << 10, 1, true}, {64 << 10, 1, false}};
-  const auto plain = system.CreateTopic(kBusyPartitions);
-  if (!plain.ok()) return plain.status();
-  System syncing = system.WithTopicConfig("flush.messages", "1");
-  const auto synced = syncing.CreateTopic(kBusyPartitions);
-  if (!synced.ok()) return synced.status();
-  const auto encrypted = tls ? system.CreateTopic(kBusyPartitions, tls) : plain;
-  if (!encrypted.ok()) return encrypted.status();
-  for (const Phase& phase : kPhases) {
-    for (const Destination* topic : {&*plain, &*encrypted}) {
-      if (phase.synced) topic = &*synced;
-      const Load load{.batch_bytes = phase.batch_bytes,
-                      .batches_per_request = phase.batches_per_request,
-                      .time = time / 8,
-                      .bytes_max = 1'000'000'000};
-      const bool has_consumer = system.nodes() == 1 && !topic->tls && !phase.synced;
-      const auto traffic = has_consumer ? ProduceAndConsume(*topic, load) : Produce(*topic, load);
-      if (!traffic.ok()) return traffic.status();
-    }
+absl::Status WarmUp(System& system, absl::Duration time_max, bool tls) {
+  const absl::Time deadline = absl::Now() + time_max;
+  Resources before = system.Used();
+  while (absl::Now() < deadline) {
+    if (absl::Status ran = WarmUpRound(system, std::min(time_max / 8, absl::Seconds(1)), tls); !ran.ok()) return ran;
+    const Resources now = system.Used();
+    const Resources round = now - std::exchange(before, now);
+    absl::FPrintF(stderr, "  Java compiled for %.1f s beside %.1f s of work\n", round.compiler_seconds,
+                  round.cpu_seconds);
+    if (round.compiler_seconds < kWarmCompilerShare * round.cpu_seconds) break;
   }
-  if (absl::Status deleted = system.DeleteTopics(); !deleted.ok()) return deleted;
-  return syncing.DeleteTopics();
+  return absl::OkStatus();
 }
 
 absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,

@@ -160,12 +160,12 @@ absl::StatusOr<Destination> System::CreateTopic(int partitions, bool tls, uint64
   return topic;
 }
 
-absl::Status System::DeleteTopics() {
+absl::Status System::DeleteTopics(bool wait) {
   if (topics_.empty()) return absl::OkStatus();
   const std::vector<std::string> topics = std::exchange(topics_, {});
   absl::Status status;
   for (const std::string& topic : topics) status.Update(brokers_->DeleteTopic(topic));
-  if (!status.ok()) return status;
+  if (!status.ok() || !wait) return status;
   const absl::Time deadline = absl::Now() + kWaitMax;
   const auto is_left = [&](const std::string& path) {
     return std::ranges::any_of(topics, [&](const std::string& topic) { return absl::StrContains(path, topic + "-"); });

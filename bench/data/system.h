@@ -51,8 +51,8 @@ class System {
 
   // Each node has a replica. Retention keeps all replicas together below `disk_bytes`, unless that is 0.
   absl::StatusOr<Destination> CreateTopic(int partitions, bool tls = false, uint64_t disk_bytes = 0);
-  // Returns when their files are gone and the system is idle.
-  absl::Status DeleteTopics();
+  // With `wait`, returns when their files are gone and the system is idle.
+  absl::Status DeleteTopics(bool wait = true);
 
   [[nodiscard]] Resources Used() const;
   // Waits until the background work has ended.
