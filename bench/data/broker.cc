@@ -24,7 +24,7 @@
 namespace quorate::bench {
 namespace {
 
-constexpr absl::Duration kStartPatience = absl::Seconds(60);
+constexpr absl::Duration kStartPatience = absl::Minutes(4);  // three nodes of Kafka on two busy cores need minutes
 constexpr int16_t kTopicMetadataVersion = 9;
 constexpr int16_t kCreateTopicsVersion = 5;
 constexpr int16_t kDeleteTopicsVersion = 5;
