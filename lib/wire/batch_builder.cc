@@ -1,6 +1,7 @@
 #include "wire/batch_builder.h"
 
 #include <algorithm>
+#include <bit>
 #include <string>
 
 #include "base/invariant.h"
@@ -8,6 +9,19 @@
 #include "wire/compression.h"
 
 namespace quorate::wire {
+namespace {
+
+int64_t ZigZagBytes(int64_t value) {
+  const uint64_t encoded = (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
+  return static_cast<int64_t>((std::bit_width(encoded | 1) + 6) / 7);
+}
+
+int64_t NullableBytes(const std::optional<absl::string_view>& bytes) {
+  const int64_t length = bytes.has_value() ? static_cast<int64_t>(bytes->size()) : 0;
+  return ZigZagBytes(length) + length;  // null takes one byte, as an empty value does
+}
+
+}  // namespace
 
 BatchBuilder::BatchBuilder(const Options& options) {
   header_.base_offset = options.base_offset;
@@ -20,30 +34,33 @@ BatchBuilder::BatchBuilder(const Options& options) {
   header_.base_sequence = options.base_sequence;
 }
 
-void BatchBuilder::Add(const NewRecord& record) {
+[[gnu::flatten]] void BatchBuilder::Add(const NewRecord& record) {
   if (header_.records_count == 0) header_.base_timestamp = record.timestamp;
   header_.max_timestamp = std::max(header_.max_timestamp, record.timestamp);
-  Writer body;
-  body.Int<int8_t>(0);
-  body.ZigZag(record.timestamp - header_.base_timestamp);
-  body.ZigZag(header_.records_count);
-  WriteNullable(record.key, &body);
-  WriteNullable(record.value, &body);
-  body.ZigZag(static_cast<int64_t>(record.headers.size()));
+  const int64_t timestamp_delta = record.timestamp - header_.base_timestamp;
+  const auto headers = static_cast<int64_t>(record.headers.size());
+  int64_t length = 1 + ZigZagBytes(timestamp_delta) + ZigZagBytes(header_.records_count) + NullableBytes(record.key) +
+                   NullableBytes(record.value) + ZigZagBytes(headers);
+  for (const auto& [key, value] : record.headers) length += NullableBytes(key) + NullableBytes(value);
+  records_.ZigZag(length);
+  records_.Int<int8_t>(0);
+  records_.ZigZag(timestamp_delta);
+  records_.ZigZag(header_.records_count);
+  WriteNullable(record.key, &records_);
+  WriteNullable(record.value, &records_);
+  records_.ZigZag(headers);
   for (const auto& [key, value] : record.headers) {
-    WriteNullable(key, &body);
-    WriteNullable(value, &body);
+    WriteNullable(key, &records_);
+    WriteNullable(value, &records_);
   }
-  records_.ZigZag(static_cast<int64_t>(body.size()));
-  records_.Bytes(body.own());
   ++header_.records_count;
   ++header_.last_offset_delta;
 }
 
 std::string BatchBuilder::Build() {
   const auto compression = static_cast<Compression>(header_.codec());
-  const std::string records =
-      compression == Compression::kNone ? std::string(records_.own()) : Compress(compression, records_.own());
+  const std::string compressed = compression == Compression::kNone ? "" : Compress(compression, records_.own());
+  const absl::string_view records = compression == Compression::kNone ? records_.own() : compressed;
   QUORATE_INVARIANT(header_.records_count > 0 && header_.last_offset_delta == header_.records_count - 1,
                     "records=", header_.records_count, " last_delta=", header_.last_offset_delta);
   QUORATE_INVARIANT(records.size() <= INT32_MAX - kBatchHeaderBytes, "bytes=", records.size());
@@ -51,7 +68,8 @@ std::string BatchBuilder::Build() {
   header_.crc = CrcOf(header_, records);
   std::string batch(kBatchHeaderBytes, '\0');
   WriteBatchHeader(header_, batch.data());
-  return batch + records;
+  batch.append(records.data(), records.size());
+  return batch;
 }
 
 std::string EmptyBatch(int64_t offset, int32_t leader_epoch) {

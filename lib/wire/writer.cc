@@ -9,11 +9,14 @@ namespace {
 constexpr size_t kCopiedBytesMax = 512;
 // Extra capacity that a writer reserves. Most responses fit into it, and so need one allocation.
 constexpr size_t kSpareBytes = 128;
+constexpr size_t kSpareBytesMax = 4096;  // of a writer that already holds much, such as a batch
 
 }  // namespace
 
 // Small steps are cheap, because std::string grows its capacity geometrically.
-[[gnu::noinline]] void Writer::Grow(size_t bytes) { own_.resize(used_ + bytes + kSpareBytes); }
+[[gnu::noinline]] void Writer::Grow(size_t bytes) {
+  own_.resize(used_ + bytes + std::clamp(used_ / 8, kSpareBytes, kSpareBytesMax));
+}
 
 void Writer::ZigZag(int64_t value) { Varint((static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63)); }
 
