@@ -44,7 +44,7 @@ step() {
 use_conda() {
   local prefix=$top/conda
   [[ -d $prefix ]] || step "creating a conda environment" micromamba create -y -p "$prefix" -c conda-forge \
-    --override-channels gxx_linux-64 pkg-config libabseil libprotobuf libgrpc isa-l zlib snappy lz4-c zstd re2 asio cpp-httplib prometheus-cpp
+    --override-channels gxx_linux-64 pkg-config libabseil libprotobuf libgrpc isa-l zlib snappy lz4-c zstd re2 openssl asio cpp-httplib prometheus-cpp
   # Activating the environment would set these, so that its libraries are found when linking and when running.
   export LDFLAGS="-Wl,-rpath,$prefix/lib -Wl,-rpath-link,$prefix/lib"
   common+=("-DCMAKE_CXX_COMPILER=$prefix/bin/x86_64-conda-linux-gnu-g++" "-DCMAKE_PREFIX_PATH=$prefix;$work/prefix"
