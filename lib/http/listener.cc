@@ -1,7 +1,6 @@
 #include "http/listener.h"
 
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -67,9 +66,10 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(ListenerOptions option
   const absl::StatusOr<uint16_t> port = net::LocalPort(*socket);
   if (!port.ok()) return port.status();
   listener->port_ = *port;
-  listener->wake_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (listener->wake_ < 0) {
-    return MakeError(Reason::kOverloaded, Outcome::kNotApplied, absl::StrCat("eventfd: ", std::strerror(errno)));
+  listener->wakeup_ = platform::OpenWakeup();
+  if (!listener->wakeup_.has_value()) {
+    return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                     absl::StrCat("no descriptor is left: ", std::strerror(errno)));
   }
   listener->worker_ = executors->MakeSerial("quorate-scrape");
   absl::StatusOr<std::thread> thread = TryStartThread("quorate-http", [raw = listener.get()] { raw->Run(); });
@@ -86,11 +86,11 @@ Listener::~Listener() {
   }
   worker_.reset();
   for (const std::shared_ptr<Connection>& connection : connections_) ::close(connection->fd);
-  if (wake_ >= 0) ::close(wake_);
+  if (wakeup_.has_value()) platform::CloseWakeup(*wakeup_);
   ::close(socket_);
 }
 
-void Listener::Wake() const { ::eventfd_write(wake_, 1); }
+void Listener::Wake() const { platform::Wake(*wakeup_); }
 
 void Listener::Run() {
   using State = Connection::State;
@@ -99,7 +99,7 @@ void Listener::Run() {
     const Instant now = net::MonotonicNow();
     const bool accepts = now >= accept_again_;
     Instant next = accepts ? now + absl::Hours(1) : accept_again_;
-    fds = {{wake_, POLLIN, 0}, {accepts ? socket_ : -1, POLLIN, 0}};
+    fds = {{wakeup_->read, POLLIN, 0}, {accepts ? socket_ : -1, POLLIN, 0}};
     for (const std::shared_ptr<Connection>& connection : connections_) {
       const State state = connection->state.load(std::memory_order_acquire);
       const bool writes = state == State::kWriting || connection->handshake == net::TlsSession::Step::kWantsWrite;
@@ -108,7 +108,7 @@ void Listener::Run() {
       next = std::min(next, connection->deadline);
     }
     ::poll(fds.data(), fds.size(), static_cast<int>(std::max<int64_t>(absl::ToInt64Milliseconds(next - now), 0) + 1));
-    if (eventfd_t count = 0; fds[0].revents != 0) ::eventfd_read(wake_, &count);
+    if (fds[0].revents != 0) platform::ClearWakeup(*wakeup_);
     auto polled = fds.begin() + 2;
     for (auto at = connections_.begin(); at != connections_.end(); ++polled) {
       bool stays = net::MonotonicNow() < (*at)->deadline;

@@ -13,11 +13,13 @@
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/platform.h"
 #include "http/protocol.h"
 #include "net/log_throttle.h"
 #include "quorate/environment.h"
@@ -68,7 +70,7 @@ class Listener {
   const ListenerOptions options_;
   const Responder respond_;
   const int socket_;
-  int wake_ = -1;
+  std::optional<platform::Wakeup> wakeup_;
   uint16_t port_ = 0;
   std::atomic<bool> stopping_{false};
   std::atomic<size_t> queued_{0};  // requests that the worker has yet to finish
