@@ -546,7 +546,7 @@ int Cluster::CountVoters(bool reachable_only, int except) {
 }
 
 absl::Status Cluster::Await(absl::FunctionRef<std::string()> problem) const {
-  const Instant deadline = SystemClock()->Now() + std::min(given_.start_timeout, absl::Hours(24));
+  const Instant deadline = SystemClock()->Now() + given_.start_timeout;
   Mutex mutex;
   CondVar never;
   const MutexLock lock(mutex);
@@ -617,7 +617,7 @@ absl::StatusOr<ClientSecurity> Cluster::AddUser(const std::string& name) {
   if (!user.ok() || !user->sasl.has_value()) return user;
   const auto client_of = [&](NodeId id, const ClientSecurity& security) {
     return AdminClient::Create({.servers = {MemberOf(id.value()).options.listeners[0]},
-                                .timeout = std::min(given_.start_timeout, absl::Hours(24)),
+                                .timeout = given_.start_timeout,
                                 .security = security});
   };
   const ReachableImages reachable = Reachable();
@@ -675,6 +675,7 @@ absl::StatusOr<std::unique_ptr<TestCluster>> TestCluster::Create(TestClusterOpti
   if (options.nodes < 1 || options.nodes > 15) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a test cluster has 1 to 15 nodes");
   }
+  options.start_timeout = std::min(options.start_timeout, absl::Hours(24));  // every wait is finite
   auto cluster = std::make_unique<Cluster>(std::move(options));
   if (absl::Status prepared = cluster->Prepare(); !prepared.ok()) return prepared;
   if (absl::Status started = cluster->StartAll(); !started.ok()) return started;

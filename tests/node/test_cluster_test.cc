@@ -1,6 +1,10 @@
 // Clusters for tests, with real threads, sockets and files.
 #include "quorate/test_cluster.h"
 
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
@@ -17,6 +21,7 @@
 #include "quorate/producer.h"
 #include "quorate/status.h"
 #include "support/catch.h"
+#include "support/wait.h"
 
 namespace quorate {
 namespace {
@@ -238,6 +243,40 @@ TEST_CASE("A node of a cluster that keeps its data copies its replicas after a w
     REQUIRE(status.ok());
   }
   CHECK(ReadAll(cluster->node(2), "orders", 1) == std::vector<std::string>{"kept"});
+}
+
+bool AcceptsConnections(uint16_t port) {
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(port);
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const bool accepts = ::connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0;
+  ::close(fd);
+  return accepts;
+}
+
+TEST_CASE("Kill closes a node's ports before it waits for the node's callbacks") {
+  const std::unique_ptr<TestCluster> cluster = Make();
+  const std::vector<Endpoint> endpoints = cluster->node(1)->bound_endpoints();
+  for (const Endpoint& endpoint : endpoints) REQUIRE(AcceptsConnections(endpoint.port));
+  std::promise<void> running;
+  std::promise<void> go_on;
+  cluster->node(1)->TakeSnapshot([&running, gate = go_on.get_future()](const absl::StatusOr<LogPosition>&) {
+    running.set_value();
+    gate.wait();
+  });
+  running.get_future().wait();
+  std::thread killer([&] { cluster->Kill(1); });
+  for (const Endpoint& endpoint : endpoints) {
+    CHECK(testing::WaitUntil([&] { return !AcceptsConnections(endpoint.port); }, absl::Seconds(30)));
+  }
+  go_on.set_value();
+  killer.join();
+}
+
+TEST_CASE("A cluster may wait without a limit, as under a debugger") {
+  CHECK(Make({.start_timeout = absl::InfiniteDuration()})->CreateTopic({.name = "orders"}) == absl::OkStatus());
 }
 
 TEST_CASE("Of three nodes one may go, and come back") {
