@@ -33,7 +33,7 @@ class OutgoingBatch {
       : compression_(compression), deadline_(deadline), builder_({.compression = compression}) {}
 
   // `bytes`: the record's charge against the producer's memory limit.
-  void Add(const wire::NewRecord& record, size_t bytes, Producer::Done done) {
+  void Add(const wire::NewRecord& record, size_t bytes, Producer::Done&& done) {
     builder_.Add(record);
     done_.push_back(std::move(done));
     sizes_.push_back(bytes);
@@ -167,11 +167,12 @@ BatchSender::PartitionPtr BatchSender::AddPartition(absl::string_view topic, int
 }
 
 BatchSender::Turn BatchSender::Append(const PartitionPtr& partition, const wire::NewRecord& record, size_t bytes,
-                                      Instant deadline, Producer::Done done) {
+                                      absl::FunctionRef<Instant()> deadline, Producer::Done&& done) {
   const MutexLock lock(mutex_);
   std::deque<BatchPtr>& waiting = partition->waiting;
   if (waiting.empty() || waiting.back()->size() + bytes > partition->batch_bytes_max) {
-    waiting.push_back(std::make_shared<OutgoingBatch>(static_cast<wire::Compression>(options_.compression), deadline));
+    waiting.push_back(
+        std::make_shared<OutgoingBatch>(static_cast<wire::Compression>(options_.compression), deadline()));
   }
   waiting.back()->Add(record, bytes, std::move(done));
   return partition->in_flight == nullptr ? StartNextLocked(partition) : Turn();
@@ -349,29 +350,28 @@ void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
     }
     return RetryLater(turn);
   }
-  if (IsTooLarge(result.error_code) && batch->count() > 1 && !batch->may_be_stored) return Split(turn);
+  if ((IsTooLarge(result.error_code) || !result.record_errors.empty()) && batch->count() > 1 && !batch->may_be_stored) {
+    return Split(turn, IsTooLarge(result.error_code));
+  }
   const bool may_repeat = options_.idempotence || !batch->may_be_stored;
   if (RetryConditionOfKafkaError(result.error_code) != RetryCondition::kNone && may_repeat) return RetryLater(turn);
   std::string message = absl::StrCat(turn.partition->topic, "-", turn.partition->index, " doesn't take the records");
   if (result.error_message.has_value()) absl::StrAppend(&message, ": ", *result.error_message);
-  for (const auto& record : result.record_errors) {
-    if (record.batch_index_error_message.has_value()) {
-      absl::StrAppend(&message, "; record ", record.batch_index, ": ", *record.batch_index_error_message);
-    }
-  }
   Complete(turn, RecordError(result.error_code, batch->outcome(), message));
 }
 
-// The topic's size limit is below the size of this batch.
-void BatchSender::Split(const Turn& turn) {
+// The topic refuses the batch for its size, or for some of its records. The others are stored in the end.
+void BatchSender::Split(const Turn& turn, bool is_too_large) {
   Turn next;
   {
     const MutexLock lock(mutex_);
     if (!IsCurrentLocked(turn)) return;
     Partition& partition = *turn.partition;
     const BatchPtr batch = std::exchange(partition.in_flight, nullptr);
-    partition.batch_bytes_max =
-        std::max<size_t>(std::min(partition.batch_bytes_max, batch->size()) / 2, kBatchBytesMin);
+    if (is_too_large) {
+      partition.batch_bytes_max =
+          std::max<size_t>(std::min(partition.batch_bytes_max, batch->size()) / 2, kBatchBytesMin);
+    }
     std::vector<BatchPtr> parts = batch->Split(partition.batch_bytes_max);
     partition.waiting.insert(partition.waiting.begin(), parts.begin(), parts.end());
     next = StartNextLocked(turn.partition);

@@ -87,9 +87,10 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   BufferBudget& budget() { return budget_; }
 
   PartitionPtr AddPartition(absl::string_view topic, int32_t index) QUORATE_EXCLUDES(mutex_);
-  // Encodes the record into the partition's newest batch. `bytes` is its charge.
-  Turn Append(const PartitionPtr& partition, const wire::NewRecord& record, size_t bytes, Instant deadline,
-              Producer::Done done) QUORATE_EXCLUDES(mutex_);
+  // Encodes the record into the partition's newest batch. `bytes` is its charge. Only the first record
+  // of a batch needs its `deadline`.
+  Turn Append(const PartitionPtr& partition, const wire::NewRecord& record, size_t bytes,
+              absl::FunctionRef<Instant()> deadline, Producer::Done&& done) QUORATE_EXCLUDES(mutex_);
   void Send(const Turn& turn) QUORATE_EXCLUDES(mutex_);
 
   // Starts the sequences of a new transaction. No record may be in flight.
@@ -117,7 +118,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   void BumpEpochLocked(Partition* partition) QUORATE_REQUIRES(mutex_);
   void OnResponse(const Turn& turn, const absl::StatusOr<wire::ProduceResponse>& response);
   void OnError(const Turn& turn, OutgoingBatch* batch, const wire::ProduceResponse::PartitionProduceResponse& result);
-  void Split(const Turn& turn);
+  void Split(const Turn& turn, bool is_too_large);
   // Completes the batch, and starts the next one.
   void Complete(const Turn& turn, const absl::StatusOr<Offset>& result);
   void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);

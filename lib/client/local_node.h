@@ -65,6 +65,9 @@ class LocalNode {
   [[nodiscard]] virtual bool auto_creates_topics() const = 0;
   virtual std::optional<NodeView> View() = 0;
   virtual std::optional<Instant> Now() = 0;
+  // Cheaper than View, for each record. A client may use these two only while it keeps its own Close from completing.
+  virtual Clock& clock() = 0;
+  virtual MetadataImagePtr image() = 0;
 
   // These run a task on the worker thread, which keeps work off the application's thread and the journal's.
   virtual void Post(Task task) = 0;

@@ -69,6 +69,9 @@ void PartitionFetch::Attempt(bool at_leader) {
   if (deadline_.is_infinite()) {
     deadline_ = view->now + std::clamp(params_.wait_max, absl::ZeroDuration(), kFetchWaitMax);
   }
+  if (params_.from.kind() == ReadFrom::Kind::kOffset && params_.from.offset() < Offset(0)) {
+    return Fail(wire::kOffsetOutOfRange, absl::StrCat("there is no offset ", params_.from.offset().value()));
+  }
   const TopicPartition& wanted = params_.partition;
   const std::optional<TopicInfo> topic = view->image->FindTopic(wanted.topic);
   const std::optional<PartitionInfo> info =

@@ -37,6 +37,12 @@ std::optional<Offset> OffsetOf(const std::optional<ReadFrom>& from) {
   return from->offset();
 }
 
+size_t BytesOf(const RawRecords& raw) {
+  size_t bytes = 0;
+  for (const BufferSlice& slice : raw.data.records) bytes += slice.size();
+  return bytes;
+}
+
 }  // namespace
 
 std::optional<ReadFrom> ResetOf(OffsetReset policy) {
@@ -48,6 +54,10 @@ std::optional<ReadFrom> ResetOf(OffsetReset policy) {
 
 Prefetcher::Assigned Prefetcher::StartLocked(const std::optional<NodeView>& view, const TopicPartition& partition,
                                              std::optional<ReadFrom> from) {
+  // Committed returns kNoOffset for a partition that the group has never read.
+  if (from.has_value() && from->kind() == ReadFrom::Kind::kOffset && from->offset() < Offset(0)) {
+    from = ResetOf(options_.offset_reset);
+  }
   Assigned assigned;
   assigned.from = from;
   assigned.generation = ++last_generation_;
@@ -249,8 +259,18 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
     failed->backoff_until = now + kErrorBackoff;
     return error;
   }
-  for (auto& [partition, assigned] : assigned_) {
+  // Each response has a whole batch at least, so together they may exceed the buffer.
+  size_t bytes = 0;
+  auto next = assigned_.lower_bound(std::exchange(first_to_take_, {}));
+  for (size_t i = 0; i < assigned_.size(); ++i, ++next) {
+    if (next == assigned_.end()) next = assigned_.begin();
+    auto& [partition, assigned] = *next;
     if (assigned.paused || !assigned.ready.has_value() || !assigned.ready->ok()) continue;
+    bytes += BytesOf(**assigned.ready);
+    if (bytes > options_.buffer_bytes && !taken.empty()) {
+      first_to_take_ = partition;
+      break;
+    }
     taken.push_back({partition, assigned.generation, *std::move(*assigned.ready)});
     assigned.ready.reset();  // `fetching` stays set, so that no fetch starts before the position is known
   }

@@ -89,6 +89,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   std::map<TopicPartition, Assigned> assigned_ QUORATE_GUARDED_BY(mutex_);
   uint64_t last_generation_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool interrupted_ QUORATE_GUARDED_BY(mutex_) = false;
+  TopicPartition first_to_take_ QUORATE_GUARDED_BY(mutex_);  // the partition that didn't fit into the last Take
   // Errors and records take turns, so that neither hides the other.
   bool records_first_ QUORATE_GUARDED_BY(mutex_) = false;
 };

@@ -110,6 +110,9 @@ size_t ChargeOf(const ProducerRecord& record) {
   return bytes;
 }
 
+// A time before 1970 means none, as -1 does in Kafka. The difference of two results fits into 64 bits.
+int64_t MillisOf(absl::Time time) { return std::clamp<int64_t>(absl::ToUnixMillis(time), -1, INT64_MAX - 1); }
+
 std::optional<std::string> Owned(const std::optional<absl::string_view>& bytes) {
   return bytes.has_value() ? std::make_optional<std::string>(*bytes) : std::nullopt;
 }
@@ -164,13 +167,15 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
     std::optional<Instant> unknown_until;
   };
   struct Topic {
+    std::optional<TopicInfo> info;
+    Offset info_as_of = kNoOffset;  // the end of the metadata in which `info` was looked up
     StickyPartitioner sticky;
     std::map<int32_t, BatchSender::PartitionPtr> partitions;
     std::map<int32_t, HeldQueue> held;  // by partition, or kWholeTopic; no queue is empty
     bool checks_held = false;           // RetryHeld is scheduled
   };
 
-  absl::Status AdmitLocked(const ProducerRecord& record, size_t bytes, bool node_runs) QUORATE_REQUIRES(mutex_);
+  absl::Status AdmitLocked(const ProducerRecord& record, size_t bytes) QUORATE_REQUIRES(mutex_);
   int32_t ChooseLocked(const MetadataImage& image, const TopicInfo& info, Topic* state,
                        std::optional<int32_t> partition, std::optional<absl::string_view> key, size_t bytes)
       QUORATE_REQUIRES(mutex_);
@@ -200,9 +205,8 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   Xoshiro random_ QUORATE_GUARDED_BY(mutex_);
 };
 
-absl::Status ProducerCore::AdmitLocked(const ProducerRecord& record, size_t bytes, bool node_runs) {
+absl::Status ProducerCore::AdmitLocked(const ProducerRecord& record, size_t bytes) {
   if (!closed_.ok()) return closed_;
-  if (!node_runs) return NodeStopped();
   if (record.partition.value_or(0) < 0) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("partition ", *record.partition, ": they are counted from 0"));
@@ -238,31 +242,41 @@ absl::Status ProducerCore::SendOrWait(const ProducerRecord& record, Producer::Do
 }
 
 absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done* done) {
-  const std::optional<NodeView> view = node_->View();
   const size_t bytes = ChargeOf(record);
   Turn turn;
   {
-    const MutexLock lock(mutex_);
-    if (absl::Status refused = AdmitLocked(record, bytes, view.has_value()); !refused.ok()) return refused;
+    const MutexLock lock(mutex_);  // the node outlives it, unless the producer is closed
+    if (absl::Status refused = AdmitLocked(record, bytes); !refused.ok()) return refused;
     if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done);
         !refused.ok()) {
       sender_->budget().Release(bytes);
       return refused;
     }
-    const int64_t timestamp = absl::ToUnixMillis(record.timestamp.value_or(view->wall_time));
-    const Instant deadline = view->now + options_.delivery_timeout;
+    const int64_t timestamp = MillisOf(record.timestamp.has_value() ? *record.timestamp : node_->clock().WallNow());
+    const auto deadline = [this] { return node_->clock().Now() + options_.delivery_timeout; };
     auto known = topics_.find(record.topic);
     if (known == topics_.end()) known = topics_.try_emplace(std::string(record.topic)).first;
     Topic& state = known->second;
-    const std::optional<TopicInfo> info = view->image->FindTopic(record.topic);
+    const MetadataImagePtr image = node_->image();
+    if (std::exchange(state.info_as_of, image->provenance().end) != image->provenance().end) {
+      state.info = image->FindTopic(record.topic);
+      if (state.info.has_value()) state.info->name = known->first;  // outlives the image
+    }
+    const std::optional<TopicInfo>& info = state.info;
     // A record queues behind the held ones that may share its partition.
     const int32_t partition = info.has_value() && !state.held.contains(kWholeTopic)
-                                  ? ChooseLocked(*view->image, *info, &state, record.partition, record.key, bytes)
+                                  ? ChooseLocked(*image, *info, &state, record.partition, record.key, bytes)
                                   : kWholeTopic;
     if (partition == kWholeTopic || partition >= info->partition_count || state.held.contains(partition)) {
       std::deque<HeldRecord>& held = state.held[partition].records;
-      held.push_back(
-          {record.partition, Owned(record.key), Owned(record.value), {}, timestamp, bytes, deadline, std::move(*done)});
+      held.push_back({record.partition,
+                      Owned(record.key),
+                      Owned(record.value),
+                      {},
+                      timestamp,
+                      bytes,
+                      deadline(),
+                      std::move(*done)});
       for (const RecordHeader& header : record.headers) {
         held.back().headers.emplace_back(std::string(header.key), Owned(header.value));
       }
@@ -276,7 +290,7 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
     turn =
         sender_->Append(PartitionLocked(record.topic, &state, partition), encoded, bytes, deadline, std::move(*done));
   }
-  sender_->Send(turn);
+  if (turn.partition != nullptr) sender_->Send(turn);
   return absl::OkStatus();
 }
 
@@ -312,7 +326,8 @@ std::vector<ProducerCore::Turn> ProducerCore::ReleaseHeldLocked(const MetadataIm
     for (HeldRecord& held : queue->second.records) {
       wire::NewRecord record{held.timestamp, Borrowed(held.key), Borrowed(held.value), {}};
       for (const auto& [key, value] : held.headers) record.headers.emplace_back(key, Borrowed(value));
-      Turn turn = sender_->Append(target, record, held.bytes, held.deadline, std::move(held.done));
+      Turn turn = sender_->Append(
+          target, record, held.bytes, [&held] { return held.deadline; }, std::move(held.done));
       if (turn.partition != nullptr) turns.push_back(std::move(turn));
     }
   }
@@ -356,7 +371,9 @@ void ProducerCore::RetryHeld(const std::string& topic) {
 absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& topic, HeldQueue* queue,
                                      bool* create) const {
   const std::optional<TopicInfo> info = view.image->FindTopic(topic);
-  const bool knows_cluster = view.image->provenance().end > Offset(0);
+  // A topic can't be created while all brokers are fenced, as they are just after a start.
+  const BrokerInfo* const broker = view.image->FindBroker(node_->id());
+  const bool knows_cluster = info.has_value() || (view.serves_records && broker != nullptr && !broker->fenced);
   const bool is_late = view.now >= queue->records.front().deadline;
   if (is_late && !info.has_value()) {
     return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,

@@ -60,6 +60,8 @@ class RecordAccess final : public client::LocalNode {
   [[nodiscard]] bool auto_creates_topics() const override { return parts_.create_topic != nullptr; }
   std::optional<client::NodeView> View() override;
   std::optional<Instant> Now() override;
+  Clock& clock() override { return *parts_.clock; }
+  MetadataImagePtr image() override { return parts_.image(); }
 
   void Post(Task task) override;
   void PostAt(Instant when, Task task) override;

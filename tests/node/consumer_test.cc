@@ -208,6 +208,38 @@ TEST_CASE("A position beyond the end is reset on followers, too") {
   }
 }
 
+TEST_CASE("The position of a group that has committed nothing is reset, and isn't the end") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  SendValues(cluster, {"orders", 0}, {"a"});
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1);
+  REQUIRE(consumer->Assign({{"orders", 0}}, ReadFrom::At(kNoOffset)).ok());
+  CHECK(consumer->Position({"orders", 0}) == std::nullopt);
+  CHECK(PollFor(cluster, *consumer, 1) == std::vector<std::string>{"a"});
+  CHECK(KafkaErrorOf(cluster.Read(*consumer, {"orders", 0}, ReadFrom::At(kNoOffset)).status()) ==
+        kafka_errors::kOffsetOutOfRange);
+}
+
+TEST_CASE("A Poll stays within buffer_bytes although batches exceed their share, and the partitions take turns") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 6, 1).ok());
+  for (int32_t i = 0; i < 6; ++i)
+    SendValues(cluster, {"orders", i}, std::vector<std::string>(3, std::string(1000, 'x')));
+  const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.buffer_bytes = 2500});
+  REQUIRE(consumer->Assign(*consumer->ListPartitions("orders"), ReadFrom::At(Offset(0))).ok());
+  std::vector<int32_t> order;
+  for (int i = 0; i < 20; ++i) {
+    const absl::StatusOr<Consumer::Polled> polled = consumer->Poll(absl::ZeroDuration());
+    REQUIRE(polled.ok());
+    CHECK(polled->size() <= 2);
+    for (const auto& [partition, fetched] : *polled) order.push_back(partition.partition);
+    cluster.executor().RunFor(absl::Milliseconds(10));
+  }
+  REQUIRE(order.size() == 18);
+  CHECK(std::set<int32_t>(order.begin(), order.begin() + 6).size() == 6);
+}
+
 TEST_CASE("Poll reports a missing topic or partition, also while another partition always has records") {
   RecordsCluster cluster;
   cluster.StartAll();

@@ -212,6 +212,43 @@ TEST_CASE("A record for a missing partition neither fails nor delays the records
   CHECK(KafkaErrorOf(wrong->status()) == kafka_errors::kUnknownTopicOrPartition);
 }
 
+TEST_CASE("A record that the topic refuses doesn't fail the others of its batch") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+  std::vector<int> refused;
+  std::vector<std::string> stored;
+  for (int i = 0; i < 100; ++i) {
+    // A consumer reports a missing timestamp as the infinite past.
+    const absl::Time time = i % 40 == 1 ? absl::InfiniteFuture() : absl::InfinitePast();
+    producer->Send({.topic = "orders", .value = absl::StrCat(i), .timestamp = time},
+                   [&, i](const absl::StatusOr<RecordPosition>& result) {
+                     result.ok() ? stored.push_back(absl::StrCat(i)) : refused.push_back(i);
+                   });
+  }
+  REQUIRE(cluster.Await([&] { return stored.size() + refused.size() == 100; }));
+  CHECK(refused == std::vector<int>{1, 41, 81});
+  CHECK(cluster.ReadAll(*cluster.MakeConsumer(1), {"orders", 0}) == stored);
+}
+
+TEST_CASE("A record for a new topic waits until its node has joined the cluster") {
+  RecordsCluster cluster;
+  REQUIRE(cluster.Start(1).ok());
+  CHECK(cluster.Send(*cluster.MakeProducer(1), {.topic = "orders"}).status() == absl::OkStatus());
+}
+
+TEST_CASE("A producer follows the partition count of a topic that is created again") {
+  RecordsCluster cluster;
+  cluster.StartAll();
+  REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
+  const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
+  CHECK(cluster.Send(*producer, {.topic = "orders", .key = "abc"})->partition == 0);
+  REQUIRE(cluster.Delete(1, "orders").ok());
+  REQUIRE(cluster.Create(1, "orders", 10, 1).ok());
+  CHECK(cluster.Send(*producer, {.topic = "orders", .key = "abc"})->partition == 7);
+}
+
 TEST_CASE("A null node is an invalid argument") {
   CHECK(ReasonOf(Producer::Create(nullptr, {}).status()) == Reason::kInvalidArgument);
   CHECK(ReasonOf(Consumer::Create(nullptr, {}).status()) == Reason::kInvalidArgument);
