@@ -170,7 +170,7 @@ int Main(int argc, char** argv) {
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   const absl::StatusOr<std::unique_ptr<TestCluster>> cluster = TestCluster::Create({});
   absl::Status status = cluster.status();
-  for (const char* topic : {"ours", "theirs"}) {
+  for (const char* topic : {"ours", "theirs", "warm-up"}) {
     if (status.ok()) status = (*cluster)->CreateTopic({.name = topic});
   }
   if (!status.ok()) {
@@ -180,6 +180,10 @@ int Main(int argc, char** argv) {
   const Load ours{cluster->get(), "ours", std::string(static_cast<size_t>(bytes), 'x'), records};
   Load theirs = ours;
   theirs.topic = "theirs";
+  // Otherwise the first client alone would pay for the node's new files and caches.
+  Load warm_up = ours;
+  warm_up.topic = "warm-up";
+  ProduceWithLibrdkafka(warm_up, false);
   absl::PrintF("| client | records | per CPU second | MiB with a buffer of %d |\n|---|---|---|---|\n", kBufferMib);
   bool complete = Measure("Producer", ProduceInProcess, ours, /*produces=*/true);
   complete &= Measure("librdkafka producer", ProduceWithLibrdkafka, theirs, /*produces=*/true);
