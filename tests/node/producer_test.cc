@@ -232,12 +232,6 @@ TEST_CASE("A record that the topic refuses doesn't fail the others of its batch"
   CHECK(cluster.ReadAll(*cluster.MakeConsumer(1), {"orders", 0}) == stored);
 }
 
-TEST_CASE("A record for a new topic waits until its node has joined the cluster") {
-  RecordsCluster cluster;
-  REQUIRE(cluster.Start(1).ok());
-  CHECK(cluster.Send(*cluster.MakeProducer(1), {.topic = "orders"}).status() == absl::OkStatus());
-}
-
 TEST_CASE("A producer follows the partition count of a topic that is created again") {
   RecordsCluster cluster;
   cluster.StartAll();

@@ -21,7 +21,6 @@
 #include "quorate/producer.h"
 #include "quorate/status.h"
 #include "support/catch.h"
-#include "support/wait.h"
 
 namespace quorate {
 namespace {
@@ -256,23 +255,28 @@ bool AcceptsConnections(uint16_t port) {
   return accepts;
 }
 
-TEST_CASE("Kill closes a node's ports before it waits for the node's callbacks") {
+TEST_CASE("Kill closes a node's ports before it stops anything else") {
   const std::unique_ptr<TestCluster> cluster = Make();
-  const std::vector<Endpoint> endpoints = cluster->node(1)->bound_endpoints();
-  for (const Endpoint& endpoint : endpoints) REQUIRE(AcceptsConnections(endpoint.port));
-  std::promise<void> running;
-  std::promise<void> go_on;
-  cluster->node(1)->TakeSnapshot([&running, gate = go_on.get_future()](const absl::StatusOr<LogPosition>&) {
-    running.set_value();
-    gate.wait();
-  });
-  running.get_future().wait();
-  std::thread killer([&] { cluster->Kill(1); });
-  for (const Endpoint& endpoint : endpoints) {
-    CHECK(testing::WaitUntil([&] { return !AcceptsConnections(endpoint.port); }, absl::Seconds(30)));
-  }
-  go_on.set_value();
-  killer.join();
+  REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
+  const uint16_t port = cluster->node(1)->bound_endpoints().back().port;
+  REQUIRE(AcceptsConnections(port));
+  const std::unique_ptr<Consumer> consumer = *Consumer::Create(cluster->node(1), {});
+  std::promise<bool> was_open;
+  consumer->Read({"orders", 0}, ReadFrom::At(Offset(0)), {.wait_max = absl::Minutes(5)},
+                 [&](const absl::StatusOr<FetchedRecords>&) { was_open.set_value(AcceptsConnections(port)); });
+  cluster->Kill(1);
+  CHECK_FALSE(was_open.get_future().get());
+}
+
+TEST_CASE("A record for a new topic waits until its node has joined the cluster") {
+  const OwnPlace place;
+  const std::unique_ptr<Node> node = *Node::Create(SingleNodeOptions(std::getenv("TMPDIR"), 0), {});
+  std::promise<absl::Status> stored;
+  const std::unique_ptr<Producer> producer = *Producer::Create(node.get(), {});
+  producer->Send({.topic = "orders"},
+                 [&](const absl::StatusOr<RecordPosition>& result) { stored.set_value(result.status()); });
+  REQUIRE(node->Start().ok());
+  CHECK(stored.get_future().get() == absl::OkStatus());
 }
 
 TEST_CASE("A cluster may wait without a limit, as under a debugger") {
