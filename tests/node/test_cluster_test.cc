@@ -1,6 +1,10 @@
 // Clusters for tests, with real threads, sockets and files.
 #include "quorate/test_cluster.h"
 
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
@@ -238,6 +242,45 @@ TEST_CASE("A node of a cluster that keeps its data copies its replicas after a w
     REQUIRE(status.ok());
   }
   CHECK(ReadAll(cluster->node(2), "orders", 1) == std::vector<std::string>{"kept"});
+}
+
+bool AcceptsConnections(uint16_t port) {
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(port);
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const bool accepts = ::connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0;
+  ::close(fd);
+  return accepts;
+}
+
+TEST_CASE("Kill closes a node's ports before it stops anything else") {
+  const std::unique_ptr<TestCluster> cluster = Make();
+  REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
+  const uint16_t port = cluster->node(1)->bound_endpoints().back().port;
+  REQUIRE(AcceptsConnections(port));
+  const std::unique_ptr<Consumer> consumer = *Consumer::Create(cluster->node(1), {});
+  std::promise<bool> was_open;
+  consumer->Read({"orders", 0}, ReadFrom::At(Offset(0)), {.wait_max = absl::Minutes(5)},
+                 [&](const absl::StatusOr<FetchedRecords>&) { was_open.set_value(AcceptsConnections(port)); });
+  cluster->Kill(1);
+  CHECK_FALSE(was_open.get_future().get());
+}
+
+TEST_CASE("A record for a new topic waits until its node has joined the cluster") {
+  const OwnPlace place;
+  const std::unique_ptr<Node> node = *Node::Create(SingleNodeOptions(std::getenv("TMPDIR"), 0), {});
+  std::promise<absl::Status> stored;
+  const std::unique_ptr<Producer> producer = *Producer::Create(node.get(), {});
+  producer->Send({.topic = "orders"},
+                 [&](const absl::StatusOr<RecordPosition>& result) { stored.set_value(result.status()); });
+  REQUIRE(node->Start().ok());
+  CHECK(stored.get_future().get() == absl::OkStatus());
+}
+
+TEST_CASE("A cluster may wait without a limit, as under a debugger") {
+  CHECK(Make({.start_timeout = absl::InfiniteDuration()})->CreateTopic({.name = "orders"}) == absl::OkStatus());
 }
 
 TEST_CASE("Of three nodes one may go, and come back") {
