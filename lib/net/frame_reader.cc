@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/buffer_pool.h"
 #include "base/invariant.h"
+#include "base/mutex.h"
 
 namespace quorate::net {
 namespace {
@@ -15,18 +17,71 @@ constexpr int kLengthBytes = 4;
 // A frame's initial buffer size, and the factor by which it grows as more bytes arrive.
 constexpr size_t kFirstBytes = 64u << 10;
 constexpr size_t kGrowth = 4;
+// From this length on, a copy costs more than a system call.
+constexpr size_t kLargeFrameBytes = 32u << 10;
+// Smaller buffers stay in the allocator's heap anyway, and a pool would only fragment it.
+constexpr size_t kReusedFrameBytesMin = 128u << 10;
+// Enough for a follower's fetch response, or for the frames that leave the tail together.
+constexpr size_t kIdleFrameBytesMax = 12u << 20;
+// A longer frame always begins small.
+constexpr size_t kUsualFrameBytesMax = 16u << 20;
 
 absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memory for a frame"); }
 
 }  // namespace
+
+// Its bytes aren't zeroed, because they are overwritten at once, and untouched pages cost nothing.
+class FrameBuffer {
+ public:
+  void reserve(size_t bytes) {
+    bytes_ = std::make_unique_for_overwrite<char[]>(bytes);
+    capacity_ = bytes;
+  }
+  [[nodiscard]] size_t capacity() const { return capacity_; }
+  [[nodiscard]] char* data() const { return bytes_.get(); }
+
+ private:
+  std::unique_ptr<char[]> bytes_;
+  size_t capacity_ = 0;
+};
+
+// The pool that all readers of the process share. It is freed with the last of them.
+class FrameBuffers : public BufferPool<FrameBuffer> {
+ public:
+  FrameBuffers() : BufferPool(kIdleFrameBytesMax) {}
+
+  static std::shared_ptr<FrameBuffers> Shared() {
+    struct Current {
+      Mutex mutex;
+      std::weak_ptr<FrameBuffers> pool QUORATE_GUARDED_BY(mutex);
+    };
+    static auto* const current = new Current;  // never destroyed, since I/O threads may run during the exit
+    const MutexLock lock(current->mutex);
+    std::shared_ptr<FrameBuffers> pool = current->pool.lock();
+    if (pool == nullptr) current->pool = pool = std::make_shared<FrameBuffers>();
+    return pool;
+  }
+};
+
+bool FrameReader::has_large_frames() const { return (buffer_ != nullptr ? length_ : last_length_) >= kLargeFrameBytes; }
+
+size_t FrameReader::FirstCapacity(size_t arrived) const {
+  const bool is_usual = !memory_is_short_ && length_ <= std::min(greatest_length_ * kGrowth, kUsualFrameBytesMax);
+  return is_usual ? length_ : std::min<size_t>(length_, std::max(kFirstBytes, arrived * kGrowth));
+}
 
 bool FrameReader::Reserve(size_t capacity) {
   QUORATE_INVARIANT(capacity >= arrived_ && capacity <= length_, "capacity=", capacity, " arrived=", arrived_,
                     " length=", length_);
   std::shared_ptr<char[]> larger;
   try {
-    // The buffer isn't zeroed, because it is overwritten at once, and untouched pages cost nothing.
-    larger = std::make_shared_for_overwrite<char[]>(capacity);
+    if (capacity < kReusedFrameBytesMin) {
+      larger = std::make_shared_for_overwrite<char[]>(capacity);
+    } else {
+      if (buffers_ == nullptr) buffers_ = FrameBuffers::Shared();
+      const std::shared_ptr<FrameBuffer> pooled = buffers_->Take(capacity);
+      larger = std::shared_ptr<char[]>(pooled, pooled->data());
+    }
   } catch (const std::bad_alloc&) {
     return false;
   }
@@ -62,11 +117,7 @@ absl::StatusOr<std::optional<Frame>> FrameReader::Next(absl::string_view* bytes)
   absl::StatusOr<bool> begun = TakeLength(bytes);
   if (!begun.ok()) return begun.status();
   if (!*begun) return std::nullopt;
-  if (buffer_ == nullptr) {
-    const bool whole = bytes->size() >= length_;
-    if (!Reserve(whole ? length_ : std::min<size_t>(length_, std::max(kFirstBytes, bytes->size() * kGrowth))))
-      return NoMemory();
-  }
+  if (buffer_ == nullptr && !Reserve(FirstCapacity(bytes->size()))) return NoMemory();
   while (arrived_ < length_ && !bytes->empty()) {
     const absl::Span<char> space = Space();
     if (space.empty()) return NoMemory();
@@ -83,6 +134,8 @@ absl::StatusOr<std::optional<Frame>> FrameReader::Next(absl::string_view* bytes)
   const absl::string_view whole(buffer_.get(), length_);
   Frame frame{std::move(buffer_), whole};
   buffer_ = nullptr;
+  last_length_ = length_;
+  greatest_length_ = std::max(greatest_length_, last_length_);
   length_ = 0;
   length_bytes_ = 0;
   capacity_ = 0;

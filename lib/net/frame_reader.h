@@ -1,8 +1,8 @@
 // File: net/frame_reader.h
 //
 // Splits a byte stream into frames that begin with a four-byte length. A length is checked before memory is allocated
-// for it, and the buffer grows only as bytes arrive, so a peer that announces a gigabyte and sends nothing costs
-// nothing.
+// for it, and a buffer has at most four times the bytes that the peer has sent, of this frame or of an earlier one. So
+// a peer that announces a gigabyte and sends nothing costs nothing, and a steady sender's frames never have to grow.
 //
 // Each frame has its own buffer, which is shared with any code that keeps a part of it (record batches on their way to
 // the log). A small frame is copied there once. Of a large one only the beginning is copied; the rest is read in place:
@@ -30,12 +30,16 @@ struct Frame {
   absl::string_view bytes;            // without the length
 };
 
+class FrameBuffers;
+
 class FrameReader {
  public:
   explicit FrameReader(size_t frame_bytes_max) : frame_bytes_max_(frame_bytes_max) {}
 
   // Applies to lengths that haven't been read yet.
   void set_frame_bytes_max(size_t bytes) { frame_bytes_max_ = bytes; }
+  // While memory is short, earlier frames don't count, and a buffer grows only with its own frame's bytes.
+  void set_memory_is_short(bool is_short) { memory_is_short_ = is_short; }
 
   // The buffer into which to read the rest of the current frame, or its next part. Empty between frames, and when
   // allocation has failed, which Next then reports.
@@ -50,12 +54,19 @@ class FrameReader {
   // Whether a frame is partly read, and how much memory it holds.
   [[nodiscard]] bool in_frame() const { return buffer_ != nullptr || length_bytes_ > 0; }
   [[nodiscard]] size_t memory() const { return capacity_; }
+  // Whether the current frame, or else the last one, is worth a read of its own instead of a copy.
+  [[nodiscard]] bool has_large_frames() const;
 
  private:
+  [[nodiscard]] size_t FirstCapacity(size_t arrived) const;
   bool Reserve(size_t capacity);  // false: there is no memory
   absl::StatusOr<bool> TakeLength(absl::string_view* bytes);
 
   size_t frame_bytes_max_;
+  bool memory_is_short_ = false;
+  size_t last_length_ = 0;  // of the complete frames
+  size_t greatest_length_ = 0;
+  std::shared_ptr<FrameBuffers> buffers_;  // null until the first large frame
   uint32_t length_ = 0;
   int length_bytes_ = 0;  // bytes of the length received so far; 0 between frames
   std::shared_ptr<char[]> buffer_;

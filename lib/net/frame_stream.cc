@@ -29,6 +29,8 @@ constexpr int kReadsPerTurn = 8;
 constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
 // So many bytes are read even when the budget is full. The limit on requests in flight bounds their memory.
 constexpr size_t kSmallReadBytes = 4096;
+// Among large frames, a read takes only so much of the next one, because that part is copied.
+constexpr size_t kNextFrameBytes = 2048;
 // How long the last responses may take to arrive before a connection is closed, and how often that is checked.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
 constexpr absl::Duration kHangUpPoll = absl::Milliseconds(5);
@@ -359,7 +361,8 @@ void StreamImpl::ReadTurn() {
 absl::StatusOr<TlsSession::Received> StreamImpl::Receive(absl::Span<char> space) {
   char* const scratch = io_->scratch.get();
   if (tls_ != nullptr) return tls_->Read(socket_->native_handle(), space, {scratch, IoThread::Impl::kTlsScratchBytes});
-  const iovec parts[] = {{space.data(), space.size()}, {scratch, IoThread::Impl::kScratchBytes}};
+  const size_t beyond = reader_.has_large_frames() ? kNextFrameBytes : IoThread::Impl::kScratchBytes;
+  const iovec parts[] = {{space.data(), space.size()}, {scratch, beyond}};
   const ssize_t n = ::readv(socket_->native_handle(), parts, 2);
   if (n >= 0) return TlsSession::Received{static_cast<size_t>(n), n == 0};
   if (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR) return TlsSession::Received{};
@@ -391,6 +394,7 @@ bool StreamImpl::Deliver() {
   while (true) {
     if (stopped_ != Stop::kNone || OutputBlocksInput()) return false;
     reader_.set_frame_bytes_max(frame_bytes_max_.load(std::memory_order_relaxed));
+    reader_.set_memory_is_short(options_.budget != nullptr && !options_.budget->HasRoom());
     absl::StatusOr<std::optional<Frame>> frame = reader_.Next(&rest_);
     if (!frame.ok()) {
       Finish(frame.status());

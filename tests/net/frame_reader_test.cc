@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/buffer_pool.h"
 #include "net/bytes.h"
 #include "support/catch.h"
 
@@ -72,6 +73,64 @@ TEST_CASE("F-X05: a length costs nothing before bytes have come", "[net]") {
     arrived += 50'000;
     REQUIRE(reader.memory() <= std::max<size_t>(64 << 10, 4 * arrived));
   }
+}
+
+TEST_CASE("A frame like the earlier ones gets its whole buffer at once, unless memory is short", "[net]") {
+  FrameReader reader(100 << 20);
+  const auto first_memory = [&](size_t length) {
+    const std::string framed = Framed(std::string(length, 'x'));
+    CHECK(Feed(&reader, framed.substr(0, 100)).empty());
+    const size_t memory = reader.memory();
+    CHECK(Feed(&reader, absl::string_view(framed).substr(100)).size() == 1);
+    return memory;
+  };
+  CHECK(first_memory(300'000) == 64 << 10);
+  CHECK(first_memory(300'000) == 300'000);
+  CHECK(reader.has_large_frames());
+  CHECK(first_memory(200) == 200);
+  CHECK_FALSE(reader.has_large_frames());
+  CHECK(first_memory(1'200'001) == 64 << 10);
+  CHECK(first_memory(2'000'000) == 2'000'000);
+  reader.set_memory_is_short(true);
+  CHECK(first_memory(300'000) == 64 << 10);
+}
+
+TEST_CASE("A large frame's buffer is reused, but only when nothing refers to it", "[net]") {
+  FrameReader reader(1 << 20);
+  const auto read = [&](char filling) {
+    const std::string bytes = Framed(std::string(200'000, filling));
+    absl::string_view rest(bytes);
+    return **reader.Next(&rest);
+  };
+  const Frame kept = read('a');
+  const void* const released = read('b').bytes.data();
+  const Frame third = read('c');
+  CHECK(static_cast<const void*>(third.bytes.data()) == released);
+  CHECK(kept.bytes == std::string(200'000, 'a'));
+  CHECK(third.bytes == std::string(200'000, 'c'));
+}
+
+TEST_CASE("A pool's idle buffers are bounded, fit closely, and make way for other sizes", "[net]") {
+  constexpr size_t kLimit = 1 << 20;
+  auto pool = std::make_shared<BufferPool<std::string>>(kLimit);
+  std::vector<std::shared_ptr<std::string>> held;
+  const auto take = [&](int count, size_t bytes) {
+    for (int i = 0; i < count; ++i) {
+      const size_t capacity = held.emplace_back(pool->Take(bytes))->capacity();
+      CHECK((capacity >= bytes && capacity <= bytes + bytes / 8));
+    }
+  };
+  take(20, 100'000);
+  take(1, 2 * kLimit);
+  held.clear();
+  const size_t idle = pool->idle_bytes();
+  CHECK((idle > kLimit - 110'000 && idle <= kLimit));
+  take(1, 99'000);
+  CHECK(pool->idle_bytes() == idle - held.back()->capacity());
+  take(20, 50'000);
+  CHECK(pool->idle_bytes() <= kLimit / 4);
+  pool.reset();  // its buffers outlive it
+  held.back()->assign(50'000, 'x');
 }
 
 TEST_CASE("F-X04: lengths beyond the limit and negative ones are refused", "[net]") {

@@ -1,0 +1,104 @@
+// File: base/buffer_pool.h
+//
+// Keeps large buffers for reuse. The allocator gives their pages back to the system, so a fresh buffer costs a page
+// fault for every 4 KiB. A reused buffer has its old contents.
+//
+// Thread-safe. Buffers may outlive their pool.
+#ifndef QUORATE_BASE_BUFFER_POOL_H_
+#define QUORATE_BASE_BUFFER_POOL_H_
+
+#include <algorithm>
+#include <bit>
+#include <cstddef>
+#include <iterator>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+
+namespace quorate {
+
+// Smaller buffers aren't kept, because the allocator reuses them well.
+inline constexpr size_t kPooledBytesMin = 32u << 10;
+
+// `Buffer` has reserve and capacity, as std::string does. A std::shared_ptr must own the pool.
+template <typename Buffer>
+class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
+ public:
+  // The buffers that have been idle for longest are freed beyond `idle_bytes_max`.
+  explicit BufferPool(size_t idle_bytes_max) : idle_bytes_max_(idle_bytes_max) {
+    idle_.reserve(idle_bytes_max / kPooledBytesMin);  // so that returning a buffer can't fail
+  }
+
+  // The capacity exceeds `bytes` by at most an eighth, because memory limits count only the bytes in use.
+  std::shared_ptr<Buffer> Take(size_t bytes) {
+    const bool is_pooled = bytes >= kPooledBytesMin && bytes <= idle_bytes_max_;
+    if (!is_pooled) {
+      auto buffer = std::make_shared<Buffer>();
+      buffer->reserve(bytes);
+      return buffer;
+    }
+    std::unique_ptr<Buffer> buffer = TakeIdle(bytes);
+    if (buffer == nullptr) {
+      const size_t step = std::bit_floor(bytes) / 16;
+      buffer = std::make_unique<Buffer>();
+      buffer->reserve(std::min((bytes + step - 1) / step * step, idle_bytes_max_));
+    }
+    return std::shared_ptr<Buffer>(buffer.release(), [weak = this->weak_from_this()](Buffer* used) {
+      std::unique_ptr<Buffer> owned(used);
+      if (const std::shared_ptr<BufferPool> pool = weak.lock()) pool->Keep(std::move(owned));
+    });
+  }
+
+  [[nodiscard]] size_t idle_bytes() const {
+    const MutexLock lock(mutex_);
+    return idle_bytes_;
+  }
+
+ private:
+  using Buffers = std::vector<std::unique_ptr<Buffer>>;
+
+  // The newest one that fits, since it is the most likely to be in the processor's cache.
+  std::unique_ptr<Buffer> TakeIdle(size_t bytes) {
+    std::unique_ptr<Buffer> unwanted;  // freed without the lock
+    const MutexLock lock(mutex_);
+    const auto found = std::find_if(idle_.rbegin(), idle_.rend(), [bytes](const std::unique_ptr<Buffer>& idle) {
+      return idle->capacity() >= bytes && idle->capacity() - bytes <= bytes / 8;
+    });
+    if (found != idle_.rend()) return Remove(std::next(found).base());
+    // When the sizes change, the old buffers make way for the new ones.
+    if (idle_bytes_ > idle_bytes_max_ / 4) unwanted = Remove(idle_.begin());
+    return nullptr;
+  }
+
+  std::unique_ptr<Buffer> Remove(typename Buffers::iterator place) QUORATE_REQUIRES(mutex_) {
+    std::unique_ptr<Buffer> buffer = std::move(*place);
+    idle_.erase(place);
+    idle_bytes_ -= buffer->capacity();
+    return buffer;
+  }
+
+  void Keep(std::unique_ptr<Buffer> buffer) {
+    // Its user may have replaced its memory.
+    if (buffer->capacity() < kPooledBytesMin || buffer->capacity() > idle_bytes_max_) return;
+    while (true) {
+      std::unique_ptr<Buffer> oldest;  // freed without the lock
+      const MutexLock lock(mutex_);
+      if (idle_bytes_ + buffer->capacity() <= idle_bytes_max_) {
+        idle_bytes_ += buffer->capacity();
+        return idle_.push_back(std::move(buffer));
+      }
+      oldest = Remove(idle_.begin());
+    }
+  }
+
+  const size_t idle_bytes_max_;
+  mutable Mutex mutex_;
+  Buffers idle_ QUORATE_GUARDED_BY(mutex_);  // the oldest first
+  size_t idle_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace quorate
+
+#endif  // QUORATE_BASE_BUFFER_POOL_H_
