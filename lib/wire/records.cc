@@ -1,9 +1,11 @@
 #include "wire/records.h"
 
+#include "absl/base/attributes.h"
+
 namespace quorate::wire {
 namespace {
 
-// Reads a key, a value or a header's value: a length, -1 for null, and then the bytes.
+// Reads a header's key or value: a length, -1 for null, and then the bytes.
 std::optional<absl::string_view> TakeNullable(Reader* in) {
   const int64_t length = in->ZigZag();
   if (length < -1) in->Fail();
@@ -11,37 +13,76 @@ std::optional<absl::string_view> TakeNullable(Reader* in) {
   return in->Bytes(static_cast<size_t>(length));
 }
 
+// The unread part of one record. Every produced record passes through it, so unlike a Reader it fits into two
+// registers. Each method returns false if the field is malformed or doesn't fit.
+class RecordFields {
+ public:
+  explicit RecordFields(absl::string_view bytes) : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
+
+  ABSL_ATTRIBUTE_ALWAYS_INLINE bool TakeZigZag(int64_t* out) {
+    uint64_t value = 0;
+    for (int shift = 0; at_ != end_; shift += 7) {
+      const auto byte = static_cast<uint8_t>(*at_++);
+      if (shift == 63 && byte > 0x01) return false;
+      value |= static_cast<uint64_t>(byte & 0x7f) << shift;
+      if (byte >= 0x80) continue;
+      *out = static_cast<int64_t>(value >> 1) ^ -static_cast<int64_t>(value & 1);
+      return true;
+    }
+    return false;
+  }
+  // A length, -1 for null, and then the bytes. `*out` is empty before.
+  ABSL_ATTRIBUTE_ALWAYS_INLINE bool TakeNullable(std::optional<absl::string_view>* out) {
+    int64_t length = 0;
+    if (!TakeZigZag(&length) || length < -1 || length > end_ - at_) return false;
+    if (length == -1) return true;
+    out->emplace(at_, static_cast<size_t>(length));
+    at_ += length;
+    return true;
+  }
+  [[nodiscard]] absl::string_view rest() const { return {at_, static_cast<size_t>(end_ - at_)}; }
+
+ private:
+  const char* at_;
+  const char* end_;
+};
+
+// Returns the size of the record at the front of `bytes`, with its length field; 0 if it is malformed.
+size_t ParseRecord(absl::string_view bytes, RecordView* record) {
+  RecordFields front(bytes);
+  int64_t length = 0;
+  if (!front.TakeZigZag(&length) || length < 1 || static_cast<uint64_t>(length) > front.rest().size()) return 0;
+  // The first byte has the attributes, of which none are defined.
+  RecordFields body({front.rest().data() + 1, static_cast<size_t>(length) - 1});
+  int64_t offset_delta = 0;
+  int64_t headers = 0;
+  if (!body.TakeZigZag(&record->timestamp_delta) || !body.TakeZigZag(&offset_delta) ||
+      !body.TakeNullable(&record->key) || !body.TakeNullable(&record->value) || !body.TakeZigZag(&headers)) {
+    return 0;
+  }
+  if (offset_delta != static_cast<int32_t>(offset_delta) || headers < 0) return 0;
+  record->offset_delta = static_cast<int32_t>(offset_delta);
+  record->headers_count = static_cast<int32_t>(headers);
+  record->headers = body.rest();
+  for (; headers > 0; --headers) {
+    std::optional<absl::string_view> key;
+    std::optional<absl::string_view> value;
+    if (!body.TakeNullable(&key) || !key.has_value() || !body.TakeNullable(&value)) return 0;
+  }
+  return body.rest().empty() ? bytes.size() - front.rest().size() + static_cast<size_t>(length) : 0;
+}
+
 }  // namespace
 
 std::optional<RecordView> RecordReader::Next() {
-  if (!in_.ok() || in_.rest().empty()) return std::nullopt;
-  const int64_t length = in_.ZigZag();
-  if (length < 0) in_.Fail();
-  Reader body(in_.Bytes(static_cast<size_t>(length)));
-  RecordView record;
-  body.Int<int8_t>();  // attributes, of which none are defined
-  record.timestamp_delta = body.ZigZag();
-  const int64_t offset_delta = body.ZigZag();
-  record.key = TakeNullable(&body);
-  record.value = TakeNullable(&body);
-  const int64_t headers = body.ZigZag();
-  // A header has two bytes at least.
-  if (offset_delta != static_cast<int32_t>(offset_delta) || headers < 0 ||
-      static_cast<uint64_t>(headers) > body.rest().size() / 2) {
-    body.Fail();
+  std::optional<RecordView> record;  // filled in place, since a copy would cost more than the parsing
+  if (!in_.ok() || in_.rest().empty()) return record;
+  if (const size_t size = ParseRecord(in_.rest(), &record.emplace()); size > 0) {
+    in_.Bytes(size);
+  } else {
+    in_.Fail();
+    record.reset();
   }
-  record.offset_delta = static_cast<int32_t>(offset_delta);
-  record.headers_count = static_cast<int32_t>(headers);
-  record.headers = body.rest();
-  if (body.ok() && headers == 0 && !record.headers.empty()) body.Fail();
-  if (body.ok() && headers > 0) {
-    HeaderReader reader(record);
-    while (reader.Next().has_value()) {
-    }
-    if (!reader.ok() || !reader.in_.rest().empty()) body.Fail();
-  }
-  if (!body.ok()) in_.Fail();
-  if (!in_.ok()) return std::nullopt;
   return record;
 }
 
