@@ -79,6 +79,7 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
       settle_executor_(options_.executors->MakeSerial("quorate-settle")),
       executor_(options_.executors->MakeSerial("quorate-journal")),
       loop_(options_, {&queue_, segments_.get(), &catalog_, &reader_, executor_.get(), read_executor_.get()}, state) {
+  for (std::unique_ptr<Executor>& lane : far_executors_) lane = options_.executors->MakeSerial("quorate-read");
   catalog_.With([&](Catalog& catalog) {
     catalog = std::move(state.catalog);
     catalog.QueueAll();
@@ -119,6 +120,7 @@ bool DiskJournal::Close() {
   settle_executor_.reset();
   executor_.reset();  // drains the queue
   read_executor_.reset();
+  for (std::unique_ptr<Executor>& lane : far_executors_) lane.reset();
   compactor_->CompleteAll(ClosingError());
   repairer_->CompleteAll(ClosingError());
   return loop_.Close(ClosingError());
@@ -199,9 +201,11 @@ void DiskJournal::WriteBrokerEpoch(int64_t broker_epoch, Done done) {
 void DiskJournal::Flush(Done done) { queue_.PushChange(PartitionKey(), std::nullopt, std::move(done)); }
 
 template <typename Callback, typename Work>
-void DiskJournal::RunOnReader(Callback done, Work work) {
-  const bool is_posted = queue_.RunUnlessStopping(
-      [&] { read_executor_->Post([done = std::move(done), work]() mutable { std::move(done)(work()); }); });
+void DiskJournal::RunOnReader(size_t lane, Callback done, Work work) {
+  const bool is_posted = queue_.RunUnlessStopping([&] {
+    Executor& executor = lane == kNearLane ? *read_executor_ : *far_executors_[lane - 1];
+    executor.Post([done = std::move(done), work]() mutable { std::move(done)(work()); });
+  });
   if (is_posted) return;
   // The destructor completes it, in call order.
   // NOLINTNEXTLINE(bugprone-use-after-move): it wasn't posted
@@ -217,14 +221,16 @@ std::optional<std::vector<BufferSlice>> DiskJournal::ReadTail(PartitionKey key, 
 }
 
 void DiskJournal::Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) {
-  RunOnReader(std::move(done), [this, key, from, max_bytes] { return ReadAnywhere(key, from, max_bytes); });
+  const size_t lane = reader_.LaneOf(key, from);
+  RunOnReader(lane, std::move(done),
+              [this, lane, key, from, max_bytes] { return ReadAnywhere(lane, key, from, max_bytes); });
 }
 
-absl::StatusOr<std::vector<BufferSlice>> DiskJournal::ReadAnywhere(const PartitionKey& key, Offset from,
+absl::StatusOr<std::vector<BufferSlice>> DiskJournal::ReadAnywhere(size_t lane, const PartitionKey& key, Offset from,
                                                                    size_t max_bytes) {
   std::optional<Offset> in_memory_from;
   while (true) {
-    absl::StatusOr<std::vector<BufferSlice>> slices = reader_.Read(key, from, max_bytes);
+    absl::StatusOr<std::vector<BufferSlice>> slices = reader_.Read(lane, key, from, max_bytes);
     if (!slices.ok() || !slices->empty()) return slices;
     std::optional<std::vector<BufferSlice>> rest = queue_.ReadAfterGap(key, from, max_bytes, &in_memory_from);
     if (rest.has_value()) return *std::move(rest);
@@ -355,7 +361,8 @@ std::vector<LogPart> DiskJournal::Parts(PartitionKey key) const {
 }
 
 void DiskJournal::SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) {
-  RunOnReader(std::move(done), [this, key, from, timestamp] { return reader_.SeekTime(key, from, timestamp); });
+  RunOnReader(reader_.LaneOf(key, from), std::move(done),
+              [this, key, from, timestamp] { return reader_.SeekTime(key, from, timestamp); });
 }
 
 void DiskJournal::Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) {

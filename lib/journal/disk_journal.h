@@ -1,11 +1,13 @@
 // File: journal/disk_journal.h
 //
 // The journal on a disk. A call is checked and queued (wal/write_queue.h) for the thread `quorate-journal`
-// (wal/write_loop.h). Two more threads work on batches that are durable already: `quorate-settle` moves them into the
-// partitions' segments, and `quorate-read` serves readers that lag behind the tail.
+// (wal/write_loop.h). More threads work on batches that are durable already: `quorate-settle` moves them into the
+// partitions' segments, and a `quorate-read` for each lane (segments/log_reader.h) serves readers that lag behind the
+// tail.
 #ifndef QUORATE_JOURNAL_DISK_JOURNAL_H_
 #define QUORATE_JOURNAL_DISK_JOURNAL_H_
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -97,11 +99,12 @@ class DiskJournal final : public Journal {
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
 
-  // Calls `done` with the result of `work` on the thread `quorate-read`.
+  // Calls `done` with the result of `work` on the lane's thread.
   template <typename Callback, typename Work>
-  void RunOnReader(Callback done, Work work);
-  // On the thread `quorate-read`: reads from the disk, or else the batches that follow in memory after a gap.
-  absl::StatusOr<std::vector<BufferSlice>> ReadAnywhere(const PartitionKey& key, Offset from, size_t max_bytes);
+  void RunOnReader(size_t lane, Callback done, Work work);
+  // On the lane's thread: reads from the disk, or else the batches that follow in memory after a gap.
+  absl::StatusOr<std::vector<BufferSlice>> ReadAnywhere(size_t lane, const PartitionKey& key, Offset from,
+                                                        size_t max_bytes);
 
   Compactor::Hooks CompactorHooks();
   void SaveDamage(const PartitionKey& key);
@@ -120,7 +123,8 @@ class DiskJournal final : public Journal {
 
   DamageTracker damage_;
   LogReader reader_;
-  std::unique_ptr<Executor> read_executor_;
+  std::unique_ptr<Executor> read_executor_;  // of the near lane
+  std::array<std::unique_ptr<Executor>, kFarLanes> far_executors_;
   std::unique_ptr<Executor> settle_executor_;
   std::unique_ptr<Executor> executor_;
   WriteLoop loop_;

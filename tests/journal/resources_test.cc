@@ -1,7 +1,10 @@
 // The journal keeps to its size, and waits for descriptors and inodes instead of failing.
 #include <algorithm>
 #include <cerrno>
+#include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -31,6 +34,67 @@ TEST_CASE("A journal no larger than one segment takes any amount, in batches of 
     AppendWhenRoom(&machine, batch);
   }
   CHECK(machine.ReadAll(Key(0), 0).value() == all);
+}
+
+// Tasks of the lanes for readers that are far behind run only when the test says so.
+class HeldFarLanes final : public ExecutorFactory {
+ public:
+  explicit HeldFarLanes(Machine* machine) : held(&machine->clock), others_(&machine->executors) {}
+  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
+    const bool is_far = name == "quorate-read" && std::exchange(has_near_lane_, true);
+    return is_far ? far_.MakeSerial(name) : others_->MakeSerial(name);
+  }
+
+  testing::ManualExecutor held;
+
+ private:
+  testing::ManualExecutorFactory far_{&held};
+  ExecutorFactory* const others_;
+  bool has_near_lane_ = false;
+};
+
+TEST_CASE("A reader that is far behind holds up no open, and no read near the end", "[journal]") {
+  Machine machine;
+  HeldFarLanes lanes(&machine);
+  machine.options.executors = &lanes;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  std::vector<std::string> batches;
+  for (int i = 0; i < 40; ++i) AppendWhenRoom(&machine, batches.emplace_back(MakeBatch(i, 1, 1, 3000)));
+  if (GENERATE(false, true)) machine.Settle();
+
+  std::optional<std::string> oldest;
+  const auto read_oldest = [&] {
+    machine.journal->Read(Key(0), Offset(0), 1, [&](absl::StatusOr<std::vector<BufferSlice>> slices) {
+      oldest = slices.ok() ? Join(*slices) : slices.status().ToString();
+    });
+  };
+  read_oldest();
+  CHECK(machine.Open(Key(0)).ok());
+  CHECK(machine.ReadAll(Key(0), 38).value() == batches[38] + batches[39]);
+  CHECK_FALSE(oldest.has_value());
+  lanes.held.RunUntilIdle();
+  CHECK(oldest == batches[0]);
+
+  oldest.reset();
+  read_oldest();
+  machine.Stop();
+  CHECK(oldest == batches[0]);
+}
+
+TEST_CASE("Batches that a reader still holds aren't overwritten by later reads", "[journal]") {
+  Machine machine;
+  machine.options.segment_bytes = 256u << 10;
+  machine.options.journal_bytes = 4u << 20;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  std::vector<std::string> batches;
+  for (int i = 0; i < 6; ++i) AppendWhenRoom(&machine, batches.emplace_back(MakeBatch(i, 1, 1, 50'000 - 500 * i)));
+  if (GENERATE(false, true)) machine.Settle();
+  const std::vector<BufferSlice> held = machine.Read(Key(0), 0, 60'000).value();
+  for (int i = 1; i < 6; ++i) CHECK(Join(machine.Read(Key(0), i, 60'000).value()) == batches[i]);
+  machine.Stop();
+  CHECK(Join(held) == batches[0]);
 }
 
 TEST_CASE("Crashes don't make the journal grow beyond its limit", "[journal]") {

@@ -110,12 +110,12 @@ TEST_CASE("The files that readers need stay open", "[journal]") {
     OpenSegmentFiles log;
     log.file = files.Open(absl::StrCat("/", i), OpenMode::kOpenOrCreate).value();
     handles.push_back(log.file);
-    open.Add(Key(i), Offset(0), std::make_shared<OpenSegmentFiles>(std::move(log)));
-    open.Find(Key(0), Offset(0), 0);  // the one that is used stays
+    open.Add({Key(i), Offset(0), kNearLane}, std::make_shared<OpenSegmentFiles>(std::move(log)));
+    open.Find({Key(0), Offset(0), kNearLane}, 0);  // the one that is used stays
   }
   CHECK(std::count_if(handles.begin(), handles.end(), [](const auto& handle) { return !handle.expired(); }) == 3);
   CHECK_FALSE(handles[0].expired());
-  CHECK(open.Find(Key(0), Offset(0), 1) == nullptr);  // of another generation
+  CHECK(open.Find({Key(0), Offset(0), kNearLane}, 1) == nullptr);  // of another generation
   CHECK(handles[0].expired());
 }
 

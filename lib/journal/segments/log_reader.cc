@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -19,11 +20,13 @@
 
 namespace quorate::journal {
 
-std::shared_ptr<OpenSegmentFiles> OpenFiles::Find(const PartitionKey& key, Offset base, uint64_t generation) {
+std::shared_ptr<OpenSegmentFiles> OpenFiles::Find(const Name& name, uint64_t generation) {
+  std::shared_ptr<OpenSegmentFiles> outdated;  // closed without the lock
   const MutexLock lock(mutex_);
-  const auto found = entries_.find(Name(key, base));
+  const auto found = entries_.find(name);
   if (found == entries_.end()) return nullptr;
   if (found->second->second->generation != generation) {
+    outdated = std::move(found->second->second);
     order_.erase(found->second);
     entries_.erase(found);
     return nullptr;
@@ -32,22 +35,26 @@ std::shared_ptr<OpenSegmentFiles> OpenFiles::Find(const PartitionKey& key, Offse
   return order_.front().second;
 }
 
-void OpenFiles::Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenSegmentFiles> log) {
+void OpenFiles::Add(const Name& name, std::shared_ptr<OpenSegmentFiles> log) {
+  std::list<Entry> evicted;  // closed without the lock
   const MutexLock lock(mutex_);
   while (!order_.empty() && order_.size() >= logs_max_) {
     entries_.erase(order_.back().first);
-    order_.pop_back();
+    evicted.splice(evicted.end(), order_, std::prev(order_.end()));
   }
-  order_.emplace_front(Name(key, base), std::move(log));
-  entries_[Name(key, base)] = order_.begin();
+  order_.emplace_front(name, std::move(log));
+  entries_[name] = order_.begin();
 }
 
 void OpenFiles::CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t generation)> unwanted) {
+  std::list<Entry> closed;  // without the lock: closing a deleted file frees its blocks, which may take long
   const MutexLock lock(mutex_);
-  order_.remove_if([&](const Entry& entry) {
-    mutex_.AssertHeld();
-    return unwanted(entry.first.first, entry.second->generation) && entries_.erase(entry.first) > 0;
-  });
+  for (auto next = order_.begin(); next != order_.end();) {
+    const auto entry = next++;
+    if (!unwanted(std::get<PartitionKey>(entry->first), entry->second->generation)) continue;
+    entries_.erase(entry->first);
+    closed.splice(closed.end(), order_, entry);
+  }
 }
 
 namespace {
@@ -56,12 +63,8 @@ constexpr int kAttempts = 16;              // the batches may move several times
 constexpr size_t kResumePointsMax = 1024;  // per segment
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // read into memory at once, unless one batch is larger
-
-BufferSlice MakeSlice(std::string bytes, absl::string_view* part) {
-  const auto owner = std::make_shared<const std::string>(std::move(bytes));
-  *part = *owner;
-  return BufferSlice{owner, *part};
-}
+constexpr size_t kIdleBufferBytesMax = 8u << 20;
+constexpr uint64_t kNearPartsOfTail = 8;  // a reader is far behind if it lacks more than the tail's size over this
 
 bool MayPass(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
 
@@ -75,6 +78,8 @@ LogReader::LogReader(const JournalOptions& options, JournalSegments* segments, c
       segments_(segments),
       catalog_(catalog),
       damage_(damage),
+      near_bytes_(options.tail_bytes / kNearPartsOfTail),
+      buffers_(std::make_shared<BufferPool<std::string>>(kIdleBufferBytesMax)),
       open_(options.open_files / 2) {}
 
 absl::StatusOr<LogReader::Source> LogReader::FindSource(const PartitionKey& key, Offset from, size_t max_bytes) const {
@@ -87,6 +92,7 @@ absl::StatusOr<LogReader::Source> LogReader::FindSource(const PartitionKey& key,
     }
     Source source;
     source.generation = log->generation;
+    source.log_end = log->end;
     source.directory = JoinPath(directory_, PartitionDirectoryName(log->topic, key.partition));
     if (from == log->end) return source;
     const OffsetRange* damaged = NextRange(log->damaged, from);
@@ -129,7 +135,21 @@ absl::Status LogReader::CheckReadable(const PartitionKey& key, Offset from) cons
   });
 }
 
-absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(const PartitionKey& key, Offset from, size_t max_bytes) {
+// The distance is estimated from the size of the nearby records, because an index lookup would wait for the disk.
+size_t LogReader::LaneOf(const PartitionKey& key, Offset from) const {
+  const absl::StatusOr<Source> source = FindSource(key, from, 0);
+  if (!source.ok() || source->kind == Source::Kind::kNothing) return kNearLane;
+  const bool in_journal = source->kind == Source::Kind::kJournal;
+  const uint64_t bytes = in_journal ? source->runs.front().bytes : source->bounds.segment.bytes;
+  const int64_t offsets = in_journal ? source->runs.front().last + 1 - source->runs.front().first
+                                     : source->bounds.end - source->bounds.segment.base;
+  const double record_bytes = static_cast<double>(bytes) / static_cast<double>(std::max<int64_t>(offsets, 1));
+  if (record_bytes * static_cast<double>(source->log_end - from) <= static_cast<double>(near_bytes_)) return kNearLane;
+  return 1 + (key.topic.low() + static_cast<uint64_t>(key.partition)) % kFarLanes;
+}
+
+absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(size_t lane, const PartitionKey& key, Offset from,
+                                                         size_t max_bytes) {
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     const absl::StatusOr<Source> source = FindSource(key, from, max_bytes);
     if (!source.ok()) return source.status();
@@ -139,7 +159,7 @@ absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(const PartitionKey& key
       continue;
     }
     Pieces slices = source->kind == Source::Kind::kJournal ? ReadRuns(key, *source, from, max_bytes)
-                                                           : ReadSegment(key, *source, from, max_bytes);
+                                                           : ReadSegment(lane, key, *source, from, max_bytes);
     if (!slices.ok()) return slices.status();
     if (!slices->has_value()) continue;
     if (!(*slices)->empty()) return **std::move(slices);
@@ -162,23 +182,21 @@ Offset LogReader::AfterSegment(const PartitionKey& key, const LogSegment& segmen
   });
 }
 
-absl::StatusOr<std::optional<std::string>> LogReader::ReadRun(const Run& run, std::string* path,
-                                                              uint64_t* position) const {
+absl::StatusOr<std::optional<absl::string_view>> LogReader::ReadRun(const Run& run, std::string* frame,
+                                                                    std::string* path, uint64_t* position) const {
   const std::optional<JournalSegment> segment = segments_->Find(run.position);
   if (!segment.has_value()) return std::nullopt;
   *path = segment->path;
   *position = run.position - segment->position;
   // The frame's checksum covers the bytes that the batches' own checksums leave out.
-  const uint64_t frame = run.position - FrameHeader::kBytes;
-  std::string bytes;
+  const uint64_t at = run.position - FrameHeader::kBytes;
   const size_t length = FrameHeader::kBytes + run.bytes;
-  if (absl::Status status = segment->file->ReadAt(frame - segment->position, length, &bytes); !status.ok()) {
-    return status;
-  }
-  const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, frame);
+  if (absl::Status status = segment->file->ReadAt(at - segment->position, length, frame); !status.ok()) return status;
+  const absl::string_view bytes = *frame;
+  const std::optional<FrameHeader> header = FrameCodec::Peek(bytes, at);
   const bool whole = header.has_value() && bytes.size() == length && header->body_bytes == run.bytes;
   const bool is_valid = whole && codec_.IsValid(*header, bytes);
-  if (!is_valid && (bytes.size() != length || !IsOnlyHeaderDamaged(codec_, frame, bytes))) {
+  if (!is_valid && (bytes.size() != length || !IsOnlyHeaderDamaged(codec_, at, *frame))) {
     return CorruptionError(*path, *position, "the checksum over the batches' headers is wrong");
   }
   return bytes.substr(FrameHeader::kBytes);
@@ -197,15 +215,17 @@ size_t LogReader::CountedBytes(const Run& run, absl::string_view bytes) {
 absl::StatusOr<std::string> LogReader::ReadToSettle(const Run& run, std::string* raw) const {
   std::string path;
   uint64_t position = 0;
-  absl::StatusOr<std::optional<std::string>> bytes = ReadRun(run, &path, &position);
+  std::string frame;
+  const absl::StatusOr<std::optional<absl::string_view>> bytes = ReadRun(run, &frame, &path, &position);
   if (ReasonOf(bytes.status()) == Reason::kCorruption) {
     const std::optional<JournalSegment> segment = segments_->Find(run.position);
     if (segment.has_value()) segment->file->ReadAt(position, run.bytes, raw).IgnoreError();
   }
   if (!bytes.ok()) return bytes.status();
   if (!bytes->has_value()) return CorruptionError(directory_, run.position, "a part of the journal is gone");
-  (*bytes)->resize(CountedBytes(run, **bytes));
-  return **std::move(bytes);
+  frame.resize(FrameHeader::kBytes + CountedBytes(run, **bytes));
+  frame.erase(0, FrameHeader::kBytes);
+  return frame;
 }
 
 LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& source, Offset from,
@@ -220,14 +240,14 @@ LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& sou
   for (const Run& run : source.runs) {
     std::string path;
     uint64_t position = 0;
-    absl::StatusOr<std::optional<std::string>> bytes = ReadRun(run, &path, &position);
+    const std::shared_ptr<std::string> frame = buffers_->Take(FrameHeader::kBytes + run.bytes);
+    const absl::StatusOr<std::optional<absl::string_view>> bytes = ReadRun(run, frame.get(), &path, &position);
     if (ReasonOf(bytes.status()) == Reason::kCorruption) {
       return mark({slices.empty() ? std::min(from, run.first) : run.first, run.last + 1}, bytes.status());
     }
     if (!bytes.ok()) return bytes.status();
     if (!bytes->has_value()) return std::nullopt;
-    absl::string_view all;
-    const BufferSlice whole = MakeSlice(**std::move(bytes), &all);
+    const absl::string_view all = **bytes;
     size_t taken = 0;
     for (absl::string_view rest = all.substr(0, CountedBytes(run, all)); const auto batch = wire::TakeBatch(&rest);) {
       // The frame's checksum vouches for the base offsets, but not for a batch's own count.
@@ -242,7 +262,7 @@ LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& sou
                     CorruptionError(path, at, "a batch's checksum is wrong"));
       }
       if (batch->header.last_offset() < from.value()) continue;
-      if (taken == 0) slices.push_back(BufferSlice{whole.owner, batch->bytes});
+      if (taken == 0) slices.push_back(BufferSlice{frame, batch->bytes});
       taken += batch->bytes.size();
       slices.back().memory = absl::string_view(slices.back().memory.data(), taken);
     }
@@ -276,9 +296,10 @@ absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> LogReader::OpenSegment(const P
   return log;
 }
 
-LogReader::Pieces LogReader::ReadSegment(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) {
+LogReader::Pieces LogReader::ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from,
+                                         size_t max_bytes) {
   const Offset base = source.bounds.segment.base;
-  std::shared_ptr<OpenSegmentFiles> log = open_.Find(key, base, source.generation);
+  std::shared_ptr<OpenSegmentFiles> log = open_.Find({key, base, lane}, source.generation);
   if (log == nullptr) {
     absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> opened = OpenSegment(key, source);
     if (IsOutOfDescriptors(opened.status())) {
@@ -292,7 +313,9 @@ LogReader::Pieces LogReader::ReadSegment(const PartitionKey& key, const Source& 
     if (!opened.ok()) return opened.status();
     if (*opened == nullptr) return std::nullopt;
     log = *std::move(opened);
-    open_.Add(key, base, log);
+    open_.Add({key, base, lane}, log);
+    // Another thread may have closed the obsolete files just before.
+    if (!StillThere(key, source)) CloseObsoleteFiles();
   }
   return ReadPart(key, source, log.get(), from, max_bytes);
 }
@@ -301,6 +324,7 @@ LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& sou
                                       size_t max_bytes) const {
   SegmentScanner scanner(damage_->bad_blocks(), log->path, log->file.get(), log->index.get(), source.bounds,
                          std::min(max_bytes, kPartBytesMax) + wire::kBatchHeaderBytes);
+  scanner.UsePool(buffers_.get());
   if (const auto known = log->resume_at.find(from); known != log->resume_at.end()) {
     scanner.Resume(known->second, from);
   } else if (absl::Status status = scanner.Seek(from); !status.ok()) {
@@ -403,7 +427,9 @@ absl::StatusOr<Change> LogReader::FindTruncation(const PartitionKey& key, Offset
     if (source->kind == Source::Kind::kJournal) {
       std::string path;
       uint64_t position = 0;
-      const absl::StatusOr<std::optional<std::string>> bytes = ReadRun(source->runs.front(), &path, &position);
+      std::string frame;
+      const absl::StatusOr<std::optional<absl::string_view>> bytes =
+          ReadRun(source->runs.front(), &frame, &path, &position);
       if (ReasonOf(bytes.status()) == Reason::kCorruption) return truncate_damage_from(source->runs.front().first);
       if (!bytes.ok()) return bytes.status();
       if (!bytes->has_value()) continue;  // it has settled

@@ -3,7 +3,10 @@
 // Reads durable batches, from the journal or from a partition's segments. Every batch is verified each time it is read;
 // a damaged one is marked in the catalog, and never served.
 //
-// Blocking. Read belongs to one thread; the others may be called from any.
+// Reads are divided among lanes, each with a thread of its own. One lane has the reads near the end of a log, for which
+// followers, tailing consumers and opening partitions wait. Readers that are far behind share the others.
+//
+// Blocking, except LaneOf. Read belongs to its lane's thread; the others may be called from any.
 #ifndef QUORATE_JOURNAL_SEGMENTS_LOG_READER_H_
 #define QUORATE_JOURNAL_SEGMENTS_LOG_READER_H_
 
@@ -15,12 +18,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "base/buffer_pool.h"
 #include "base/buffer_slice.h"
 #include "base/mutex.h"
 #include "journal/catalog/catalog.h"
@@ -33,9 +38,12 @@
 
 namespace quorate::journal {
 
+inline constexpr size_t kNearLane = 0;
+inline constexpr size_t kFarLanes = 3;  // numbered from 1
+
 // The segments that readers have open: the most recently used ones, within a budget of descriptors.
 //
-// Thread-safe, but the contents of an OpenSegmentFiles belong to one thread. A file stays open while a slice refers to
+// Thread-safe, but the contents of an OpenSegmentFiles belong to one lane. A file stays open while a slice refers to
 // it.
 struct OpenSegmentFiles {
   std::string path;
@@ -48,16 +56,17 @@ struct OpenSegmentFiles {
 
 class OpenFiles {
  public:
+  using Name = std::tuple<PartitionKey, Offset, size_t>;  // a segment's partition and base offset, and the lane
+
   // A log and its index are two files.
   explicit OpenFiles(size_t files_max) : logs_max_(std::max<size_t>(files_max / 2, 1)) {}
 
   // Null if it isn't open, or is another generation's.
-  std::shared_ptr<OpenSegmentFiles> Find(const PartitionKey& key, Offset base, uint64_t generation);
-  void Add(const PartitionKey& key, Offset base, std::shared_ptr<OpenSegmentFiles> log);
+  std::shared_ptr<OpenSegmentFiles> Find(const Name& name, uint64_t generation);
+  void Add(const Name& name, std::shared_ptr<OpenSegmentFiles> log);
   void CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t generation)> unwanted);
 
  private:
-  using Name = std::pair<PartitionKey, Offset>;
   using Entry = std::pair<Name, std::shared_ptr<OpenSegmentFiles>>;
 
   const size_t logs_max_;
@@ -72,8 +81,10 @@ class LogReader {
   LogReader(const JournalOptions& options, JournalSegments* segments, const SharedCatalog* catalog,
             DamageTracker* damage);
 
+  // The lane for a read that begins at `from`.
+  [[nodiscard]] size_t LaneOf(const PartitionKey& key, Offset from) const;
   // As Journal::Read.
-  absl::StatusOr<std::vector<BufferSlice>> Read(const PartitionKey& key, Offset from, size_t max_bytes);
+  absl::StatusOr<std::vector<BufferSlice>> Read(size_t lane, const PartitionKey& key, Offset from, size_t max_bytes);
   // As Journal::Open.
   absl::StatusOr<PartitionState> ReadState(const PartitionKey& key) const;
   // As Journal::SeekTime. Returns `from` if the index can't be read.
@@ -98,6 +109,7 @@ class LogReader {
     Kind kind = Kind::kNothing;
     std::vector<Run> runs;
     SegmentBounds bounds;
+    Offset log_end;
     Offset readable_end;    // where known damage begins
     std::string directory;  // of the partition
     uint64_t generation = 0;
@@ -111,11 +123,13 @@ class LogReader {
   // nullopt: the batches have moved meanwhile, or damage was marked; try again.
   using Pieces = absl::StatusOr<std::optional<std::vector<BufferSlice>>>;
   Pieces ReadRuns(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) const;
-  Pieces ReadSegment(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
+  Pieces ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
   Pieces ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
                   size_t max_bytes) const;
-  // All bytes of a run, and their location. nullopt: it has settled, and its journal segment was recycled.
-  absl::StatusOr<std::optional<std::string>> ReadRun(const Run& run, std::string* path, uint64_t* position) const;
+  // All bytes of a run, which are the end of `*frame`, and their location. nullopt: it has settled, and its journal
+  // segment was recycled.
+  absl::StatusOr<std::optional<absl::string_view>> ReadRun(const Run& run, std::string* frame, std::string* path,
+                                                           uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
   // The batch or the damage that holds `offset`, or follows it. Only the batch's header may be used: its bytes are
   // freed.
@@ -132,6 +146,8 @@ class LogReader {
   JournalSegments* const segments_;
   const SharedCatalog* const catalog_;
   DamageTracker* const damage_;
+  const uint64_t near_bytes_;
+  const std::shared_ptr<BufferPool<std::string>> buffers_;  // a reused string isn't zeroed before the read
   OpenFiles open_;
 };
 

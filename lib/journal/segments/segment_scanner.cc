@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/buffer_pool.h"
 #include "base/simulation.h"
 #include "journal/segments/bad_blocks.h"
 #include "journal/segments/log_segment.h"
@@ -29,11 +30,11 @@ absl::StatusOr<absl::string_view> SegmentScanner::BytesAt(uint64_t position, uin
   const uint64_t left = bounds_.segment.bytes - position;
   length = std::min(length, left);
   if (window_ == nullptr || position < window_position_ || position + length > window_position_ + window_->size()) {
-    std::string bytes;
     const uint64_t wanted = std::min(std::max(length, read_ahead), left);
-    if (absl::Status status = bad_blocks_->Read(log_, path_, position, length, wanted, &bytes); !status.ok())
+    std::shared_ptr<std::string> bytes = pool_ == nullptr ? std::make_shared<std::string>() : pool_->Take(wanted);
+    if (absl::Status status = bad_blocks_->Read(log_, path_, position, length, wanted, bytes.get()); !status.ok())
       return status;
-    window_ = std::make_shared<const std::string>(std::move(bytes));
+    window_ = std::move(bytes);
     window_position_ = position;
   }
   return absl::string_view(*window_).substr(position - window_position_, length);

@@ -23,6 +23,11 @@
 #include "quorate/file_system.h"
 #include "wire/record_batch.h"
 
+namespace quorate {
+template <typename Buffer>
+class BufferPool;
+}  // namespace quorate
+
 namespace quorate::journal {
 
 class BadBlocks;
@@ -58,6 +63,9 @@ class SegmentScanner {
         bounds_(std::move(bounds)),
         read_ahead_(read_ahead),
         begin_(bounds_.segment.base) {}
+
+  // Reads into buffers of `pool`, which outlives the scanner.
+  void UsePool(BufferPool<std::string>* pool) { pool_ = pool; }
 
   // Moves close to `offset` if the index has an entry for it. The index is a hint, and is checked against the batch.
   absl::Status Seek(Offset offset);
@@ -98,6 +106,7 @@ class SegmentScanner {
   File* const index_;
   const SegmentBounds bounds_;
   const uint64_t read_ahead_;
+  BufferPool<std::string>* pool_ = nullptr;
   uint64_t position_ = 0;  // of the next item
   Offset begin_;           // the items so far end here
   std::shared_ptr<const std::string> window_;
