@@ -34,13 +34,17 @@ absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memor
 class FrameBuffer {
  public:
   void reserve(size_t bytes) {
-    bytes_ = std::make_unique_for_overwrite<char[]>(bytes);
+    bytes_ = std::make_unique_for_overwrite<char[]>(kSkewBytes + bytes);
     capacity_ = bytes;
   }
   [[nodiscard]] size_t capacity() const { return capacity_; }
-  [[nodiscard]] char* data() const { return bytes_.get(); }
+  [[nodiscard]] char* data() const { return bytes_.get() + kSkewBytes; }
 
  private:
+  // A large allocation begins 16 bytes into a page, and a socket's data often at the start of one. Some AMD processors
+  // copy three times slower between such addresses.
+  static constexpr size_t kSkewBytes = 2048;
+
   std::unique_ptr<char[]> bytes_;
   size_t capacity_ = 0;
 };
