@@ -20,7 +20,7 @@
 #include "quorate/acl.h"
 #include "support/samples.h"
 #include "support/wait.h"
-#include "wire/messages/acls.h"
+#include "wire/messages/security.h"
 
 namespace quorate::bench {
 namespace {

@@ -8,8 +8,8 @@
 #include "journal/catalog/damaged_ranges.h"
 #include "journal/errors.h"
 #include "quorate/status.h"
-#include "wire/batch_records.h"
 #include "wire/compression.h"
+#include "wire/records.h"
 
 namespace quorate::broker {
 namespace {

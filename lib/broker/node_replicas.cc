@@ -28,10 +28,8 @@
 #include "broker/serve/producer_id_pool.h"
 #include "quorate/environment.h"
 #include "wire/errors.h"
-#include "wire/messages/delete_records.h"
-#include "wire/messages/init_producer_id.h"
-#include "wire/messages/list_offsets.h"
-#include "wire/messages/offset_for_leader_epoch.h"
+#include "wire/messages/log_offsets.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::broker {
 namespace {

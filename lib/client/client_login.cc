@@ -8,7 +8,7 @@
 #include "base/utf8.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
-#include "wire/messages/sasl.h"
+#include "wire/messages/security.h"
 
 namespace quorate::client {
 namespace {

@@ -10,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "base/retry.h"
 #include "client/errors.h"
-#include "wire/batch_records.h"
 #include "wire/errors.h"
 #include "wire/record_batch.h"
 #include "wire/records.h"

@@ -12,14 +12,13 @@
 #include "kafka/handlers/config_resources.h"
 #include "kafka/ruling.h"
 #include "transactions/requests.h"
-#include "wire/messages/acls.h"
-#include "wire/messages/client_quotas.h"
 #include "wire/messages/cluster.h"
-#include "wire/messages/init_producer_id.h"
 #include "wire/messages/metadata.h"
 #include "wire/messages/quorate.h"
 #include "wire/messages/quorum.h"
 #include "wire/messages/replicas.h"
+#include "wire/messages/security.h"
+#include "wire/messages/transactions.h"
 
 #define QUORATE_RULING(Api) Ruling<wire::Api##Request, wire::Api##Response>
 

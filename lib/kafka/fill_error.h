@@ -13,16 +13,13 @@
 
 #include "wire/errors.h"
 #include "wire/messages/configs.h"
-#include "wire/messages/delete_records.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/group_offsets.h"
-#include "wire/messages/list_offsets.h"
-#include "wire/messages/offset_for_leader_epoch.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/messages/produce.h"
-#include "wire/messages/sasl.h"
+#include "wire/messages/security.h"
 #include "wire/messages/topics.h"
-#include "wire/messages/transaction_tools.h"
 #include "wire/messages/transactions.h"
 
 namespace quorate::kafka {

@@ -5,7 +5,7 @@
 #include "quorate/status.h"
 #include "security/principal.h"
 #include "wire/frame.h"
-#include "wire/messages/sasl.h"
+#include "wire/messages/security.h"
 
 namespace quorate::kafka {
 namespace {

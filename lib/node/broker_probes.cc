@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "config/fields.h"
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 
 namespace quorate::node {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "groups/requests.h"
 #include "kafka/fill_error.h"
-#include "wire/messages/init_producer_id.h"
 #include "wire/messages/metadata.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::node {
 namespace {

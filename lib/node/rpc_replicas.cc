@@ -12,8 +12,7 @@
 #include "wire/messages/fetch.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
-#include "wire/messages/init_producer_id.h"
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/messages/produce.h"
 #include "wire/messages/transactions.h"
 

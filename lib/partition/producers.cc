@@ -11,8 +11,8 @@
 #include "base/little_endian.h"
 #include "base/simulation.h"
 #include "quorate/status.h"
-#include "wire/batch_records.h"
 #include "wire/errors.h"
+#include "wire/records.h"
 
 namespace quorate::partition {
 namespace {

@@ -12,8 +12,6 @@
 #include <variant>
 
 #include "wire/errors.h"
-#include "wire/messages/init_producer_id.h"
-#include "wire/messages/transaction_tools.h"
 #include "wire/messages/transactions.h"
 
 namespace quorate::transactions {

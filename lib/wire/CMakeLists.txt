@@ -1,12 +1,12 @@
 # wire: Kafka's bytes, without behaviour: descriptions of messages, codec, record batches, compression, error numbers.
 quorate_room(wire
-  SOURCES api.cc batch_builder.cc batch_check.cc batch_records.cc codec.cc compression.cc coordinator_key.cc
+  SOURCES api.cc batch_builder.cc batch_check.cc codec.cc compression.cc coordinator_key.cc
           frame.cc reader.cc record_batch.cc records.cc writer.cc messages/fetch.cc messages/produce.cc
-  COLD_SOURCES field_printer.cc messages/acls.cc messages/api_versions.cc messages/client_quotas.cc messages/cluster.cc
-          messages/configs.cc messages/consumer_groups.cc messages/delete_records.cc
+  COLD_SOURCES field_printer.cc messages/api_versions.cc messages/cluster.cc
+          messages/configs.cc messages/consumer_groups.cc
           messages/find_coordinator.cc messages/group_offsets.cc messages/groups.cc
-          messages/init_producer_id.cc messages/list_offsets.cc messages/metadata.cc messages/offset_for_leader_epoch.cc
-          messages/quorate.cc messages/quorum.cc messages/replicas.cc messages/sasl.cc
-          messages/topics.cc messages/transaction_tools.cc messages/transactions.cc
+          messages/log_offsets.cc messages/metadata.cc
+          messages/quorate.cc messages/quorum.cc messages/replicas.cc messages/security.cc
+          messages/topics.cc messages/transactions.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS PkgConfig::LIBZ PkgConfig::LIBSNAPPY PkgConfig::LIBLZ4 PkgConfig::LIBZSTD)

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/invariant.h"
-#include "wire/batch_records.h"
 #include "wire/compression.h"
+#include "wire/records.h"
 
 namespace quorate::wire {
 namespace {

@@ -12,9 +12,13 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "wire/reader.h"
+#include "wire/record_batch.h"
+#include "wire/writer.h"
 
 namespace quorate::wire {
 
@@ -57,6 +61,38 @@ class HeaderReader {
   Reader in_;
   int32_t left_;
 };
+
+// ---- The records of a stored batch ----------------------------------------------------------------------------------
+//
+// Reads the records of a stored batch, compressed or not, for consumers, compaction and the group coordinator.
+//
+//   std::string memory;
+//   const absl::StatusOr<absl::string_view> records = DecompressRecords(*batch, &memory);
+//   RecordReader reader(*records);
+//
+// Pure functions; any thread.
+
+// Returns the records for a RecordReader. They point into the batch, or into `*memory` if they were compressed;
+// otherwise `*memory` stays empty.
+absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::string* memory);
+
+// Recompresses a batch that Kafka's Java client can't read (IsPortable). Returns nullopt if the batch is already
+// portable, or is damaged.
+std::optional<std::string> MakePortable(const Batch& batch);
+
+// Whether a control batch commits (true) or aborts (false) its producer's transaction (K-T1). None: it isn't a
+// transaction marker.
+std::optional<bool> CommitsTransaction(const Batch& control);
+// The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
+int32_t CoordinatorEpochOf(const Batch& marker);
+// Whether a batch's epoch is too high for its producer's open transaction, which shows that the transaction's marker
+// was lost. A transaction's records share one producer epoch, and its marker has that one or the next.
+constexpr bool FollowsLostMarker(int16_t epoch, bool is_marker, int16_t open_epoch) {
+  return epoch > open_epoch + (is_marker ? 1 : 0);
+}
+
+// Writes a key, a value or a header's value: a length, -1 for null, and then the bytes.
+void WriteNullable(const std::optional<absl::string_view>& bytes, Writer* out);
 
 }  // namespace quorate::wire
 

@@ -12,7 +12,7 @@
 #include "broker/partitions_fixture.h"
 #include "broker/replicas_fixture.h"
 #include "support/catch.h"
-#include "wire/batch_records.h"
+#include "wire/records.h"
 
 namespace quorate::broker {
 namespace {

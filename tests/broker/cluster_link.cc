@@ -7,7 +7,7 @@
 #include "quorate/status.h"
 #include "wire/codec.h"
 #include "wire/messages/fetch.h"
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 
 namespace quorate::broker {
 namespace {

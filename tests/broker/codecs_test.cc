@@ -7,8 +7,8 @@
 #include "base/little_endian.h"
 #include "broker/replicas_fixture.h"
 #include "journal/compaction/batch_cleaner.h"
-#include "wire/batch_records.h"
 #include "wire/compression.h"
+#include "wire/records.h"
 
 namespace quorate::broker {
 namespace {

@@ -17,12 +17,10 @@
 #include "journal/fixtures.h"
 #include "metadata/image_builder.h"
 #include "wire/errors.h"
-#include "wire/messages/delete_records.h"
 #include "wire/messages/fetch.h"
-#include "wire/messages/init_producer_id.h"
-#include "wire/messages/list_offsets.h"
-#include "wire/messages/offset_for_leader_epoch.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/transactions.h"
 #include "wire/records.h"
 
 namespace quorate::broker {

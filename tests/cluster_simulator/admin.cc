@@ -7,7 +7,7 @@
 #include "cluster_simulator/settings.h"
 #include "wire/errors.h"
 #include "wire/messages/configs.h"
-#include "wire/messages/delete_records.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/messages/replicas.h"
 #include "wire/messages/topics.h"
 

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "wire/errors.h"
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/records.h"
 
 namespace quorate::cluster_simulator {

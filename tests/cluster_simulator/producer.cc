@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "wire/batch_builder.h"
 #include "wire/errors.h"
-#include "wire/messages/init_producer_id.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::cluster_simulator {
 

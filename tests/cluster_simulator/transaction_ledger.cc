@@ -7,7 +7,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "wire/batch_records.h"
 #include "wire/errors.h"
 #include "wire/records.h"
 

@@ -12,9 +12,7 @@
 #include "wire/errors.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/group_offsets.h"
-#include "wire/messages/init_producer_id.h"
 #include "wire/messages/produce.h"
-#include "wire/messages/transaction_tools.h"
 #include "wire/messages/transactions.h"
 
 namespace quorate::cluster_simulator {

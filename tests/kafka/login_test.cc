@@ -16,7 +16,7 @@
 #include "transport/harness.h"
 #include "wire/messages/api_versions.h"
 #include "wire/messages/metadata.h"
-#include "wire/messages/sasl.h"
+#include "wire/messages/security.h"
 
 namespace quorate::kafka {
 namespace {

@@ -13,7 +13,7 @@
 #include "support/catch.h"
 #include "support/wait.h"
 #include "wire/messages/fetch.h"
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 
 namespace quorate::kafka {
 namespace {

@@ -4,9 +4,7 @@
 #include "metadata/image_state.h"
 #include "quorate/security.h"
 #include "support/catch.h"
-#include "wire/messages/acls.h"
-#include "wire/messages/client_quotas.h"
-#include "wire/messages/sasl.h"
+#include "wire/messages/security.h"
 
 namespace quorate::kafka {
 namespace {

@@ -9,7 +9,7 @@
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/group_offsets.h"
 #include "wire/messages/groups.h"
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/messages/metadata.h"
 #include "wire/messages/topics.h"
 

@@ -16,7 +16,7 @@
 #include "wire/batch_builder.h"
 #include "wire/codec.h"
 #include "wire/messages/fetch.h"
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/messages/produce.h"
 
 namespace quorate::node {

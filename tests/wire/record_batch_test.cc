@@ -10,7 +10,6 @@
 #include "absl/strings/str_join.h"
 #include "support/catch.h"
 #include "wire/batch_builder.h"
-#include "wire/batch_records.h"
 #include "wire/compression.h"
 #include "wire/records.h"
 

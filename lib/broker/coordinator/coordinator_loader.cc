@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "broker/batch_walk.h"
 #include "quorate/status.h"
-#include "wire/batch_records.h"
 #include "wire/record_batch.h"
 #include "wire/records.h"
 

@@ -19,7 +19,7 @@
 #include "quorate/status.h"
 #include "wire/errors.h"
 #include "wire/messages/fetch.h"
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/record_batch.h"
 #include "wire/rule.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 
 namespace quorate::broker {
 namespace {

@@ -16,10 +16,8 @@
 #include "broker/batch_walk.h"
 #include "broker/replicas.h"
 #include "journal/journal.h"
-#include "wire/batch_records.h"
 #include "wire/errors.h"
-#include "wire/messages/list_offsets.h"
-#include "wire/messages/offset_for_leader_epoch.h"
+#include "wire/messages/log_offsets.h"
 #include "wire/record_batch.h"
 #include "wire/records.h"
 

@@ -4,8 +4,7 @@
 
 #include "client/admin/calls.h"
 #include "client/errors.h"
-#include "wire/messages/delete_records.h"
-#include "wire/messages/list_offsets.h"
+#include "wire/messages/log_offsets.h"
 
 namespace quorate::client {
 namespace {

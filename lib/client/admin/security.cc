@@ -9,9 +9,7 @@
 #include "client/admin/calls.h"
 #include "client/errors.h"
 #include "client/security_wire.h"
-#include "wire/messages/acls.h"
-#include "wire/messages/client_quotas.h"
-#include "wire/messages/sasl.h"
+#include "wire/messages/security.h"
 
 namespace quorate::client {
 

@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/calls.h"
 #include "client/errors.h"
-#include "wire/messages/transaction_tools.h"
 
 namespace quorate::client {
 

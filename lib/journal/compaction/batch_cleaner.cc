@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "wire/batch_records.h"
 #include "wire/compression.h"
+#include "wire/records.h"
 #include "wire/writer.h"
 
 namespace quorate::journal {

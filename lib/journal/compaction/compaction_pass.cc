@@ -11,7 +11,7 @@
 #include "journal/names.h"
 #include "journal/segments/log_segment.h"
 #include "quorate/status.h"
-#include "wire/batch_records.h"
+#include "wire/records.h"
 
 namespace quorate::journal {
 

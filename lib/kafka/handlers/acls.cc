@@ -1,6 +1,4 @@
 // DescribeAcls, CreateAcls and DeleteAcls (KIP-140, KIP-290).
-#include "wire/messages/acls.h"
-
 #include <cstdint>
 #include <utility>
 
@@ -9,6 +7,7 @@
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
 #include "quorate/status.h"
+#include "wire/messages/security.h"
 
 namespace quorate::kafka {
 namespace {

@@ -1,6 +1,4 @@
 // DescribeClientQuotas and AlterClientQuotas (KIP-546).
-#include "wire/messages/client_quotas.h"
-
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -11,6 +9,7 @@
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
 #include "quorate/status.h"
+#include "wire/messages/security.h"
 
 namespace quorate::kafka {
 namespace {

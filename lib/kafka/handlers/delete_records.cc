@@ -1,10 +1,9 @@
 // DeleteRecords: advances the log start offset (broker/node_replicas.cc).
-#include "wire/messages/delete_records.h"
-
 #include <utility>
 
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
+#include "wire/messages/log_offsets.h"
 
 namespace quorate::kafka {
 

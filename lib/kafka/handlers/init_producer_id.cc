@@ -1,10 +1,9 @@
 // InitProducerId: an id for an idempotent producer (broker/serve/producer_id_pool.h).
-#include "wire/messages/init_producer_id.h"
-
 #include <utility>
 
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
+#include "wire/messages/transactions.h"
 
 namespace quorate::kafka {
 

@@ -1,10 +1,9 @@
 // ListOffsets: the offset of a timestamp, or of either end of a log (broker/serve/offset_handlers.h).
-#include "wire/messages/list_offsets.h"
-
 #include <utility>
 
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
+#include "wire/messages/log_offsets.h"
 
 namespace quorate::kafka {
 

@@ -1,10 +1,9 @@
 // OffsetForLeaderEpoch: where a leader epoch ends (broker/serve/offset_handlers.h).
-#include "wire/messages/offset_for_leader_epoch.h"
-
 #include <utility>
 
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
+#include "wire/messages/log_offsets.h"
 
 namespace quorate::kafka {
 

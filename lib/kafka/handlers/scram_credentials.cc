@@ -13,7 +13,7 @@
 #include "quorate/limits.h"
 #include "quorate/security.h"
 #include "quorate/status.h"
-#include "wire/messages/sasl.h"
+#include "wire/messages/security.h"
 
 namespace quorate::kafka {
 namespace {
