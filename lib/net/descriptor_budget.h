@@ -7,6 +7,8 @@
 #ifndef QUORATE_NET_DESCRIPTOR_BUDGET_H_
 #define QUORATE_NET_DESCRIPTOR_BUDGET_H_
 
+#include <sys/resource.h>
+
 #include <algorithm>
 
 namespace quorate::net {
@@ -14,7 +16,13 @@ namespace quorate::net {
 class DescriptorBudget {
  public:
   // Reads the soft RLIMIT_NOFILE.
-  static DescriptorBudget OfProcess();
+  static DescriptorBudget OfProcess() {
+    constexpr rlim_t kUnlimited = 1U << 30;
+    rlimit limit{};
+    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) limit.rlim_cur = kUnlimited;
+    return DescriptorBudget(static_cast<int>(std::min(limit.rlim_cur, kUnlimited)));
+  }
+
   explicit DescriptorBudget(int limit) : limit_(limit) {}
 
   // Connections of Kafka clients, and connections that have sent nothing yet, on all listeners together.
