@@ -1,14 +1,14 @@
 # transport: the in-process adapter, and the checks that all adapters share.
 quorate_room(transport
-  SOURCES admission.cc in_process.cc in_process_calls.cc
+  SOURCES admission.cc in_process.cc
   DEPENDS quorate::base)
 
 # tcp: quorate's own protocol between nodes, and all that a transport over sockets needs.
 if(QUORATE_TCP)
   quorate_proto(peer_proto PROTOS quorate/v1/peer.proto)
   quorate_room(tcp
-    SOURCES peer_codec.cc peer_codec_fields.cc peer_dialer.cc peer_door.cc peer_hub.cc peer_stream.cc peer_transport.cc
-            tcp_client.cc tcp_frames.cc tcp_listener.cc tcp_peer_stream.cc tcp_rpc_client.cc tcp_served_calls.cc tcp_server.cc
+    SOURCES peer_codec.cc peer_dialer.cc peer_door.cc peer_hub.cc peer_stream.cc peer_transport.cc
+            tcp_client.cc tcp_frames.cc tcp_listener.cc tcp_peer_stream.cc tcp_rpc_client.cc tcp_server.cc
     DEPENDS quorate::transport quorate::io quorate::security
     PRIVATE_DEPENDS quorate::peer_proto absl::inlined_vector Threads::Threads)
 endif()
@@ -17,7 +17,7 @@ endif()
 if(QUORATE_GRPC)
   quorate_room(grpc
     SOURCES grpc_byte_stream.cc grpc_bytes.cc grpc_channel.cc grpc_listener.cc grpc_peer_stream.cc grpc_rpc_client.cc
-            grpc_relays.cc grpc_status.cc grpc_transport.cc grpc_tunnel.cc unary_call.cc
+            grpc_relays.cc grpc_status.cc grpc_transport.cc
     DEPENDS quorate::tcp
     PRIVATE_DEPENDS absl::inlined_vector gRPC::grpc++ Threads::Threads)
   if(QUORATE_SANITIZE MATCHES "thread")

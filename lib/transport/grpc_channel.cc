@@ -14,7 +14,6 @@
 #include "base/threads.h"
 #include "net/names.h"
 #include "quorate/limits.h"
-#include "transport/grpc_settings.h"
 
 namespace quorate::transport {
 namespace {

@@ -11,7 +11,6 @@
 #include "quorate/limits.h"
 #include "transport/grpc_bytes.h"
 #include "transport/grpc_channel.h"
-#include "transport/grpc_settings.h"
 #include "transport/grpc_status.h"
 #include "transport/out_queue.h"
 #include "transport/peer_stream.h"

@@ -18,12 +18,15 @@
 #include <optional>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "base/mutex.h"
+#include "net/dial.h"
 #include "net/log_throttle.h"
 #include "net/relay.h"
 #include "quorate/log_sink.h"
+#include "quorate/types.h"
 
 namespace quorate::transport {
 
@@ -77,6 +80,33 @@ class GrpcRelays {
   std::unique_ptr<net::IoThread> thread_ QUORATE_GUARDED_BY(mutex_);
   uint64_t added_ QUORATE_GUARDED_BY(mutex_) = 0;
   std::map<std::string, Entry> entries_ QUORATE_GUARDED_BY(mutex_);  // by gRPC's name of the peer
+};
+
+// ---- Tunnel ---------------------------------------------------------------------------------------------------------
+//
+// An outgoing TLS connection for gRPC, which gets one end of a socket pair. gRPC's own credentials would ignore the
+// protocols, the cipher suites and reloads, and hide the cause of a failed handshake. A tunnel connects once: after it
+// has closed, its channel is of no use.
+//
+// All tunnels of the process share one thread, which ends with the last of them. Thread-safe.
+
+class GrpcTunnel {
+ public:
+  // Begins to connect. `*socket` is the end for gRPC, or -1 if the tunnel has failed already.
+  GrpcTunnel(const Endpoint& to, net::DialOptions options, int* socket);
+  ~GrpcTunnel();
+  GrpcTunnel(const GrpcTunnel&) = delete;
+  GrpcTunnel& operator=(const GrpcTunnel&) = delete;
+
+  [[nodiscard]] bool closed() const;
+  // The reason why no request reached the server; OK if one may have.
+  [[nodiscard]] absl::Status failure() const;
+
+ private:
+  struct State;
+
+  std::shared_ptr<net::IoThread> thread_;  // null: it couldn't be started
+  const std::shared_ptr<State> state_;
 };
 
 }  // namespace quorate::transport

@@ -1,5 +1,5 @@
-// The in-process network: the transport without sockets, and, in a file of its own, the RPC pair. Everything arrives as
-// a task on one executor, so with a manual executor a whole cluster is deterministic.
+// The in-process network: the transport without sockets, and the RPC pair. Everything arrives as a task on one
+// executor, so with a manual executor a whole cluster is deterministic.
 //
 // All state is in one table under one mutex (Net), shared by all transports that the network made; handlers are looked
 // up under it and called outside. Connections are not objects: "X is connected to peer P" is recomputed by Refresh
@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -15,16 +16,246 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/null_argument.h"
 #include "base/same_address.h"
+#include "quorate/environment.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
+#include "quorate/transport.h"
 #include "quorate/transport_adapters.h"
 #include "transport/admission.h"
-#include "transport/in_process_calls.h"
+
+namespace quorate::transport {
+
+// ---- Calls ----------------------------------------------------------------------------------------------------------
+//
+// The RPC half of the in-process network: requests with one answer, by address and method, as tasks on an executor.
+//
+// One table under one mutex, shared by the servers and clients made from it; handlers and continuations are looked up
+// under it and called outside. A call ends once: with its answer, by its deadline, or with its client.
+//
+// Thread-safe.
+
+class InProcessCalls : public std::enable_shared_from_this<InProcessCalls> {
+ public:
+  // Both outlive it and what was made from it.
+  InProcessCalls(Executor* executor, Clock* clock) : executor_(executor), clock_(clock) {}
+
+  static std::unique_ptr<RpcServer> MakeServer(std::shared_ptr<InProcessCalls> calls, const Endpoint& self);
+  static std::unique_ptr<RpcClient> MakeClient(std::shared_ptr<InProcessCalls> calls, std::string principal = {});
+
+  // Cuts or restores the way of all clients to an address.
+  void SetLink(const std::string& to, bool up);
+
+ private:
+  class Server;
+  class Client;
+  class Reply;
+
+  struct Handlers {
+    std::map<std::string, std::shared_ptr<RpcHandler>, std::less<>> methods;
+  };
+  struct Pending {
+    absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done;
+    Executor::TimerId timer = Executor::kNoTimer;
+    const void* client = nullptr;
+    std::string principal;
+  };
+
+  void AddServer(const std::string& address, const std::shared_ptr<Handlers>& handlers);
+  void RemoveServer(const std::string& address, const std::shared_ptr<Handlers>& handlers);
+  void AddHandler(const std::shared_ptr<Handlers>& handlers, std::string method, RpcHandler handler);
+
+  void Call(const Client* client, const Endpoint& to, absl::string_view method, std::string payload,
+            absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done);
+  void Serve(uint64_t id, const std::string& address, const std::string& method, std::string payload, Instant deadline);
+  // Takes the call's continuation, if nobody did before, and runs it.
+  void Complete(uint64_t id, absl::StatusOr<std::string> result);
+  // A client goes away: its calls end now.
+  void FailCallsOf(const void* client);
+
+  Executor* const executor_;
+  Clock* const clock_;
+  std::mutex mutex_;  // guards all below, and what is in Handlers
+  std::set<std::string> cut_;
+  std::map<std::string, std::shared_ptr<Handlers>> servers_;
+  std::map<uint64_t, Pending> calls_;
+  uint64_t last_call_ = 0;
+};
+
+class InProcessCalls::Server final : public RpcServer {
+ public:
+  Server(std::shared_ptr<InProcessCalls> calls, const Endpoint& self)
+      : calls_(std::move(calls)), address_(self.Address()) {
+    calls_->AddServer(address_, handlers_);
+  }
+  ~Server() override { calls_->RemoveServer(address_, handlers_); }
+  void Handle(std::string method, RpcHandler handler) override {
+    calls_->AddHandler(handlers_, std::move(method), std::move(handler));
+  }
+
+ private:
+  const std::shared_ptr<InProcessCalls> calls_;
+  const std::string address_;
+  const std::shared_ptr<Handlers> handlers_ = std::make_shared<Handlers>();
+};
+
+class InProcessCalls::Client final : public RpcClient {
+ public:
+  Client(std::shared_ptr<InProcessCalls> calls, std::string principal)
+      : calls_(std::move(calls)), principal_(std::move(principal)) {}
+  ~Client() override { calls_->FailCallsOf(this); }
+  void Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
+            absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) override {
+    calls_->Call(this, to, method, std::move(payload), timeout, std::move(done));
+  }
+  [[nodiscard]] const std::string& principal() const { return principal_; }
+
+ private:
+  const std::shared_ptr<InProcessCalls> calls_;
+  const std::string principal_;
+};
+
+// A handler that loses its reply must not leave the caller waiting for the deadline without a word.
+class InProcessCalls::Reply {
+ public:
+  Reply(std::shared_ptr<InProcessCalls> calls, uint64_t id) : calls_(std::move(calls)), id_(id) {}
+  ~Reply() {
+    if (calls_ != nullptr) Send(absl::InternalError("the handler dropped the call without an answer"));
+  }
+  Reply(const Reply&) = delete;
+  Reply& operator=(const Reply&) = delete;
+
+  // The caller's continuation never runs inside the handler's call, as over a real network.
+  void Send(absl::StatusOr<std::string> result) {
+    Executor* executor = calls_->executor_;
+    executor->Post([calls = std::exchange(calls_, nullptr), id = id_, result = std::move(result)]() mutable {
+      calls->Complete(id, std::move(result));
+    });
+  }
+
+ private:
+  std::shared_ptr<InProcessCalls> calls_;
+  const uint64_t id_;
+};
+
+std::unique_ptr<RpcServer> InProcessCalls::MakeServer(std::shared_ptr<InProcessCalls> calls, const Endpoint& self) {
+  return std::make_unique<Server>(std::move(calls), self);
+}
+
+std::unique_ptr<RpcClient> InProcessCalls::MakeClient(std::shared_ptr<InProcessCalls> calls, std::string principal) {
+  return std::make_unique<Client>(std::move(calls), std::move(principal));
+}
+
+void InProcessCalls::SetLink(const std::string& to, bool up) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (up) {
+    cut_.erase(to);
+  } else {
+    cut_.insert(to);
+  }
+}
+
+void InProcessCalls::AddServer(const std::string& address, const std::shared_ptr<Handlers>& handlers) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  servers_[address] = handlers;
+}
+
+void InProcessCalls::RemoveServer(const std::string& address, const std::shared_ptr<Handlers>& handlers) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  auto it = servers_.find(address);
+  if (it != servers_.end() && it->second == handlers) servers_.erase(it);
+}
+
+void InProcessCalls::AddHandler(const std::shared_ptr<Handlers>& handlers, std::string method, RpcHandler handler) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (!handler) return;  // the method stays unimplemented
+  handlers->methods[std::move(method)] = std::make_shared<RpcHandler>(std::move(handler));
+}
+
+void InProcessCalls::Call(const Client* client, const Endpoint& to, absl::string_view method, std::string payload,
+                          absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) {
+  uint64_t id = 0;
+  const Instant deadline = clock_->Now() + timeout;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    id = ++last_call_;
+    Pending& call = calls_[id];
+    call.done = std::move(done);
+    call.client = client;
+    call.principal = client->principal();
+    call.timer = executor_->PostAt(deadline, [self = shared_from_this(), id, address = to.Address(), timeout] {
+      self->Complete(id,
+                     MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                               absl::StrCat("no answer from ", address, " within ", absl::FormatDuration(timeout))));
+    });
+  }
+  executor_->Post([self = shared_from_this(), id, to, method = std::string(method), payload = std::move(payload),
+                   deadline]() mutable { self->Serve(id, to.Address(), method, std::move(payload), deadline); });
+}
+
+void InProcessCalls::Serve(uint64_t id, const std::string& address, const std::string& method, std::string payload,
+                           Instant deadline) {
+  std::shared_ptr<RpcHandler> handler;
+  absl::Status refusal;
+  std::string principal;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (!calls_.contains(id)) return;
+    principal = calls_.at(id).principal;
+    auto server = servers_.find(address);
+    if (server == servers_.end() || cut_.contains(address)) {
+      refusal = MakeError(Reason::kUnreachable, Outcome::kNotApplied,
+                          absl::StrCat("can't connect to ", address, ": nothing serves there"));
+    } else if (auto it = server->second->methods.find(method); it == server->second->methods.end()) {
+      refusal = absl::UnimplementedError(absl::StrCat(address, " doesn't serve ", method));
+    } else {
+      handler = it->second;
+    }
+  }
+  if (handler == nullptr) return Complete(id, refusal);
+  RpcRequest request{method, std::move(payload), deadline - clock_->Now(), "in-process", std::move(principal)};
+  auto reply = std::make_unique<Reply>(shared_from_this(), id);
+  (*handler)(std::move(request), [reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
+    reply->Send(std::move(result));
+  });
+}
+
+void InProcessCalls::Complete(uint64_t id, absl::StatusOr<std::string> result) {
+  Pending call;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    auto it = calls_.find(id);
+    if (it == calls_.end()) return;
+    call = std::move(it->second);
+    calls_.erase(it);
+  }
+  if (call.timer != Executor::kNoTimer) executor_->Cancel(call.timer);
+  if (call.done) std::move(call.done)(std::move(result));
+}
+
+void InProcessCalls::FailCallsOf(const void* client) {
+  std::vector<uint64_t> ids;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    for (const auto& [id, call] : calls_) {
+      if (call.client == client) ids.push_back(id);
+    }
+  }
+  for (const uint64_t id : ids) {
+    Complete(id, MakeError(Reason::kShuttingDown, Outcome::kUnknown, "the client was closed while the call ran"));
+  }
+}
+
+}  // namespace quorate::transport
 
 namespace quorate {
+
+// ---- Network --------------------------------------------------------------------------------------------------------
+
 namespace {
 
 using transport::Refusal;

@@ -6,7 +6,7 @@
 //
 //   waiting --(time to try, address known)--> dialing --(hello answered)--> up --(stream ends)--> reported --> waiting
 //
-// A name's addresses are tried in turn (lib/transport/address_rounds.h), and a lookup continues across attempts
+// A name's addresses are tried in turn (AddressRounds), and a lookup continues across attempts
 // (lib/net/names.h). The peer is unreachable only when all addresses have failed.
 //
 // Peers move. A quorum that restarts at other addresses has the old ones in its log, and the new ones in its bootstrap
@@ -27,7 +27,9 @@
 #ifndef QUORATE_TRANSPORT_PEER_DIALER_H_
 #define QUORATE_TRANSPORT_PEER_DIALER_H_
 
+#include <algorithm>
 #include <condition_variable>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -44,11 +46,57 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "net/names.h"
-#include "transport/address_rounds.h"
 #include "transport/hub_context.h"
 #include "transport/peer_stream.h"
 
 namespace quorate::transport {
+
+// ---- Address rounds -------------------------------------------------------------------------------------------------
+//
+// The addresses of one peer, which are tried one after the other, in rounds.
+//
+// A name may have an address that leads nowhere: a firewall drops its packets, or the machine has IPv6 and its network
+// doesn't. No error reports that, so only a timeout moves on to the next address. The timeout is short in the first
+// round, to find the good address soon. It doubles each round, up to the whole connect timeout, so that a slow path is
+// found as well. A single address gets the whole timeout at once.
+//
+// Pure; not thread-safe.
+
+class AddressRounds {
+ public:
+  static constexpr absl::Duration kFirstPatience = absl::Milliseconds(250);
+
+  struct Try {
+    std::string address;
+    absl::Duration patience;
+  };
+
+  // Starts a round with the name's current addresses.
+  void Begin(std::vector<std::string> addresses) {
+    addresses_ = std::move(addresses);
+    next_ = 0;
+    patience_ = std::max(patience_ * 2, kFirstPatience);
+  }
+  // Whether this round has an address that wasn't tried yet.
+  [[nodiscard]] bool HasNext() const { return next_ < addresses_.size(); }
+  Try Next(absl::Duration connect_timeout) {
+    const absl::Duration patience = addresses_.size() == 1 ? connect_timeout : std::min(patience_, connect_timeout);
+    return {addresses_[next_++], patience};
+  }
+  // Call after a connection succeeds or the endpoint changes. The next attempt starts from the first round.
+  void Reset() {
+    addresses_.clear();
+    next_ = 0;
+    patience_ = absl::ZeroDuration();
+  }
+
+ private:
+  std::vector<std::string> addresses_;
+  size_t next_ = 0;
+  absl::Duration patience_;
+};
+
+// ---- Peer dialer ----------------------------------------------------------------------------------------------------
 
 class PeerDialer {
  public:

@@ -11,8 +11,8 @@
 #include "net/names.h"
 #include "quorate/transport_adapters.h"
 #include "support/catch.h"
-#include "transport/address_rounds.h"
 #include "transport/grpc_node.h"
+#include "transport/peer_dialer.h"
 #include "transport/stream_openers.h"
 
 namespace quorate::transport_test {

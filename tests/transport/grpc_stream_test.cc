@@ -10,8 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "support/catch.h"
 #include "transport/grpc_bytes.h"
+#include "transport/grpc_channel.h"
 #include "transport/grpc_node.h"
-#include "transport/grpc_settings.h"
 #include "transport/peer_codec.h"
 
 namespace quorate::transport_test {
