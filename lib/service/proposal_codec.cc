@@ -3,7 +3,6 @@
 #include "absl/strings/str_cat.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
-#include "service/wire_format.h"
 
 namespace quorate::service {
 namespace {

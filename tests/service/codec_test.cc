@@ -6,7 +6,6 @@
 #include "quorate/status.h"
 #include "quorate/v1/proposals.pb.h"
 #include "service/proposal_codec.h"
-#include "service/wire_format.h"
 #include "support/catch.h"
 
 namespace quorate::service {
