@@ -1,8 +1,19 @@
 #include "config/keys.h"
 
 #include <algorithm>
+#include <cmath>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "config/kafka_keys.h"
 #include "config/key_rows.h"
+#include "config/security_keys.h"
+#include "quorate/status.h"
+#include "wire/errors.h"
 
 namespace quorate::config {
 namespace {
@@ -105,5 +116,254 @@ absl::Span<const BrokerKey> BrokerKeysOf(absl::string_view topic_key) {
 }
 
 bool IsSensitive(const Key* key) { return key == nullptr || key->type == KeyType::kPassword; }
+
+// ---- Values ---------------------------------------------------------------------------------------------------------
+//
+// Parses and validates the values of keys against the table. The error messages are Kafka's, because tools show them
+// and tests compare them.
+
+namespace {
+
+constexpr size_t kShownBytesMax = 200;
+
+absl::Status Refuse(const Key& key, absl::string_view value, absl::string_view why) {
+  return MakeKafkaError(wire::kInvalidConfig, absl::StrCat("Invalid value ", value.substr(0, kShownBytesMax),
+                                                           " for configuration ", key.name, ": ", why));
+}
+
+absl::string_view TypeName(KeyType type) {
+  switch (type) {
+    case KeyType::kShort:
+      return "SHORT";
+    case KeyType::kInt:
+      return "INT";
+    case KeyType::kDouble:
+      return "DOUBLE";
+    default:
+      return "LONG";
+  }
+}
+
+// The range that the type itself can hold.
+struct Range {
+  int64_t min = INT64_MIN;
+  int64_t max = INT64_MAX;
+};
+Range RangeOf(KeyType type) {
+  if (type == KeyType::kShort) return {INT16_MIN, INT16_MAX};
+  if (type == KeyType::kInt) return {INT32_MIN, INT32_MAX};
+  return {};
+}
+
+// As Java writes it: 2.0.
+std::string ShownDouble(double value) {
+  return value == std::floor(value) && std::abs(value) < 1e7 ? absl::StrCat(value, ".0") : absl::StrCat(value);
+}
+
+template <typename T>
+absl::Status CheckBounds(const Key& key, T value, absl::string_view shown) {
+  // The ends of int64_t stand for no bound, and a double can lie beyond them.
+  const bool too_small = key.min != INT64_MIN && value < static_cast<T>(key.min);
+  const bool too_large = key.max != INT64_MAX && value > static_cast<T>(key.max);
+  if (!too_small && !too_large) return absl::OkStatus();
+  if (key.or_value.has_value()) {
+    if (value == static_cast<T>(*key.or_value)) return absl::OkStatus();
+    return Refuse(key, shown,
+                  absl::StrCat("Value must be between ", key.min, " and ", key.max, " or equal to ", *key.or_value));
+  }
+  return Refuse(key, shown,
+                too_small ? absl::StrCat("Value must be at least ", key.min)
+                          : absl::StrCat("Value must be no more than ", key.max));
+}
+
+absl::Status CheckAllowed(const Key& key, absl::string_view text) {
+  if (key.allowed.empty()) return absl::OkStatus();
+  for (absl::string_view allowed : absl::StrSplit(key.allowed, ", ")) {
+    if (allowed == text) return absl::OkStatus();
+  }
+  return Refuse(key, text, absl::StrCat("String must be one of: ", key.allowed));
+}
+
+bool IsReplica(absl::string_view text) {
+  const std::pair<absl::string_view, absl::string_view> halves = absl::StrSplit(text, absl::MaxSplits(':', 1));
+  const auto is_number = [](absl::string_view digits) {
+    return !digits.empty() && std::all_of(digits.begin(), digits.end(), absl::ascii_isdigit);
+  };
+  return is_number(halves.first) && is_number(halves.second);
+}
+
+absl::Status CheckReplicas(const Key& key, const std::vector<std::string>& parts) {
+  if (parts == std::vector<std::string>{"*"}) return absl::OkStatus();
+  if (std::all_of(parts.begin(), parts.end(), &IsReplica)) return absl::OkStatus();
+  return Refuse(key, absl::StrCat("[", absl::StrJoin(parts, ", "), "]"),
+                absl::StrCat(key.name,
+                             " must be the literal '*' or a list of replicas in the following format: "
+                             "[partitionId]:[brokerId],[partitionId]:[brokerId],..."));
+}
+
+absl::Status InvalidRequest(absl::string_view message) { return MakeKafkaError(wire::kInvalidRequest, message); }
+
+}  // namespace
+
+absl::StatusOr<int64_t> ParseNumber(const Key& key, absl::string_view value) {
+  const absl::string_view text = absl::StripAsciiWhitespace(value);
+  if (key.type == KeyType::kBoolean) {
+    if (absl::EqualsIgnoreCase(text, "true")) return 1;
+    if (absl::EqualsIgnoreCase(text, "false")) return 0;
+    return Refuse(key, value, "Expected value to be either true or false");
+  }
+  int64_t number = 0;
+  const Range range = RangeOf(key.type);
+  if (!absl::SimpleAtoi(text, &number) || number < range.min || number > range.max) {
+    return Refuse(key, value, absl::StrCat("Not a number of type ", TypeName(key.type)));
+  }
+  if (absl::Status bad = CheckBounds(key, number, absl::StrCat(number)); !bad.ok()) return bad;
+  return number;
+}
+
+absl::StatusOr<double> ParseDouble(const Key& key, absl::string_view value) {
+  double number = 0;
+  if (!absl::SimpleAtod(absl::StripAsciiWhitespace(value), &number) || std::isnan(number)) {
+    return Refuse(key, value, "Not a number of type DOUBLE");
+  }
+  if (absl::Status bad = CheckBounds(key, number, ShownDouble(number)); !bad.ok()) return bad;
+  return number;
+}
+
+absl::StatusOr<std::vector<std::string>> ParseList(const Key& key, absl::string_view value) {
+  std::vector<std::string> parts;
+  if (absl::StripAsciiWhitespace(value).empty()) return parts;
+  for (absl::string_view part : absl::StrSplit(value, ',')) {
+    part = absl::StripAsciiWhitespace(part);
+    if (part.empty()) {
+      return MakeKafkaError(wire::kInvalidConfig,
+                            absl::StrCat("Configuration '", key.name, "' values must not be empty."));
+    }
+    if (absl::Status bad = CheckAllowed(key, part); !bad.ok()) return bad;
+    if (std::find(parts.begin(), parts.end(), part) == parts.end()) parts.emplace_back(part);
+  }
+  if (key.replicas) {
+    if (absl::Status bad = CheckReplicas(key, parts); !bad.ok()) return bad;
+  }
+  return parts;
+}
+
+absl::Status CheckValue(const Key& key, absl::string_view value) {
+  switch (key.type) {
+    case KeyType::kBoolean:
+    case KeyType::kInt:
+    case KeyType::kShort:
+    case KeyType::kLong:
+      return ParseNumber(key, value).status();
+    case KeyType::kDouble:
+      return ParseDouble(key, value).status();
+    case KeyType::kList:
+      return ParseList(key, value).status();
+    default:
+      return CheckAllowed(key, absl::StripAsciiWhitespace(value));
+  }
+}
+
+std::string RightValues(const Key& key) {
+  switch (key.type) {
+    case KeyType::kBoolean:
+      return "true or false";
+    case KeyType::kInt:
+    case KeyType::kShort:
+    case KeyType::kLong: {
+      const Range range = RangeOf(key.type);
+      const std::string bounds =
+          absl::StrCat("a whole number from ", std::max(key.min, range.min), " to ", std::min(key.max, range.max));
+      return key.or_value.has_value() ? absl::StrCat(bounds, ", or ", *key.or_value) : bounds;
+    }
+    case KeyType::kDouble:
+      if (key.min == INT64_MIN && key.max == INT64_MAX) return "a number";
+      return absl::StrCat("a number from ", key.min, " to ", key.max);
+    default:
+      if (key.replicas) return "* or partition:broker,…";
+      return key.allowed.empty() ? "text"
+                                 : absl::StrCat(key.type == KeyType::kList ? "some of " : "one of ", key.allowed);
+  }
+}
+
+absl::Status CheckTopicConfigs(const Values& values) {
+  for (const auto& [name, value] : values) {
+    const Key* key = FindKey(Resource::kTopic, name);
+    if (key == nullptr) {
+      return MakeKafkaError(wire::kInvalidConfig,
+                            absl::StrCat("Unknown topic config name: ", name.substr(0, kShownBytesMax)));
+    }
+    if (absl::Status bad = CheckValue(*key, value); !bad.ok()) return bad;
+    if (name == "remote.storage.enable" && ParseNumber(*key, value).value_or(0) != 0) {
+      return Refuse(*key, value, "quorate has no tiered storage");
+    }
+  }
+  const auto min_lag = values.find("min.compaction.lag.ms");
+  const auto max_lag = values.find("max.compaction.lag.ms");
+  if (min_lag == values.end() || max_lag == values.end()) return absl::OkStatus();
+  const int64_t min = ParseNumber(*FindKey(Resource::kTopic, min_lag->first), min_lag->second).value_or(0);
+  const int64_t max = ParseNumber(*FindKey(Resource::kTopic, max_lag->first), max_lag->second).value_or(INT64_MAX);
+  if (min <= max) return absl::OkStatus();
+  return MakeKafkaError(wire::kInvalidConfig, absl::StrCat("conflict topic config setting min.compaction.lag.ms (", min,
+                                                           ") > max.compaction.lag.ms (", max, ")"));
+}
+
+absl::string_view KeyOfZeroRetention(const Values& values) {
+  for (const BrokerKey& key : BrokerKeysOf("retention.ms")) {
+    const auto set = values.find(key.name);
+    if (set == values.end()) continue;
+    const bool is_zero = ParseNumber(*FindKey(Resource::kBroker, key.name), set->second).value_or(-1) == 0;
+    return is_zero ? key.name : absl::string_view();
+  }
+  return {};
+}
+
+absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
+  std::vector<absl::string_view> fixed;
+  std::vector<absl::string_view> single;
+  for (const auto& [name, value] : values) {
+    if (FindStoreLocationKey(name) != nullptr) {
+      // An empty trust store would mean the system's authorities.
+      if (absl::StripAsciiWhitespace(value).empty()) return InvalidRequest("A store's location must not be empty");
+      if (for_all) single.push_back(name);
+      continue;
+    }
+    const Key* key = FindKey(Resource::kBroker, name);
+    if (key == nullptr && FindIdleKey(name) != nullptr) {
+      return InvalidRequest(absl::StrCat(name, " has no effect in quorate, so it can't be set at run time"));
+    }
+    if (key == nullptr && (absl::StartsWith(name, "ssl.") || absl::StrContains(name, ".ssl."))) {
+      return InvalidRequest(absl::StrCat("Cannot update ", name.substr(0, kShownBytesMax),
+                                         " dynamically: only listener.name.NAME.ssl.keystore.location and "
+                                         "listener.name.NAME.ssl.truststore.location can be, with NAME in lower case"));
+    }
+    if (key == nullptr) {
+      const absl::string_view nearest = NearestKey(Resource::kBroker, name);
+      return InvalidRequest(absl::StrCat("Unknown broker config name: ", name.substr(0, kShownBytesMax),
+                                         nearest.empty() ? "" : "; did you mean ", nearest));
+    }
+    if (key->update == Update::kReadOnly) fixed.push_back(name);
+    if (key->update == Update::kPerBroker && for_all) single.push_back(name);
+  }
+  if (!fixed.empty()) {
+    return InvalidRequest(absl::StrCat("Cannot update these configs dynamically: [", absl::StrJoin(fixed, ", "), "]"));
+  }
+  if (!single.empty()) {
+    return InvalidRequest(
+        absl::StrCat("Cannot update these configs at default cluster level, broker id must be "
+                     "specified: [",
+                     absl::StrJoin(single, ", "), "]"));
+  }
+  for (const auto& [name, value] : values) {
+    if (FindStoreLocationKey(name) != nullptr) continue;
+    if (absl::Status bad = CheckValue(*FindKey(Resource::kBroker, name), value); !bad.ok()) {
+      return InvalidRequest(bad.message());
+    }
+  }
+  if (const absl::string_view key = KeyOfZeroRetention(values); !key.empty()) {
+    return InvalidRequest(absl::StrCat(key, " must be unlimited (-1) or, greater than or equal to 1"));
+  }
+  return absl::OkStatus();
+}
 
 }  // namespace quorate::config

@@ -15,7 +15,7 @@
 #include "config/fields.h"
 #include "config/keys.h"
 #include "config/listener_security.h"
-#include "config/sasl_keys.h"
+#include "config/security_keys.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 

@@ -1,5 +1,3 @@
-#include "config/sasl_keys.h"
-
 #include <algorithm>
 #include <cstdlib>
 #include <map>
@@ -14,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "config/listener_security.h"
 #include "config/providers.h"
+#include "config/security_keys.h"
 #include "quorate/status.h"
 #include "security/jaas.h"
 #include "security/sasl.h"

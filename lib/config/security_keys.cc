@@ -35,7 +35,7 @@ constexpr absl::string_view kEnforced =
     "listeners listener.security.protocol.map security.inter.broker.protocol max.connections max.connections.per.ip "
     "delete.topic.enable connections.max.reauth.ms";
 
-// Kafka's keys for TLS and SASL whose values are texts; idle_keys.cc has the others. The clients' keys are included,
+// Kafka's keys for TLS and SASL whose values are texts; kafka_keys.cc has the others. The clients' keys are included,
 // because tools read a node's file too.
 constexpr absl::string_view kTlsAndSaslKeys =
     "sasl.client.callback.handler.class sasl.enabled.mechanisms sasl.jaas.config sasl.kerberos.kinit.cmd "

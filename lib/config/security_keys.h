@@ -1,22 +1,83 @@
 // File: config/security_keys.h
 //
+// The keys of security: those that stop the start (security_keys.cc), SASL's (sasl_keys.cc) and TLS's (tls_keys.cc).
+#ifndef QUORATE_CONFIG_SECURITY_KEYS_H_
+#define QUORATE_CONFIG_SECURITY_KEYS_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "config/keys.h"
+#include "config/options_check.h"
+#include "config/properties_reader.h"
+#include "quorate/node_options.h"
+#include "quorate/tls.h"
+
+namespace quorate {
+struct NodeOptions;
+}  // namespace quorate
+
+namespace quorate::config {
+
+// ---- Security keys --------------------------------------------------------------------------------------------------
+//
 // Finds the keys that must stop the start, because the node would otherwise admit more than its file says. These are
 // restrictions that quorate doesn't enforce, and misspelt keys of restrictions. Correct `ssl.*` and `sasl.*` keys pass:
 // the readers of a listener's TLS and SASL judge them.
 //
 // Pure functions; any thread.
-#ifndef QUORATE_CONFIG_SECURITY_KEYS_H_
-#define QUORATE_CONFIG_SECURITY_KEYS_H_
-
-#include <string>
-
-#include "absl/strings/string_view.h"
-
-namespace quorate::config {
 
 // Returns half a sentence to follow the key, or nothing if the node may start. It never repeats `value`, which may be a
 // secret.
 std::string SecurityObjection(absl::string_view key, absl::string_view value);
+
+// ---- SASL -----------------------------------------------------------------------------------------------------------
+//
+// Reads and checks the SASL settings of a node's listeners. A key with "listener.name.NAME." in front overrides the
+// plain one. A mechanism's JAAS comes from its prefixed sasl.jaas.config, or else from the file that KAFKA_OPTS names.
+//
+// Any thread.
+
+// The listeners must have been read.
+void ReadSasl(PropertiesReader& reader, NodeOptions& options);
+
+// Whether NodeOptions::security agrees with the listeners and their protocols.
+std::vector<OptionProblem> CheckListenerSecurity(const NodeOptions& options);
+// Whether the names and passwords are there. Only a start needs them: `storage format` runs without KAFKA_OPTS.
+std::vector<OptionProblem> CheckLogins(const NodeOptions& options);
+
+// ---- TLS ------------------------------------------------------------------------------------------------------------
+//
+// Reads the ssl.* keys of a node's listeners. A key with "listener.name.NAME." in front overrides the plain one, key by
+// key. No file is opened here: Node::Create loads the stores.
+//
+// Any thread.
+
+class PropertiesReader;
+
+// The HTTP listener's name in keys, metrics and messages.
+inline constexpr char kHttpListenerName[] = "HTTP";
+inline constexpr char kKeyStoreLocationKey[] = "ssl.keystore.location";
+inline constexpr char kTrustStoreLocationKey[] = "ssl.truststore.location";
+
+// The listeners and the fields must have been read.
+void ReadTls(PropertiesReader& reader, NodeOptions& options);
+
+// "listener.name.client.ssl.keystore.location" for CLIENT and "ssl.keystore.location".
+std::string ListenerKey(absl::string_view listener, absl::string_view key);
+struct ListenerKeyParts {
+  std::string listener = {};  // in upper case
+  std::string key = {};
+};
+// Nullopt unless `name` has a listener's prefix, in lower case.
+std::optional<ListenerKeyParts> SplitListenerKey(absl::string_view name);
+
+// The table's row for a listener's store location, the only kind of ssl.* key in the metadata; null for other names.
+const Key* FindStoreLocationKey(absl::string_view name);
+// The field of an ssl.* key whose value is one text; null for other keys.
+std::string* TlsTextField(TlsOptions* options, absl::string_view key);
 
 }  // namespace quorate::config
 

@@ -16,8 +16,7 @@
 #include "config/listener_security.h"
 #include "config/options_check.h"
 #include "config/properties_reader.h"
-#include "config/sasl_keys.h"
-#include "config/tls_keys.h"
+#include "config/security_keys.h"
 #include "quorate/node_options.h"
 #include "quorate/status.h"
 

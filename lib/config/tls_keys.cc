@@ -1,5 +1,3 @@
-#include "config/tls_keys.h"
-
 #include <algorithm>
 #include <map>
 #include <set>
@@ -15,6 +13,7 @@
 #include "config/key_rows.h"
 #include "config/listener_security.h"
 #include "config/properties_reader.h"
+#include "config/security_keys.h"
 #include "quorate/node_options.h"
 #include "quorate/status.h"
 

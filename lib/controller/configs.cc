@@ -15,7 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "config/keys.h"
-#include "config/tls_keys.h"
+#include "config/security_keys.h"
 #include "controller/bounds.h"
 #include "controller/errors.h"
 #include "metadata/image_state.h"

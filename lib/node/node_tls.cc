@@ -11,7 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "base/utf8.h"
 #include "config/listener_security.h"
-#include "config/tls_keys.h"
+#include "config/security_keys.h"
 #include "net/tls_context.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"

@@ -11,7 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
 #include "config/keys.h"
-#include "config/tls_keys.h"
+#include "config/security_keys.h"
 #include "requests/requests.h"
 
 namespace quorate::requests {

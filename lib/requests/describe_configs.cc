@@ -5,7 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "config/tls_keys.h"
+#include "config/security_keys.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
