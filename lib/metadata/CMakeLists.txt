@@ -2,8 +2,8 @@
 quorate_proto(records_proto PROTOS quorate/v1/records.proto)
 
 quorate_room(metadata
-  SOURCES brokers_section.cc configs_section.cc digest.cc features_section.cc image.cc image_builder.cc image_check.cc
-          image_records.cc image_snapshot.cc partition_codec.cc partition_state.cc producer_ids_section.cc
-          record_codec.cc records.cc security_sections.cc topics_section.cc topics_state.cc version_gate.cc
+  SOURCES configs_section.cc digest.cc cluster_sections.cc image.cc image_builder.cc image_check.cc
+          image_snapshot.cc partition_codec.cc partition_state.cc
+          record_codec.cc records.cc security_sections.cc topics_section.cc topics_state.cc
   DEPENDS quorate::base absl::btree absl::function_ref
   PRIVATE_DEPENDS quorate::records_proto)

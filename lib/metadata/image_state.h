@@ -11,11 +11,9 @@
 #include <type_traits>
 #include <variant>
 
-#include "metadata/brokers_section.h"
+#include "metadata/cluster_sections.h"
 #include "metadata/configs_section.h"
 #include "metadata/digest.h"
-#include "metadata/features_section.h"
-#include "metadata/producer_ids_section.h"
 #include "metadata/section.h"
 #include "metadata/security_sections.h"
 #include "metadata/topics_section.h"

@@ -27,7 +27,7 @@
 #include "metadata/partition_state.h"
 #include "metadata/persistent_map.h"
 #include "metadata/persistent_vector.h"
-#include "metadata/shared_string.h"
+#include "metadata/ref.h"
 #include "metadata/slot_set.h"
 #include "quorate/limits.h"
 #include "quorate/metadata.h"

@@ -13,8 +13,11 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/metadata.h"
+#include "quorate/status.h"
 
 namespace quorate::metadata {
 
@@ -25,7 +28,15 @@ inline constexpr int16_t kQuorateVersionOfflineReplicas = 5;
 
 // OK when the cluster is at `level` of quorate.version or above; else UNSUPPORTED_VERSION, with a message that says
 // what to do. `what` begins the message: "changing configs".
-absl::Status RequireQuorateVersion(const MetadataImage& image, int16_t level, absl::string_view what);
+inline absl::Status RequireQuorateVersion(const MetadataImage& image, int16_t level, absl::string_view what) {
+  const int16_t present = image.quorate_version();
+  if (present >= level) return absl::OkStatus();
+  return MakeKafkaError(
+      kafka_errors::kUnsupportedVersion,
+      absl::StrCat(what, " needs level ", level, " of ", kQuorateVersionFeature, ", and this cluster is at level ",
+                   present, ": it rises once all nodes run a version that knows it, unless a controller's ",
+                   "quorate.version.max holds it back."));
+}
 
 }  // namespace quorate::metadata
 

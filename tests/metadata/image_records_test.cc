@@ -1,10 +1,9 @@
-#include "metadata/image_records.h"
-
 #include <random>
 #include <string>
 #include <vector>
 
 #include "metadata/image_builder.h"
+#include "metadata/image_snapshot.h"
 #include "metadata/record_codec.h"
 #include "support/catch.h"
 

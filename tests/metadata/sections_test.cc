@@ -6,7 +6,7 @@
 #include "metadata/ids.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_check.h"
-#include "metadata/image_records.h"
+#include "metadata/image_snapshot.h"
 #include "metadata/record_codec.h"
 #include "quorate/status.h"
 #include "support/catch.h"

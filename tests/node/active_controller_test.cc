@@ -10,7 +10,7 @@
 
 #include "base/xoshiro.h"
 #include "metadata/image_builder.h"
-#include "metadata/image_records.h"
+#include "metadata/image_snapshot.h"
 #include "node/image_slot.h"
 #include "node/metadata_applier.h"
 #include "quorate/limits.h"

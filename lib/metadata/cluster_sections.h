@@ -1,0 +1,143 @@
+// File: metadata/cluster_sections.h
+//
+// The sections of an image (section.h) about the cluster as a whole: features, brokers and producer ids.
+#ifndef QUORATE_METADATA_CLUSTER_SECTIONS_H_
+#define QUORATE_METADATA_CLUSTER_SECTIONS_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "metadata/persistent_map.h"
+#include "metadata/records.h"
+#include "metadata/section.h"
+#include "quorate/metadata.h"
+
+namespace quorate::metadata {
+
+// ---- Features -------------------------------------------------------------------------------------------------------
+//
+// The finalized features and their levels (KIP-584).
+//
+// Thread contract: section.h.
+
+class FeaturesSection {
+ public:
+  using Applied = RecordTypes<FeatureLevelRecord>;
+  using Written = RecordTypes<FeatureLevelRecord>;
+
+  struct Changes {
+    bool any = false;
+    void Describe(const ImageState& after, MetadataDelta* delta) const;
+  };
+
+  // Returns metadata.version first, because a reader needs it before anything that depends on it. The other features
+  // follow by name.
+  class Cursor {
+   public:
+    std::optional<Record> Next(const ImageState& image);
+
+   private:
+    bool begun_ = false;
+    std::vector<FeatureLevelRecord> rest_;  // the remaining records, in reverse order
+  };
+
+  absl::Status Apply(const FeatureLevelRecord& record, const ImageState& image, Changes* changes);
+
+  [[nodiscard]] const PersistentMap<std::string, int16_t>& levels() const { return levels_; }
+  [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
+
+ private:
+  PersistentMap<std::string, int16_t> levels_;
+  MetadataDigest digest_;
+};
+
+MetadataDigest HashFeature(absl::string_view name, int16_t level);
+
+// ---- Brokers --------------------------------------------------------------------------------------------------------
+//
+// The registered brokers, and whether each is fenced (KIP-631).
+//
+// Thread contract: section.h.
+
+class BrokersSection {
+ public:
+  using Applied = RecordTypes<RegisterBrokerRecord, UnregisterBrokerRecord, BrokerRegistrationChangeRecord>;
+  using Written = RecordTypes<RegisterBrokerRecord>;
+
+  struct Changes {
+    absl::btree_set<NodeId> brokers;
+    void Describe(const ImageState& after, MetadataDelta* delta) const;
+  };
+
+  // By id.
+  class Cursor {
+   public:
+    std::optional<Record> Next(const ImageState& image);
+
+   private:
+    std::optional<NodeId> last_;
+  };
+
+  absl::Status Apply(const RegisterBrokerRecord& record, const ImageState& image, Changes* changes);
+  absl::Status Apply(const UnregisterBrokerRecord& record, const ImageState& image, Changes* changes);
+  absl::Status Apply(const BrokerRegistrationChangeRecord& record, const ImageState& image, Changes* changes);
+
+  using Registrations = PersistentMap<NodeId, std::shared_ptr<const BrokerInfo>>;
+  [[nodiscard]] const Registrations& registrations() const { return registrations_; }
+  [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
+
+ private:
+  // The registration that a record refers to, if it is the current one.
+  [[nodiscard]] absl::StatusOr<BrokerInfo> InForce(NodeId broker, BrokerEpoch epoch) const;
+  void Put(BrokerInfo broker, Changes* changes);
+  void Erase(NodeId id, Changes* changes);
+
+  Registrations registrations_;
+  MetadataDigest digest_;
+};
+
+MetadataDigest HashBroker(const BrokerInfo& broker);
+
+// ---- Producer ids ---------------------------------------------------------------------------------------------------
+//
+// Tracks the allocated producer ids. Brokers take them in blocks (KIP-730), and each block is allocated once.
+//
+// Thread contract: section.h.
+
+class ProducerIdsSection {
+ public:
+  using Applied = RecordTypes<ProducerIdsRecord>;
+  using Written = RecordTypes<ProducerIdsRecord>;
+
+  struct Changes {
+    bool any = false;
+    void Describe(const ImageState& after, MetadataDelta* delta) const;
+  };
+
+  class Cursor {
+   public:
+    std::optional<Record> Next(const ImageState& image);
+
+   private:
+    bool done_ = false;
+  };
+
+  absl::Status Apply(const ProducerIdsRecord& record, const ImageState& image, Changes* changes);
+
+  [[nodiscard]] int64_t next() const { return next_; }  // 0: none was allocated
+  [[nodiscard]] MetadataDigest digest() const;
+
+ private:
+  int64_t next_ = 0;
+};
+
+}  // namespace quorate::metadata
+
+#endif  // QUORATE_METADATA_CLUSTER_SECTIONS_H_
