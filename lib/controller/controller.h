@@ -120,8 +120,8 @@ class Controller {
   // A heartbeat of this broker arrived at `when`, and waits for its turn: it lives.
   void Hear(NodeId broker, BrokerEpoch epoch, Instant when);
 
-  // The feature quorate.version, one level up, if everybody knows the next one (controller/features.h). To be asked
-  // from time to time while MayRaiseVersion.
+  // The feature quorate.version, one level up, if everybody knows the next one (controller/admin_decisions.h). To be
+  // asked from time to time while MayRaiseVersion.
   absl::StatusOr<Decision<RaiseVersionResponse>> RaiseVersion(const RaiseVersionRequest& request,
                                                               const RequestContext& ctx);
   [[nodiscard]] bool MayRaiseVersion() const;

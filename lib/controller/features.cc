@@ -1,9 +1,8 @@
-#include "controller/features.h"
-
 #include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "controller/admin_decisions.h"
 #include "controller/errors.h"
 #include "quorate/status.h"
 

@@ -1,5 +1,3 @@
-#include "controller/reassignments.h"
-
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -7,6 +5,7 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
+#include "controller/admin_decisions.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
 #include "controller/partition_change.h"

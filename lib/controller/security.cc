@@ -1,5 +1,3 @@
-#include "controller/security.h"
-
 #include <arpa/inet.h>
 
 #include <algorithm>
@@ -16,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
+#include "controller/admin_decisions.h"
 #include "controller/bounds.h"
 #include "controller/errors.h"
 #include "metadata/image_state.h"

@@ -11,14 +11,15 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/utf8.h"
 #include "controller/bounds.h"
 #include "controller/configs.h"
 #include "controller/errors.h"
 #include "controller/new_partitions.h"
 #include "controller/partition_change.h"
 #include "controller/placement.h"
-#include "controller/topic_name.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_state.h"
 #include "metadata/topics_state.h"
@@ -306,6 +307,26 @@ void AddOffsetsReplicas(const ControllerConfig& config, Draft& draft) {
     draft.Add(BeginReassignment(id, current, target));
     return draft.size() < config.slice_records;
   });
+}
+
+// ---- Topic names ----------------------------------------------------------------------------------------------------
+
+absl::Status CheckTopicName(absl::string_view name) {
+  if (name.empty()) return MakeKafkaError(kInvalidTopicException, "A topic name can't be empty.");
+  if (name == "." || name == "..") {
+    return MakeKafkaError(kInvalidTopicException, absl::StrCat("A topic can't be named '", name, "'."));
+  }
+  if (name.size() > limits::kTopicNameBytesMax) {
+    return MakeKafkaError(kInvalidTopicException, absl::StrCat("The topic name has ", name.size(), " characters; ",
+                                                               limits::kTopicNameBytesMax, " are allowed."));
+  }
+  auto allowed = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-'; };
+  if (!std::all_of(name.begin(), name.end(), allowed)) {
+    return MakeKafkaError(kInvalidTopicException,
+                          absl::StrCat("The topic name '", ReadableText(name),
+                                       "' has a character other than ASCII letters, digits, '.', '_' and '-'."));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace quorate::controller

@@ -7,7 +7,9 @@
 #ifndef QUORATE_CONTROLLER_TOPICS_H_
 #define QUORATE_CONTROLLER_TOPICS_H_
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "controller/bounds.h"
 #include "controller/config.h"
 #include "controller/draft.h"
@@ -32,6 +34,13 @@ absl::StatusOr<DeleteTopicsResponse> DeleteTopics(const DeleteTopicsRequest& req
 bool OffsetsNeedReplicas(const ControllerConfig& config, const MetadataImage& image);
 // Adds one replica to each partition that lacks one, for at most a slice of partitions. The draft must be settled.
 void AddOffsetsReplicas(const ControllerConfig& config, Draft& draft);
+
+// ---- Topic names ----------------------------------------------------------------------------------------------------
+//
+// Which topic names are allowed. Pure.
+
+// 1 to 249 characters of [a-zA-Z0-9._-], neither "." nor ".."; otherwise INVALID_TOPIC_EXCEPTION.
+absl::Status CheckTopicName(absl::string_view name);
 
 }  // namespace quorate::controller
 

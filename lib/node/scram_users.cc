@@ -12,7 +12,7 @@
 #include "base/null_argument.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "controller/security.h"
+#include "controller/admin_decisions.h"
 #include "metadata/image_builder.h"
 #include "metadata/record_codec.h"
 #include "quorate/limits.h"

@@ -1,9 +1,8 @@
 // Levels of features on request: what can't be is refused with the reason.
-#include "controller/features.h"
-
 #include <string>
 
 #include "absl/strings/match.h"
+#include "controller/admin_decisions.h"
 #include "controller/cluster.h"
 #include "controller/errors.h"
 

@@ -5,7 +5,6 @@
 
 #include "controller/cluster.h"
 #include "controller/errors.h"
-#include "controller/topic_name.h"
 #include "quorate/limits.h"
 
 namespace quorate::controller {

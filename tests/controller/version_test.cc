@@ -1,8 +1,8 @@
 #include <string>
 
 #include "absl/strings/match.h"
+#include "controller/admin_decisions.h"
 #include "controller/cluster.h"
-#include "controller/features.h"
 
 namespace quorate::controller {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/security_wire.h"
-#include "controller/security.h"
+#include "controller/admin_decisions.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
 #include "quorate/status.h"

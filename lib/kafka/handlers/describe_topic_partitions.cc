@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "controller/topic_name.h"
+#include "controller/topics.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
 #include "wire/errors.h"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
-#include "controller/topic_name.h"
+#include "controller/topics.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
 #include "wire/errors.h"

@@ -1,0 +1,68 @@
+// File: controller/admin_decisions.h
+//
+// The decisions on admin requests that features.cc, reassignments.cc and security.cc make.
+#ifndef QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
+#define QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
+
+#include "absl/status/statusor.h"
+#include "controller/admin_requests.h"
+#include "controller/bounds.h"
+#include "controller/config.h"
+#include "controller/draft.h"
+#include "controller/requests.h"
+
+namespace quorate::controller {
+
+// ---- Features -------------------------------------------------------------------------------------------------------
+//
+// Feature levels that an operator requests (KIP-584): kafka-features upgrade and downgrade. All features of a request
+// are updated or none.
+//
+// Stateless; works on a Draft.
+
+// INVALID_UPDATE_VERSION, with a message that says why, if a feature can't have the requested level.
+absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesRequest& request, Draft& draft);
+
+// RaiseVersion raises the feature quorate.version, one level at a time, once every registered broker, voter and
+// observer supports the next one (docs/manual/operations.md). The level is never lowered.
+
+// Whether this controller allows a higher quorate.version than the current one.
+bool MayRiseFurther(const ControllerConfig& config, const MetadataImage& image);
+
+RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const ControllerConfig& config, Draft& draft);
+
+// ---- Reassignments --------------------------------------------------------------------------------------------------
+//
+// Starts and cancels partition reassignments (KIP-455). They complete in controller/partition_change.h.
+//
+// Stateless; works on a Draft.
+
+// Each partition succeeds or fails by itself. The whole request fails with UNSUPPORTED_VERSION if quorate.version is
+// too low.
+absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassignmentsRequest& request,
+                                                              const ControllerConfig& config, Portion& portion,
+                                                              Draft& draft);
+
+// ---- Security -------------------------------------------------------------------------------------------------------
+//
+// Decides changes of ACLs, SCRAM credentials and client quotas, with Kafka's checks and error codes. Each element of a
+// request succeeds or fails by itself. A request fails as a whole below kQuorateVersionSecurity, and with
+// POLICY_VIOLATION if it is too large for one decision.
+//
+// Stateless; works on a Draft.
+
+absl::StatusOr<CreateAclsResponse> CreateAcls(const CreateAclsRequest& request, const ControllerConfig& config,
+                                              Draft& draft);
+absl::StatusOr<DeleteAclsResponse> DeleteAcls(const DeleteAclsRequest& request, Draft& draft);
+absl::StatusOr<AlterScramUsersResponse> AlterScramUsers(const AlterScramUsersRequest& request,
+                                                        const ControllerConfig& config, Draft& draft);
+absl::StatusOr<AlterClientQuotasResponse> AlterClientQuotas(const AlterClientQuotasRequest& request,
+                                                            const ControllerConfig& config, Draft& draft);
+
+// The checks that need no state, for callers that describe ACLs or format a directory. No message quotes a secret.
+absl::Status CheckAclFilter(const AclFilter& filter);
+absl::Status CheckScramChange(const metadata::ScramCredentialRecord& change);
+
+}  // namespace quorate::controller
+
+#endif  // QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
