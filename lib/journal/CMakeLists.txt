@@ -2,8 +2,7 @@
 quorate_room(journal
   SOURCES disk_journal.cc free_space.cc names.cc placement_file.cc routing_journal.cc
           catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc
-          catalog/extent.cc catalog/partition_log.cc
-          compaction/batch_cleaner.cc compaction/compaction_pass.cc compaction/compactor.cc
+          catalog/extent.cc catalog/partition_log.cc compaction/compaction_pass.cc compaction/compactor.cc
           import/log_copy.cc
           segments/bad_blocks.cc segments/damage_tracker.cc segments/log_reader.cc segments/log_segment.cc
           segments/direct_writer.cc

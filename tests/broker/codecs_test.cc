@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/little_endian.h"
 #include "broker/replicas_fixture.h"
-#include "journal/compaction/batch_cleaner.h"
+#include "journal/compaction/compaction_pass.h"
 #include "wire/compression.h"
 #include "wire/records.h"
 

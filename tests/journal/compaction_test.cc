@@ -3,7 +3,7 @@
 #include <set>
 
 #include "base/xoshiro.h"
-#include "journal/compaction/batch_cleaner.h"
+#include "journal/compaction/compaction_pass.h"
 #include "journal/fixtures.h"
 #include "wire/records.h"
 
