@@ -7,11 +7,13 @@
 #ifndef QUORATE_PARTITION_EPOCH_LIST_H_
 #define QUORATE_PARTITION_EPOCH_LIST_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/invariant.h"
 #include "quorate/types.h"
 
 namespace quorate::partition {
@@ -31,21 +33,56 @@ struct EpochEnd {
 class EpochList {
  public:
   EpochList() = default;
+
   // Both numbers rise from entry to entry, as a log store gives them.
-  explicit EpochList(std::vector<EpochStart> entries);
+  explicit EpochList(std::vector<EpochStart> entries) : entries_(std::move(entries)) {
+    const auto disorder =
+        std::adjacent_find(entries_.begin(), entries_.end(), [](const EpochStart& before, const EpochStart& after) {
+          return before.epoch >= after.epoch || before.start >= after.start;
+        });
+    QUORATE_INVARIANT(disorder == entries_.end(), "epoch=", disorder->epoch, " at=", disorder->start.value(),
+                      " of=", entries_.size());
+  }
 
   // The records from `start` on belong to `epoch`, which is later than all others. An epoch that began at or after
   // `start` is dropped, because it has no record (K-L27).
-  void Begin(int32_t epoch, Offset start);
+  void Begin(int32_t epoch, Offset start) {
+    QUORATE_INVARIANT(epoch > last_epoch(), "epoch=", epoch, " at=", start.value(), " after=", last_epoch());
+    while (!entries_.empty() && entries_.back().start >= start) entries_.pop_back();
+    entries_.push_back({epoch, start});
+  }
+
   // Advances the log start offset. The epoch that contains `start` now begins there.
-  void RaiseStart(Offset start);
+  void RaiseStart(Offset start) {
+    size_t before = 0;
+    while (before < entries_.size() && entries_[before].start <= start) ++before;
+    if (before == 0) return;
+    entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(before - 1));
+    entries_.front().start = start;
+  }
 
   [[nodiscard]] int32_t last_epoch() const { return entries_.empty() ? -1 : entries_.back().epoch; }
   [[nodiscard]] Offset last_start() const { return entries_.empty() ? kNoOffset : entries_.back().start; }
-  [[nodiscard]] std::optional<Offset> StartOf(int32_t epoch) const;
+
+  [[nodiscard]] std::optional<Offset> StartOf(int32_t epoch) const {
+    for (const EpochStart& entry : entries_) {
+      if (entry.epoch == epoch) return entry.start;
+    }
+    return std::nullopt;
+  }
+
   // The largest known epoch up to `epoch`, and where it ends. (-1, -1) when `epoch` is newer than all (K-O5); an epoch
   // older than all ends where the first known one begins.
-  [[nodiscard]] EpochEnd EndOf(int32_t epoch, Offset log_end) const;
+  [[nodiscard]] EpochEnd EndOf(int32_t epoch, Offset log_end) const {
+    if (epoch < 0 || epoch > last_epoch()) return {};
+    if (epoch == last_epoch()) return {epoch, log_end};
+    const auto higher =
+        std::upper_bound(entries_.begin(), entries_.end(), epoch,
+                         [](int32_t requested, const EpochStart& entry) { return requested < entry.epoch; });
+    if (higher == entries_.begin()) return {epoch, higher->start};
+    return {std::prev(higher)->epoch, higher->start};
+  }
+
   [[nodiscard]] const std::vector<EpochStart>& entries() const { return entries_; }
 
  private:
