@@ -3,6 +3,6 @@ quorate_room(groups
   SOURCES committed_offsets.cc group_table.cc records.cc requests.cc classic/classic_group.cc classic/classic_members.cc
           classic/classic_protocol.cc classic/classic_rebalance.cc consumer/assignor.cc consumer/consumer_epochs.cc
           consumer/consumer_group.cc consumer/consumer_heartbeat.cc consumer/consumer_members.cc
-          consumer/consumer_records.cc consumer/consumer_topics.cc consumer/mixed_group.cc
+          consumer/consumer_records.cc consumer/consumer_topics.cc
   DEPENDS quorate::base quorate::metadata quorate::wire
   PRIVATE_DEPENDS PkgConfig::LIBRE2)

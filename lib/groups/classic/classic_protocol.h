@@ -62,7 +62,7 @@ inline wire::LeaveGroupResponse LeaveEach(
 
 // The subscriptions and assignments that members of protocol type "consumer" exchange. In a classic group the broker
 // relays them, and reads only the subscribed topics, whose offsets must not expire. In a KIP-848 group the broker acts
-// as the group's leader (mixed_group.h).
+// as the group's leader (consumer_group.cc).
 
 inline constexpr absl::string_view kConsumerProtocolType = "consumer";
 
