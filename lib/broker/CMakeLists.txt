@@ -1,14 +1,13 @@
 # broker: a broker's life in the cluster, its replicas, and the ISRs of what it leads.
 quorate_room(broker
-  SOURCES affected_partitions.cc batch_walk.cc broker_context.cc node_replicas.cc partition_table.cc
+  SOURCES affected_partitions.cc batch_walk.cc node_replicas.cc partition_table.cc
           broker_metrics.cc producer_snapshots.cc coordinator/coordinator_shard.cc coordinator/coordinator_shards.cc
-          coordinator/coordinator_kinds.cc coordinator/coordinator_loader.cc coordinator/marker_writer.cc
+          coordinator/coordinator_kinds.cc coordinator/coordinator_loader.cc
           coordinator/node_transactions.cc coordinator/transaction_verifier.cc
           lifecycle/lifecycle.cc lifecycle/metadata_lease.cc lifecycle/strays.cc
           replication/fetch_session_client.cc replication/fetchers.cc replication/isr_keeper.cc
           replication/isr_proposals.cc replication/wakeups.cc serve/fetch_partition.cc serve/fetch_session.cc
-          serve/fetch_session_cache.cc serve/leader_hints.cc serve/offset_handlers.cc serve/produce_handler.cc
-          serve/producer_id_pool.cc
-          lifecycle/removed_replicas.cc aborted_transactions.cc
+          serve/leader_hints.cc serve/offset_handlers.cc serve/produce_handler.cc serve/producer_id_pool.cc
+          aborted_transactions.cc
   SEEDED_SOURCES housekeeping.cc partition.cc
   DEPENDS quorate::groups quorate::metadata quorate::journal quorate::partition quorate::transactions quorate::wire)

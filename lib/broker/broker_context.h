@@ -6,21 +6,64 @@
 #ifndef QUORATE_BROKER_BROKER_CONTEXT_H_
 #define QUORATE_BROKER_BROKER_CONTEXT_H_
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/backoff.h"
 #include "base/invariant.h"
+#include "base/mutex.h"
 #include "broker/broker_metrics.h"
-#include "broker/peer_contact.h"
 #include "broker/replicas.h"
 #include "broker/replication/throttle.h"
 #include "journal/journal.h"
 #include "partition/replica.h"
+#include "quorate/environment.h"
+#include "quorate/types.h"
 
 namespace quorate::broker {
+
+// ---- Peer contact ---------------------------------------------------------------------------------------------------
+//
+// The state that the failure detector (node/broker_probes.h) and the replicas share.
+//
+// Thread-safe.
+
+class PeerContact {
+ public:
+  // This broker reaches neither the brokers that it probes nor the controller.
+  void SetIsolated(bool isolated) { isolated_.store(isolated, std::memory_order_relaxed); }
+  [[nodiscard]] bool isolated() const { return isolated_.load(std::memory_order_relaxed); }
+
+  // This broker's disk hangs, so probes get no timely response. Returns whether that is news.
+  bool SetDiskHangs(bool hangs) { return disk_hangs_.exchange(hangs, std::memory_order_relaxed) != hangs; }
+  [[nodiscard]] bool disk_hangs() const { return disk_hangs_.load(std::memory_order_relaxed); }
+
+  // A registered broker has probed this one.
+  void OnProbe(NodeId from, Instant now) {
+    const MutexLock lock(mutex_);
+    probed_at_[from] = now;
+  }
+  [[nodiscard]] absl::Duration SinceProbe(NodeId from, Instant now) const {
+    const MutexLock lock(mutex_);
+    const auto found = probed_at_.find(from);
+    return found == probed_at_.end() ? absl::InfiniteDuration() : now - found->second;
+  }
+
+ private:
+  std::atomic<bool> isolated_{false};
+  std::atomic<bool> disk_hangs_{false};
+  mutable Mutex mutex_;
+  std::map<NodeId, Instant> probed_at_ QUORATE_GUARDED_BY(mutex_);
+};
+
+// ---- Broker context -------------------------------------------------------------------------------------------------
 
 class Partition;
 
@@ -56,8 +99,13 @@ struct BrokerContext {
   std::atomic<bool> knows_lossy_elections{false};                            // by the level of quorate.version
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
+
   // The backoff before the next request to another broker, after this many failed attempts (K-R36).
-  [[nodiscard]] absl::Duration BackoffAfter(int tries) const;
+  [[nodiscard]] absl::Duration BackoffAfter(int tries) const {
+    constexpr absl::Duration kMin = absl::Milliseconds(2);
+    return ExponentialBackoff(kMin, std::max(options.fetch_backoff, kMin), std::min(tries, 16));
+  }
+
   // Whether an invariant broke in this thread's scope. If so, notifies the node and logs `where`.
   bool StopIfBroken(absl::string_view where) {
     absl::Status broken = InvariantScope::Take();
@@ -65,7 +113,12 @@ struct BrokerContext {
     OnBroken(where, std::move(broken));
     return true;
   }
-  void OnBroken(absl::string_view where, absl::Status broken);
+
+  void OnBroken(absl::string_view where, absl::Status broken) {
+    log_sink->Write(LogLevel::kError, "broker",
+                    absl::StrCat("event=invariant_broken where=\"", where, "\" cause=\"", broken.message(), "\""));
+    if (on_broken) on_broken(std::move(broken));
+  }
 };
 
 // Guards code that runs on no strand: the node stops if an invariant breaks in it.

@@ -145,7 +145,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // Ends the claims. Once all strays are set aside, topics that have the name of one can be opened, too.
   void ReleaseStrays(bool are_set_aside);
 
-  // Whether the journal still has the log of a replica that a reassignment has removed (lifecycle/removed_replicas.h).
+  // Whether the journal still has the log of a replica that a reassignment has removed (lifecycle/strays.h).
   [[nodiscard]] bool HasRemoved(const PartitionId& id) const;
   // Deletes that log, unless the partition has changed since `partition_epoch`. Returns whether it did.
   bool DeleteRemoved(const PartitionId& id, int32_t partition_epoch);

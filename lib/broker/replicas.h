@@ -31,8 +31,9 @@
 #include "absl/time/time.h"
 #include "base/call_context.h"
 #include "base/invariant.h"
+#include "base/mutex.h"
 #include "broker/lifecycle/controller_channel.h"
-#include "broker/replicas.h"
+#include "journal/journal.h"
 #include "partition/adaptive_timeout.h"
 #include "partition/settings.h"
 #include "quorate/environment.h"
@@ -212,6 +213,34 @@ class PendingResponse {
  private:
   std::atomic<int> expected_{1};
   ResponseCallback<Response> respond_;
+};
+
+// ---- Damage relay ---------------------------------------------------------------------------------------------------
+//
+// Carries the journal's reports of damage to the replicas. The journal starts before them and ends after them, so it
+// can't call them directly. A report that finds no receiver is dropped: a replica reads its damage when it opens.
+//
+// Thread-safe. The receiver is called without the lock held.
+
+class DamageRelay {
+ public:
+  using Receiver = std::function<void(journal::PartitionKey)>;
+
+  void Connect(Receiver receiver) {
+    const MutexLock lock(mutex_);
+    receiver_ = std::move(receiver);
+  }
+
+  void Report(journal::PartitionKey key) {
+    RelockableLock lock(mutex_);
+    const Receiver receiver = receiver_;
+    lock.Unlock();
+    if (receiver) receiver(key);
+  }
+
+ private:
+  Mutex mutex_;
+  Receiver receiver_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::broker

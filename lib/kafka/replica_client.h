@@ -18,7 +18,6 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "broker/replication/consumer_channel.h"
 #include "broker/replication/replica_channel.h"
 #include "net/io_threads.h"
 #include "quorate/metadata.h"

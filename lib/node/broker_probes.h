@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "broker/peer_contact.h"
+#include "broker/broker_context.h"
 #include "broker/replication/replica_channel.h"
 #include "partition/adaptive_timeout.h"
 #include "quorate/environment.h"

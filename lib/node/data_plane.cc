@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "base/response_budget.h"
-#include "broker/damage_relay.h"
+#include "broker/replicas.h"
 #include "config/fields.h"
 #include "config/keys.h"
 #include "config/listener_security.h"

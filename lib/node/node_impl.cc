@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "config/fields.h"
 #include "config/listener_security.h"
 #include "kafka/handlers/find_coordinator.h"

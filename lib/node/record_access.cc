@@ -5,8 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "broker/coordinator/group_coordinators.h"
-#include "broker/coordinator/transaction_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "client/errors.h"
 #include "metadata/version_gate.h"
 #include "quorate/node.h"

@@ -17,7 +17,6 @@
 #include "absl/status/status.h"
 #include "base/mutex.h"
 #include "broker/replicas.h"
-#include "broker/replication/consumer_channel.h"
 #include "broker/replication/replica_channel.h"
 #include "client/local_node.h"
 #include "quorate/environment.h"

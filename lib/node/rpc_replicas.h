@@ -18,7 +18,6 @@
 #include "absl/status/statusor.h"
 #include "base/buffer_slice.h"
 #include "broker/replicas.h"
-#include "broker/replication/consumer_channel.h"
 #include "broker/replication/replica_channel.h"
 #include "quorate/metadata.h"
 #include "quorate/transport.h"

@@ -14,7 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/random_uuid.h"
-#include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "node/cluster_faults.h"
 #include "node/leader_mover.h"
 #include "node/test_security.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/overloaded.h"
-#include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "broker/replicas_fixture.h"
 
 namespace quorate::broker {

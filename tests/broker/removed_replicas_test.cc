@@ -1,6 +1,5 @@
 // A broker's logs while reassignments take its replicas away and bring them back, and the throttle's arithmetic.
-#include "broker/lifecycle/removed_replicas.h"
-
+#include "broker/lifecycle/strays.h"
 #include "broker/replicas_cluster.h"
 #include "broker/replication/throttle.h"
 #include "support/catch.h"

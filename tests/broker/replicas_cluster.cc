@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "broker/damage_relay.h"
+#include "broker/replicas.h"
 #include "broker/slow_executors.h"
 #include "support/catch.h"
 

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "base/xoshiro.h"
-#include "broker/damage_relay.h"
 #include "broker/replicas.h"
 #include "groups/coordinator.h"
 #include "journal/fixtures.h"

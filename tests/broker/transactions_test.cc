@@ -6,8 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/coordinator/group_coordinators.h"
-#include "broker/coordinator/transaction_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "broker/replicas_fixture.h"
 #include "support/catch.h"
 

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/overloaded.h"
-#include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "kafka/ask.h"
 #include "kafka/small_cluster.h"
 #include "support/catch.h"

@@ -14,8 +14,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/string_view.h"
-#include "broker/coordinator/group_coordinators.h"
-#include "broker/coordinator/transaction_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "groups/coordinator.h"
 #include "transactions/coordinator.h"
 #include "wire/errors.h"

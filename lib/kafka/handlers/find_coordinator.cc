@@ -10,8 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/coordinator/group_coordinators.h"
-#include "broker/coordinator/transaction_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "config/fields.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/find_coordinator.h"

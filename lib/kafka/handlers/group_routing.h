@@ -1,6 +1,6 @@
 // File: kafka/handlers/group_routing.h
 //
-// Routes the group APIs to their coordinators (broker/coordinator/group_coordinators.h). A request that names several
+// Routes the group APIs to their coordinators (broker/coordinator/coordinators.h). A request that names several
 // groups is split, and the responses are merged in request order.
 //
 // Any thread.
@@ -15,7 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "broker/coordinator/group_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "broker/replicas.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"

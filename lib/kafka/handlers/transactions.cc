@@ -1,4 +1,4 @@
-// The APIs of transactions and their tools (broker/coordinator/transaction_coordinators.h). A request that names
+// The APIs of transactions and their tools (broker/coordinator/coordinators.h). A request that names
 // several transactional ids is split, and the responses are merged in request order.
 #include <algorithm>
 #include <optional>
@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "broker/coordinator/transaction_coordinators.h"
+#include "broker/coordinator/coordinators.h"
 #include "kafka/handlers/find_coordinator.h"
 #include "kafka/handlers/group_routing.h"
 #include "wire/coordinator_key.h"
