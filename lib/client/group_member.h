@@ -23,9 +23,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/string_view.h"
 #include "base/mutex.h"
 #include "client/consumer_offsets.h"
 #include "client/local_node.h"
+#include "quorate/record.h"
 
 namespace quorate::client {
 
@@ -98,6 +100,28 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   std::deque<GroupEvent> events_ QUORATE_GUARDED_BY(mutex_);  // at most one of each kind
   Instant last_poll_ QUORATE_GUARDED_BY(mutex_);
 };
+
+// ---- Group assignor -------------------------------------------------------------------------------------------------
+//
+// The subscriptions and assignments that the members of a classic consumer group exchange, and the assignors that the
+// group's leader runs. Formats and results are those of Kafka's clients.
+//
+// Pure functions; any thread.
+
+inline constexpr char kRangeAssignor[] = "range";
+inline constexpr char kRoundRobinAssignor[] = "roundrobin";
+
+std::string EncodeSubscription(const std::set<std::string>& topics);
+// A subscription that can't be parsed has no topics.
+std::set<std::string> DecodeSubscription(absl::string_view bytes);
+std::string EncodeAssignment(const std::vector<TopicPartition>& partitions);
+// No bytes mean no partitions. Nullopt: it can't be parsed.
+std::optional<std::vector<TopicPartition>> DecodeAssignment(absl::string_view bytes);
+
+// Takes each member's topics and each topic's number of partitions. Returns each member's partitions, sorted.
+std::map<std::string, std::vector<TopicPartition>> AssignPartitions(
+    absl::string_view assignor, const std::map<std::string, std::set<std::string>>& members,
+    const std::map<std::string, int32_t>& topics);
 
 }  // namespace quorate::client
 

@@ -4,7 +4,7 @@
 #include <set>
 #include <stdexcept>
 
-#include "client/group_assignor.h"
+#include "client/group_member.h"
 #include "client/partition_fetch.h"
 #include "node/records_fixture.h"
 #include "quorate/kafka_errors.h"

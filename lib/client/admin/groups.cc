@@ -9,7 +9,7 @@
 #include "base/retry.h"
 #include "client/admin/calls.h"
 #include "client/errors.h"
-#include "client/group_assignor.h"
+#include "client/group_member.h"
 #include "quorate/limits.h"
 #include "wire/messages/consumer_groups.h"
 #include "wire/messages/group_offsets.h"
