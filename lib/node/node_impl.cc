@@ -14,7 +14,7 @@
 #include "broker/coordinator/coordinators.h"
 #include "config/fields.h"
 #include "config/listener_security.h"
-#include "kafka/handlers/find_coordinator.h"
+#include "kafka/handlers/backend.h"
 #include "node/cluster_survey.h"
 #include "quorate/status.h"
 #include "requests/admin_types.h"

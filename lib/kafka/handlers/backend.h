@@ -19,9 +19,10 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "config/keys.h"
+#include "controller/requests.h"
 #include "kafka/handlers.h"
-#include "kafka/handlers/backend.h"
 #include "quorate/environment.h"
+#include "quorate/metadata.h"
 #include "quorate/types.h"
 #include "requests/requests.h"
 
@@ -149,6 +150,19 @@ inline std::string ClusterText(const Backend& backend) {
   }
   return backend.cluster_id.ToString();
 }
+
+// ---- Internal topics ------------------------------------------------------------------------------------------------
+//
+// The requests that create the internal topics, sent when a client first needs a coordinator.
+//
+// Pure functions.
+
+// `properties`: this broker's static configuration (offsets.topic.*).
+controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image);
+// The same for transaction.state.log.*.
+controller::CreateTopicsRequest TransactionsTopic(const config::Values& properties, const MetadataImage& image);
+
+const config::Values& PropertiesOf(const Backend& backend);
 
 }  // namespace quorate::kafka
 

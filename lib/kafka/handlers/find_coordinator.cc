@@ -13,7 +13,6 @@
 #include "broker/coordinator/coordinators.h"
 #include "config/fields.h"
 #include "kafka/handlers/backend.h"
-#include "kafka/handlers/find_coordinator.h"
 #include "kafka/handlers/listener_view.h"
 #include "metadata/version_gate.h"
 #include "wire/coordinator_key.h"

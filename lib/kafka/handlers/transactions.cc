@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/coordinator/coordinators.h"
-#include "kafka/handlers/find_coordinator.h"
+#include "kafka/handlers/backend.h"
 #include "kafka/handlers/group_routing.h"
 #include "wire/coordinator_key.h"
 
