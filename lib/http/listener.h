@@ -11,16 +11,18 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <thread>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "base/platform.h"
-#include "http/protocol.h"
 #include "net/log_throttle.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
@@ -31,6 +33,33 @@ class TlsContext;
 }  // namespace quorate::net
 
 namespace quorate::http {
+
+// ---- Protocol -------------------------------------------------------------------------------------------------------
+//
+// Turns the bytes of one HTTP request into the bytes of its response, through cpp-httplib. It touches no socket, so the
+// listener alone decides how long a client may take and how much it may send.
+//
+// Thread-safe.
+
+struct Request {
+  std::string path = {};
+  std::map<std::string, std::string> query = {};
+};
+
+struct Response {
+  int status = 200;
+  std::string content_type = "text/plain; charset=utf-8";
+  std::string body = {};
+};
+
+using Handler = std::function<Response(const Request&)>;
+// Takes a request's line and headers. Its response closes the connection.
+using Responder = std::function<std::string(absl::string_view head)>;
+
+// `handler` gets the requests GET and HEAD, possibly several at once. Other methods are refused.
+Responder MakeResponder(Handler handler);
+
+// ---- Listener -------------------------------------------------------------------------------------------------------
 
 struct ListenerOptions {
   Endpoint bind = {};

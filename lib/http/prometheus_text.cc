@@ -1,9 +1,9 @@
-#include "http/prometheus_text.h"
-
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
 #include <vector>
+
+#include "http/routes.h"
 
 namespace quorate::http {
 namespace {

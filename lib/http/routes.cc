@@ -4,8 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
-#include "http/prometheus_text.h"
-#include "http/status_json.h"
 
 namespace quorate::http {
 namespace {

@@ -7,10 +7,13 @@
 #define QUORATE_HTTP_ROUTES_H_
 
 #include <functional>
+#include <string>
 
 #include "absl/status/status.h"
-#include "http/protocol.h"
+#include "absl/strings/string_view.h"
+#include "http/listener.h"
 #include "http/snapshot.h"
+#include "quorate/metrics.h"
 
 namespace quorate::http {
 
@@ -22,6 +25,24 @@ struct Sources {
 };
 
 Response Route(const Sources& sources, const Request& request);
+
+// ---- Prometheus text ------------------------------------------------------------------------------------------------
+//
+// Writes metrics in Prometheus's text format, through prometheus-cpp.
+//
+// Pure functions; any thread.
+
+std::string PrometheusText(const Metrics& metrics);
+
+// ---- Status JSON ----------------------------------------------------------------------------------------------------
+//
+// The data of the status page. Its size is bounded, however large the cluster is: topics and partitions with problems
+// come first, and a filter reaches the others.
+//
+// Pure functions; any thread.
+
+// `filter` selects topics and groups by a part of their names. `opened` names a topic whose partitions are listed.
+std::string StatusJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened);
 
 }  // namespace quorate::http
 

@@ -1,5 +1,3 @@
-#include "http/status_json.h"
-
 #include <algorithm>
 #include <array>
 #include <initializer_list>
@@ -11,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "base/utf8.h"
+#include "http/routes.h"
 
 namespace quorate::http {
 namespace {
