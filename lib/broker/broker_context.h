@@ -31,7 +31,7 @@ namespace quorate::broker {
 
 // ---- Peer contact ---------------------------------------------------------------------------------------------------
 //
-// The state that the failure detector (node/broker_probes.h) and the replicas share.
+// The state that the failure detector (node/failure_detection.h) and the replicas share.
 //
 // Thread-safe.
 

@@ -6,17 +6,20 @@
 #ifndef QUORATE_NODE_ACCESS_CONTROL_H_
 #define QUORATE_NODE_ACCESS_CONTROL_H_
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 
 #include "base/metrics.h"
+#include "quorate/log_sink.h"
 #include "quorate/metadata.h"
 #include "quorate/node_options.h"
 #include "quorate/transport.h"
 #include "security/authorizer.h"
 #include "security/quotas.h"
+#include "security/sasl.h"
 
 namespace quorate::node {
 
@@ -42,6 +45,21 @@ class AccessControl {
   const std::shared_ptr<security::Quotas> quotas_;
   const std::set<std::string> listeners_of_nodes_;  // no connection rate applies to them
 };
+
+// ---- Logins ---------------------------------------------------------------------------------------------------------
+//
+// The accounts of a node's SASL listeners, and the warning about listeners without authentication.
+//
+// Any thread.
+
+using AccountsByListener = std::map<std::string, std::shared_ptr<const security::SaslAccounts>>;
+
+AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
+                                const security::ScramLookup& lookup);
+
+// Writes one line about the listeners that other machines can reach, and that need neither a login nor a certificate.
+// Another line names a controller listener that admits every SCRAM user.
+void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink);
 
 }  // namespace quorate::node
 

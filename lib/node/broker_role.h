@@ -17,9 +17,9 @@
 #include "absl/time/time.h"
 #include "broker/lifecycle/lifecycle.h"
 #include "broker/replication/isr_keeper.h"
-#include "node/broker_probes.h"
 #include "node/data_plane.h"
-#include "node/image_slot.h"
+#include "node/failure_detection.h"
+#include "node/metadata_applier.h"
 #include "node/status_board.h"
 #include "quorate/node.h"
 

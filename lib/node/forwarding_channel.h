@@ -6,6 +6,8 @@
 #ifndef QUORATE_NODE_FORWARDING_CHANNEL_H_
 #define QUORATE_NODE_FORWARDING_CHANNEL_H_
 
+#include <utility>
+
 #include "broker/lifecycle/controller_channel.h"
 #include "requests/service.h"
 
@@ -17,11 +19,24 @@ class ForwardingChannel final : public broker::ControllerChannel {
   explicit ForwardingChannel(requests::Service* requests) : requests_(requests) {}
 
   void Register(broker::BrokerRegistrationRequest registration, absl::Duration timeout,
-                broker::ChannelDone<BrokerEpoch> done) override;
+                broker::ChannelDone<BrokerEpoch> done) override {
+    requests_->CallWithin(
+        timeout, std::move(registration),
+        [done = std::move(done)](absl::StatusOr<metadata::BrokerRegistrationResponse> response) mutable {
+          if (!response.ok()) return std::move(done)(response.status());
+          std::move(done)(response->epoch);
+        });
+  }
+
   void SendHeartbeat(broker::BrokerHeartbeatRequest heartbeat, absl::Duration timeout,
-                     broker::ChannelDone<broker::BrokerHeartbeatResponse> done) override;
+                     broker::ChannelDone<broker::BrokerHeartbeatResponse> done) override {
+    requests_->CallWithin(timeout, heartbeat, std::move(done));
+  }
+
   void AlterPartition(broker::AlterPartitionRequest request, absl::Duration timeout,
-                      broker::ChannelDone<broker::AlterPartitionResponse> done) override;
+                      broker::ChannelDone<broker::AlterPartitionResponse> done) override {
+    requests_->CallWithin(timeout, std::move(request), std::move(done));
+  }
 
  private:
   requests::Service* const requests_;

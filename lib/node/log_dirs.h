@@ -6,13 +6,17 @@
 #ifndef QUORATE_NODE_LOG_DIRS_H_
 #define QUORATE_NODE_LOG_DIRS_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "journal/journal.h"
 #include "quorate/environment.h"
 #include "quorate/file_system.h"
+#include "quorate/log_sink.h"
+#include "quorate/metadata.h"
 #include "quorate/node_options.h"
 #include "quorate/types.h"
 
@@ -35,6 +39,41 @@ struct LogDirs {
 // Each available directory must be formatted for `cluster` and this node. An error names the directory and the remedy.
 absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluster, DirectoryId metadata_directory,
                                     FileSystem* files, Clock* clock);
+
+// ---- Records directory ----------------------------------------------------------------------------------------------
+//
+// Opens a broker's log.dirs, and the journal over them. One of them may also hold the metadata.
+//
+// Blocks. Call it once for each start of the node, while holding the metadata directory's lock.
+
+struct RecordsDirectory {
+  std::vector<LogDirs::Directory> directories;
+  size_t offline = 0;                        // how many of them were unavailable
+  std::vector<std::unique_ptr<File>> locks;  // of log.dirs; they must outlive the journal
+  std::unique_ptr<journal::Journal> journal;
+  std::vector<journal::UnlistedPartition> unlisted;
+};
+
+// The objects that these fields point to must outlive the journal.
+struct RecordsEnvironment {
+  FileSystem* files = nullptr;
+  ExecutorFactory* executors = nullptr;
+  Clock* clock = nullptr;
+  std::shared_ptr<LogSink> log_sink;
+  // These three are passed to each directory's journal.
+  std::function<void(absl::Status)> on_offline = {};
+  std::function<void(journal::PartitionKey)> on_damage = {};
+  LatencyHistogram* flush_duration = nullptr;
+  bool allows_offline = false;  // some of several directories may be unavailable, except the metadata directory
+};
+
+// `metadata_directory`: the id of options.metadata_dir().
+absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, ClusterId cluster,
+                                             DirectoryId metadata_directory, const RecordsEnvironment& environment);
+
+// Fails if a directory in `unlisted` belongs to a topic in `image`. The broker would begin that partition anew, and
+// overwrite the records.
+absl::Status CheckUnlisted(const std::vector<journal::UnlistedPartition>& unlisted, const MetadataImage& image);
 
 }  // namespace quorate::node
 

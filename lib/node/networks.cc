@@ -10,7 +10,7 @@
 #include "base/null_argument.h"
 #include "net/descriptor_budget.h"
 #include "net/tls_context.h"
-#include "node/network_context.h"
+#include "node/node_ports.h"
 #include "quorate/node.h"
 #include "quorate/status.h"
 #include "transport/tcp_listener.h"

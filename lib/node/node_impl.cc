@@ -15,7 +15,7 @@
 #include "config/fields.h"
 #include "config/listener_security.h"
 #include "kafka/handlers/backend.h"
-#include "node/cluster_survey.h"
+#include "node/monitor.h"
 #include "quorate/status.h"
 #include "requests/admin_types.h"
 

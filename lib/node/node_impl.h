@@ -22,7 +22,6 @@
 #include "node/broker_role.h"
 #include "node/data_plane.h"
 #include "node/forwarding_channel.h"
-#include "node/image_slot.h"
 #include "node/metadata_applier.h"
 #include "node/monitor.h"
 #include "node/node_ports.h"

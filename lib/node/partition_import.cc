@@ -13,7 +13,7 @@
 #include "journal/import/log_copy.h"
 #include "journal/names.h"
 #include "node/kafka_partition.h"
-#include "node/records_directory.h"
+#include "node/log_dirs.h"
 #include "node/stored_metadata.h"
 #include "partition/producers.h"
 #include "quorate/metadata_directory.h"

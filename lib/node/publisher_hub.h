@@ -18,6 +18,7 @@
 #define QUORATE_NODE_PUBLISHER_HUB_H_
 
 #include <condition_variable>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -97,6 +98,19 @@ class PublisherHub {
   uint64_t running_ = 0;  // 0: none
   std::thread::id runner_;
 };
+
+// ---- Delta merge ----------------------------------------------------------------------------------------------------
+//
+// Two deltas in a row as one, for a publisher that was busy while both came. What was created and
+// deleted in between is in neither list; what would become longer than looking at everything becomes "everything".
+//
+// Pure function; any thread.
+
+// Bounds what may wait for a publisher that hangs (fault F-H02).
+inline constexpr size_t kMergedDeltaEntriesMax = 100'000;
+
+// `later` begins where `into` ends.
+void MergeDelta(MetadataDelta* into, const MetadataDelta& later);
 
 }  // namespace quorate::node
 

@@ -2,7 +2,7 @@
 //
 // Replication over the node's own RPCs, for networks whose ports don't carry Kafka's protocol: the in-process one, and
 // those that applications supply. Followers and leaders exchange the same Kafka messages as over sockets, each in one
-// fixed version (rpc_kafka.h).
+// fixed version.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_RPC_REPLICAS_H_
@@ -19,6 +19,8 @@
 #include "base/buffer_slice.h"
 #include "broker/replicas.h"
 #include "broker/replication/replica_channel.h"
+#include "kafka/handlers.h"
+#include "quorate/environment.h"
 #include "quorate/metadata.h"
 #include "quorate/transport.h"
 #include "security/authorizer.h"
@@ -90,6 +92,22 @@ absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices);
 // With an authorizer they need CLUSTER_ACTION.
 void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
                    const std::shared_ptr<security::Authorizer>& authorizer = nullptr);
+
+// ---- Kafka's protocol over RPCs -------------------------------------------------------------------------------------
+//
+// Kafka's protocol over the node's own RPCs, for networks whose ports carry no streams: the in-process one, and those
+// that applications supply. Each call has one request frame, and its reply one response frame, both without their
+// length. So producers, consumers and groups run under virtual time, too.
+//
+// Thread-safe.
+
+inline constexpr char kKafkaCall[] = "/quorate.v1.Kafka/Ask";
+
+// `listener`: the port's name. A request that would close its connection gets an error; one that expects no response
+// gets an empty reply. All calls fail once `is_stopped` returns true: a halted node keeps its listeners, and would keep
+// its partitions for a whole session if it responded to probes.
+void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
+                     Clock* clock, std::function<bool()> is_stopped = nullptr);
 
 }  // namespace quorate::node
 

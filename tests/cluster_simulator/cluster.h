@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cluster_simulator/machine.h"
-#include "node/rpc_kafka.h"
+#include "node/rpc_replicas.h"
 #include "wire/frame.h"
 
 namespace quorate::cluster_simulator {

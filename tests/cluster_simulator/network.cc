@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/rpc_kafka.h"
+#include "node/rpc_replicas.h"
 #include "quorate/status.h"
 #include "wire/big_endian.h"
 

@@ -10,7 +10,7 @@
 #include "cluster_simulator/events.h"
 #include "cluster_simulator/fencing.h"
 #include "cluster_simulator/repairs.h"
-#include "node/broker_probes.h"
+#include "node/failure_detection.h"
 #include "wire/errors.h"
 
 namespace quorate::cluster_simulator {

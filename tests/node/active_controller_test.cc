@@ -11,7 +11,6 @@
 #include "base/xoshiro.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_snapshot.h"
-#include "node/image_slot.h"
 #include "node/metadata_applier.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"

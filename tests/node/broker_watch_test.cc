@@ -1,11 +1,10 @@
 // What becomes of the news that a broker is gone.
-#include "node/broker_watch.h"
-
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "metadata/image_builder.h"
+#include "node/failure_detection.h"
 #include "quorate/status.h"
 #include "quorate/testing/manual_executor.h"
 #include "support/catch.h"

@@ -13,7 +13,6 @@
 #include "absl/strings/str_cat.h"
 #include "metadata/image_builder.h"
 #include "metadata/image_snapshot.h"
-#include "node/image_slot.h"
 #include "node/metadata_applier.h"
 #include "quorate/raft/observer.h"
 #include "quorate/storage_adapters.h"

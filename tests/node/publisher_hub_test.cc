@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "metadata/image_builder.h"
-#include "node/delta_merge.h"
 #include "quorate/testing/manual_executor.h"
 #include "support/catch.h"
 

@@ -1,7 +1,7 @@
 // Producers and consumers inside the nodes, while a partition's leader dies: each record that was acknowledged is read
 // once, and in order.
 #include "node/records_fixture.h"
-#include "node/rpc_kafka.h"
+#include "node/rpc_replicas.h"
 #include "quorate/status.h"
 
 namespace quorate::node {

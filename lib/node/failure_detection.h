@@ -1,0 +1,145 @@
+// File: node/failure_detection.h
+//
+// A broker's two ways to find that another has failed (docs/internals/failure-detection.md): it watches connections,
+// and it sends probes.
+#ifndef QUORATE_NODE_FAILURE_DETECTION_H_
+#define QUORATE_NODE_FAILURE_DETECTION_H_
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "broker/broker_context.h"
+#include "broker/replication/replica_channel.h"
+#include "kafka/replica_client.h"
+#include "partition/adaptive_timeout.h"
+#include "quorate/environment.h"
+#include "quorate/log_sink.h"
+#include "quorate/metadata.h"
+#include "quorate/node.h"
+#include "requests/requests.h"
+
+namespace quorate::node {
+
+// ---- Broker watch ---------------------------------------------------------------------------------------------------
+//
+// Detects at once when another broker dies: its connections break, and a new one is refused. This node then reports it
+// to the active controller, so that its partitions get new leaders within milliseconds, and no ISR waits for its
+// session to expire. This node keeps a connection to each unfenced broker, because it usually fetches from only a few
+// of them. BrokerProbes handles a broker that is silent but doesn't refuse connections.
+//
+// If the controller doesn't fence the broker, this class probes again after a third of a session, for as long as the
+// broker is unfenced and unreachable. A report without a response, perhaps because the dead broker was the active
+// controller itself, is repeated within moments.
+//
+// After a power cut no broker is left to notice which ones stay down, and a restarted broker isn't admitted until that
+// is known (F-B06). So a broker that is refused because of its previous incarnation probes the others, and reports in
+// that incarnation's name.
+//
+// Thread-safe.
+
+class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
+ public:
+  // Pointers outlive the last response.
+  static std::shared_ptr<BrokerWatch> Make(NodeId self, absl::Duration session_timeout, Clock* clock,
+                                           requests::Requests* requests);
+
+  // Sets the client whose connections are used. Null: stops watching, and the previous client is no longer used.
+  void SetClient(kafka::ReplicaClient* client);
+  // The epoch of this broker's registration.
+  void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }
+  void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
+  // This broker can't register, because its previous process still counts as alive, as may others that died with it.
+  void OnFormerLifeInTheWay();
+  // Called when the broker's port refuses connections.
+  void OnGone(NodeId broker);
+
+ private:
+  BrokerWatch(NodeId self, absl::Duration session_timeout, Clock* clock, requests::Requests* requests);
+  void Watch(NodeId broker, absl::Duration after);
+  void Report(controller::BrokerGoneRequest request, Instant refused_at, int repeats);
+
+  const NodeId self_;
+  const absl::Duration session_timeout_;
+  Clock* const clock_;
+  requests::Requests* const requests_;
+  std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};
+  std::mutex mutex_;  // guards the one below
+  kafka::ReplicaClient* client_ = nullptr;
+};
+
+// ---- Broker probes --------------------------------------------------------------------------------------------------
+//
+// Finds brokers that don't respond, and reports them to the active controller for as long as that lasts
+// (docs/internals/failure-detection.md). A probe is a ListOffsets request without partitions: it needs no disk and no
+// partition, and works over any channel.
+//
+// A broker whose own disk hangs neither responds to probes in time nor sends any, so the others report it as silent.
+//
+// Each broker probes the next few active brokers by id, so the idle cost grows neither with the cluster nor with the
+// partitions. At most one probe and one report are in flight for each of them.
+//
+// Thread-safe. Checks run on the executor; responses only update the state.
+
+// quorate.broker.silence.min.ms and quorate.broker.silence.max.ms.
+partition::SilenceBounds SilenceBoundsOf(const NodeOptions& options);
+
+class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
+ public:
+  // Pointers outlive the executor's last task; the clock also outlives the last response.
+  struct Parts {
+    NodeId self = kNoNode;
+    partition::SilenceBounds bounds;
+    absl::Duration lag_time_max;  // replica.lag.time.max.ms
+    Clock* clock = nullptr;
+    Executor* executor = nullptr;
+    broker::ReplicaChannel* channel = nullptr;
+    requests::Requests* requests = nullptr;
+    std::shared_ptr<broker::PeerContact> contact;
+    std::shared_ptr<LogSink> log_sink;
+    std::function<absl::Duration()> write_age;  // of the oldest write to the journal or the metadata log
+  };
+  explicit BrokerProbes(Parts parts);
+
+  // Probes run while there is a registration; kNoBrokerEpoch pauses them.
+  void SetBrokerEpoch(BrokerEpoch epoch);
+  void Stop();
+
+ private:
+  struct Target {
+    BrokerEpoch epoch = kNoBrokerEpoch;
+    absl::Duration silence;  // since the last timely response, counted in checks
+    partition::AdaptiveTimeout timeout;
+    bool probing = false;
+    bool reporting = false;
+    bool suspected = false;
+    Instant log_again_at;
+  };
+
+  [[nodiscard]] std::vector<const BrokerInfo*> ChooseTargets(const MetadataImage& image) const;
+  [[nodiscard]] bool IsLeftToLagTimeout(NodeId broker, Instant now) const;
+  bool CheckOwnDisk(bool has_witnesses);  // false: it hangs
+  void ScheduleCheck(Instant now);        // with mutex_ held
+  void Check(Instant due);
+  void SendProbe(const BrokerInfo& broker);
+  void OnProbed(NodeId broker, Instant sent_at, bool responded);
+  void SendReport(const BrokerInfo& broker, BrokerEpoch own_epoch);
+
+  const Parts parts_;
+
+  std::mutex mutex_;  // guards what follows
+  BrokerEpoch epoch_ = kNoBrokerEpoch;
+  bool scheduled_ = false;
+  bool stopped_ = false;
+  int lonely_checks_ = 0;  // in a row: all targets were silent, and the controller responded to no report
+  partition::AdaptiveTimeout own_timeout_;  // follows this node's own pauses
+  std::map<NodeId, Target> targets_;
+};
+
+}  // namespace quorate::node
+
+#endif  // QUORATE_NODE_FAILURE_DETECTION_H_
