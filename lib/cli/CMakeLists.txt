@@ -17,7 +17,7 @@ set(kafka_client_tools "")
 if(RDKAFKA_FOUND)
   set(kafka_client_sources
     records/console_consumer_command.cc records/console_producer_command.cc records/kafka_client.cc
-    records/kafka_settings.cc records/record_reader.cc records/record_text.cc)
+    records/kafka_settings.cc records/record_text.cc)
   set(kafka_client_tools kafka-console-consumer kafka-console-producer)
 else()
   message(STATUS "quorate has no console-producer and console-consumer: librdkafka-dev 2.0 isn't installed")
@@ -29,7 +29,7 @@ set_property(GLOBAL PROPERTY QUORATE_KAFKA_TOOLS
   kafka-acls kafka-transactions ${kafka_client_tools})
 
 add_library(quorate_cli STATIC
-  program.cc program_name.cc
+  program.cc
   admin/broker_api_versions_command.cc admin/brokers_command.cc admin/cluster_command.cc admin/configs_command.cc
   admin/configs_text.cc admin/leader_election_command.cc admin/log_dirs_command.cc admin/metadata_quorum_command.cc
   admin/quorum_change.cc admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
@@ -37,13 +37,12 @@ add_library(quorate_cli STATIC
   admin/reassign_partitions_command.cc admin/reassignments.cc admin/replica_moves.cc admin/replica_planner.cc
   common/client_properties.cc common/connection.cc common/context.cc common/output.cc
   common/partitions.cc common/signals.cc common/text_input.cc
-  groups/consumer_groups_command.cc groups/group_reset.cc groups/groups_text.cc groups/offset_reset.cc
+  groups/consumer_groups_command.cc groups/groups_text.cc groups/offset_reset.cc
   records/delete_records_command.cc records/get_offsets_command.cc
-  server/dev_command.cc server/health_command.cc server/image_security.cc server/server_command.cc server/spdlog_sink.cc
-  server/summarizing_log.cc server/systemd.cc server/variables.cc
+  server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc
+  server/systemd.cc server/variables.cc
   storage/controller_endpoints.cc storage/initial_controllers.cc storage/release_versions.cc
   storage/storage_command.cc storage/storage_format.cc storage/storage_info.cc
-  storage/storage_recovery.cc
   ${kafka_client_sources})
 target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)
 target_compile_definitions(quorate_cli PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")

@@ -1,8 +1,8 @@
 // Every subcommand of the program. Each adds itself to the command line; when it was chosen it runs during
 // parsing and leaves its exit code in the context, which outlives `app`.
 //
-// One file per subcommand implements one of these. Adding a tool of Kafka's is: a function here, a file, a
-// line in program.cc, and its name in program_name.cc.
+// One file per subcommand implements one of these. Adding a tool of Kafka's is: a function here, a file, and a
+// line and its name in program.cc.
 #ifndef QUORATE_CLI_COMMANDS_H_
 #define QUORATE_CLI_COMMANDS_H_
 

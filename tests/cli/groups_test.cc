@@ -3,8 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/groups/groups_text.h"
-#include "cli/groups/offset_reset.h"
+#include "cli/groups/consumer_groups.h"
 #include "cli/harness.h"
 #include "support/catch.h"
 

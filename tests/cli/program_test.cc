@@ -3,7 +3,6 @@
 
 #include "absl/strings/str_split.h"
 #include "cli/harness.h"
-#include "cli/program_name.h"
 #include "cli/temp_dir.h"
 #include "support/catch.h"
 

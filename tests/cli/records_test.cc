@@ -7,7 +7,6 @@
 #include "cli/common/partitions.h"
 #include "cli/harness.h"
 #include "cli/records/kafka_settings.h"
-#include "cli/records/record_reader.h"
 #include "cli/records/record_text.h"
 #include "support/catch.h"
 

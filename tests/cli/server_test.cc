@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/server/image_security.h"
 #include "cli/server/summarizing_log.h"
 #include "cli/server/variables.h"
 #include "quorate/system.h"

@@ -6,13 +6,19 @@
 #define QUORATE_CLI_GROUPS_CONSUMER_GROUPS_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <ostream>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
+#include "quorate/admin_client.h"
+#include "quorate/record.h"
 
 namespace quorate::cli {
 
@@ -46,8 +52,67 @@ absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, Ad
 absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<std::string>& topics,
                                                              AdminClient& admin);
 
-int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);   // group_reset.cc
-int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);  // group_reset.cc
+int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);   // offset_reset.cc
+int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);  // offset_reset.cc
+
+// ---- Groups text ----------------------------------------------------------------------------------------------------
+//
+// Prints consumer groups as the tables of Kafka's tool, or as JSON with the same content. On a terminal each lag has a
+// bar beside it, so that a partition that falls behind stands out.
+//
+// Pure functions.
+
+// Columns as Kafka's tool for groups aligns them: at least 15 wide, a blank between them.
+void PrintColumns(std::ostream& out, std::vector<std::vector<std::string>> rows);
+
+// One partition that a group has read, or is assigned.
+struct GroupPosition {
+  TopicPartition partition;
+  std::optional<int64_t> committed = {};
+  std::optional<int64_t> end = {};
+  const GroupMemberDescription* member = nullptr;  // null: unassigned
+  std::optional<int64_t> leader_epoch = {};        // of the committed offset
+
+  // The number of unread records; nullopt if either offset is unknown.
+  [[nodiscard]] std::optional<int64_t> lag() const;
+};
+
+enum class Bars { kNone, kAscii, kBlocks };
+// A bar for `value`, where `most` has the full `width`. Any nonzero value is visible.
+std::string Bar(int64_t value, int64_t most, int width, Bars bars);
+
+void PrintPositions(std::ostream& out, const std::string& group, const std::vector<GroupPosition>& positions,
+                    bool verbose, Bars bars);
+void PrintMembers(std::ostream& out, const GroupDescription& group, bool verbose);
+void PrintState(std::ostream& out, const GroupDescription& group, bool verbose);
+
+// A group's whole description as JSON; `positions` is null if they weren't requested.
+std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPosition>* positions);
+
+// The remark that Kafka's tool prints beside a group's table; empty for a stable group.
+std::string StateRemark(const GroupDescription& group);
+
+// ---- Offset reset ---------------------------------------------------------------------------------------------------
+//
+// Parses the targets of an offset reset: a time, a duration, or a file of offsets as --export writes it.
+//
+// Pure functions.
+
+// "2026-12-23T00:15:48.123", with a zone ("Z", "+01:00") or in UTC, as in Kafka. The seconds may be left out.
+absl::StatusOr<absl::Time> ParseDateTime(const std::string& text, const std::string& option);
+
+// ISO 8601, as Kafka takes it: "P7D", "PT1H30M", "P1DT0.5S".
+absl::StatusOr<absl::Duration> ParseIsoDuration(const std::string& text, const std::string& option);
+
+using Offsets = std::map<TopicPartition, int64_t>;
+using GroupOffsets = std::map<std::string, Offsets>;
+
+// Lines "topic,partition,offset" for `group`, or "group,topic,partition,offset". The first line may be a header, and
+// semicolons or tabs may stand for the commas. A partition must not be named twice.
+absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std::string& path,
+                                             const std::optional<std::string>& group);
+// The same, for --export; with `named` the groups' names are written.
+std::string OffsetsAsCsv(const GroupOffsets& groups, bool named);
 
 }  // namespace quorate::cli
 

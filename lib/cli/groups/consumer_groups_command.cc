@@ -19,7 +19,6 @@
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/groups/consumer_groups.h"
-#include "cli/groups/groups_text.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 

@@ -1,5 +1,3 @@
-#include "cli/groups/groups_text.h"
-
 #include <algorithm>
 #include <array>
 #include <map>
@@ -10,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/common/context.h"
+#include "cli/groups/consumer_groups.h"
 
 namespace quorate::cli {
 

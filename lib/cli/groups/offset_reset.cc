@@ -1,7 +1,8 @@
-#include "cli/groups/offset_reset.h"
-
+// Resets of a group's offsets: the parsers of their targets, and the actions that commit or delete offsets.
 #include <algorithm>
 #include <array>
+#include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -15,10 +16,11 @@
 #include "cli/common/context.h"
 #include "cli/common/output.h"
 #include "cli/common/text_input.h"
+#include "cli/groups/consumer_groups.h"
+#include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
-
 namespace {
 
 // One record of a CSV file.
@@ -158,6 +160,218 @@ std::string OffsetsAsCsv(const GroupOffsets& groups, bool named) {
     }
   }
   return csv;
+}
+
+// ---- The actions ----------------------------------------------------------------------------------------------------
+//
+// The part of `quorate consumer-groups` that changes committed offsets: --reset-offsets and --delete-offsets.
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// The offsets of all partitions, or the first error. A partition without an offset gets the one in `otherwise`.
+absl::StatusOr<Offsets> Known(const absl::StatusOr<std::vector<PartitionOffset>>& found, const Offsets* otherwise) {
+  if (!found.ok()) return OfRead(found.status());
+  Offsets offsets;
+  for (const auto& [partition, offset, epoch, status] : *found) {
+    if (!status.ok()) return Bad(absl::StrCat(ToText(partition), ": ", status.message()));
+    offsets[partition] = offset < 0 && otherwise != nullptr ? otherwise->at(partition) : offset;
+  }
+  return offsets;
+}
+
+// The requested offsets of one group's `partitions`, before they are clamped to the logs' ranges.
+absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, AdminClient& admin,
+                               const std::vector<TopicPartition>& partitions, const Offsets& committed,
+                               const Offsets& earliest, const Offsets& latest) {
+  if (args.to_earliest) return earliest;
+  if (args.to_latest) return latest;
+  Offsets wanted;
+  if (args.to_offset) {
+    for (const TopicPartition& partition : partitions) wanted[partition] = *args.to_offset;
+    return wanted;
+  }
+  if (args.to_current || args.shift_by) {
+    for (const TopicPartition& partition : partitions) {
+      const auto current = committed.find(partition);
+      if (current == committed.end() && args.shift_by) {
+        return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                         absl::StrCat("Cannot shift offset for partition ", ToText(partition),
+                                      " since there is no current committed offset"));
+      }
+      const int64_t from = current == committed.end() ? latest.at(partition) : current->second;
+      const int64_t by = args.shift_by.value_or(0);
+      wanted[partition] = by > 0 && from > INT64_MAX - by ? INT64_MAX : from + by;
+    }
+    return wanted;
+  }
+  absl::StatusOr<absl::Time> time = context.clock->WallNow();
+  if (!args.to_datetime.empty()) {
+    time = ParseDateTime(args.to_datetime, "--to-datetime");
+  } else {
+    const absl::StatusOr<absl::Duration> ago = ParseIsoDuration(args.by_duration, "--by-duration");
+    if (!ago.ok()) return ago.status();
+    *time -= *ago;
+  }
+  if (!time.ok()) return time.status();
+  const int64_t millis = std::max<int64_t>(0, absl::ToUnixMillis(*time));
+  // A time after the newest record has no offset, and maps to the log end offset.
+  return Known(admin.ListOffsets(partitions, millis), &latest);
+}
+
+// The offsets to commit for the group, clamped to the logs' ranges as Kafka's tool does.
+absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, AdminClient& admin,
+                             const std::string& group, const GroupOffsets& file) {
+  const absl::StatusOr<Offsets> committed = Known(admin.ListGroupOffsets(group), nullptr);
+  if (!committed.ok()) return committed.status();
+  std::vector<TopicPartition> partitions;
+  if (!args.from_file.empty()) {
+    for (const auto& [partition, offset] : file.at(group)) partitions.push_back(partition);
+  } else if (args.all_topics) {
+    for (const auto& [partition, offset] : *committed) partitions.push_back(partition);
+  } else {
+    absl::StatusOr<std::vector<TopicPartition>> selected = SelectPartitions(args.topics, admin);
+    if (!selected.ok()) return selected.status();
+    partitions = *std::move(selected);
+  }
+  if (partitions.empty()) return Offsets();
+  const auto earliest = Known(admin.ListOffsets(partitions, PartitionOffset::kEarliest), nullptr);
+  if (!earliest.ok()) return earliest.status();
+  const auto latest = Known(admin.ListOffsets(partitions, PartitionOffset::kLatest), nullptr);
+  if (!latest.ok()) return latest.status();
+  absl::StatusOr<Offsets> wanted = args.from_file.empty()
+                                       ? Wanted(args, context, admin, partitions, *committed, *earliest, *latest)
+                                       : absl::StatusOr<Offsets>(file.at(group));
+  if (!wanted.ok()) return wanted.status();
+  for (auto& [partition, offset] : *wanted) {
+    const int64_t low = earliest->at(partition), high = latest->at(partition);
+    if (offset >= low && offset <= high) continue;
+    const bool above = offset > high;
+    Warn(context, absl::StrCat("New offset (", offset, ") is ", above ? "higher than latest" : "lower than earliest",
+                               " offset for topic partition ", ToText(partition), ". Value will be set to ",
+                               above ? high : low));
+    offset = above ? high : low;
+  }
+  return wanted;
+}
+
+void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& plans) {
+  if (args.export_csv) {
+    // A file gets the group names unescaped, so that --from-file finds the groups.
+    GroupOffsets shown;
+    for (const auto& [group, offsets] : plans) shown[context.terminal ? ShownText(group) : group] = offsets;
+    *context.out << OffsetsAsCsv(shown, plans.size() > 1 || args.all_groups);
+    return;
+  }
+  Json groups = Json::array();
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"}};
+  for (const auto& [group, offsets] : plans) {
+    for (const auto& [partition, offset] : offsets) {
+      rows.push_back({group, partition.topic, absl::StrCat(partition.partition), absl::StrCat(offset)});
+      groups.push_back(Json{
+          {"group", group}, {"topic", partition.topic}, {"partition", partition.partition}, {"newOffset", offset}});
+    }
+  }
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"executed", args.execute}, {"offsets", std::move(groups)}}.dump(
+                        2, ' ', false, Json::error_handler_t::replace)
+                 << '\n';
+    return;
+  }
+  *context.out << '\n';
+  PrintColumns(*context.out, rows);
+}
+
+}  // namespace
+
+int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin) {
+  GroupOffsets file;
+  if (!args.from_file.empty()) {
+    const absl::StatusOr<std::string> text = ReadFile(context.files, args.from_file);
+    if (!text.ok()) return Fail(context, text.status());
+    absl::StatusOr<GroupOffsets> parsed =
+        ParseOffsetFile(*text, args.from_file,
+                        args.groups.size() == 1 ? std::optional<std::string>(args.groups.front()) : std::nullopt);
+    if (!parsed.ok()) return Fail(context, parsed.status());
+    file = *std::move(parsed);
+  }
+  absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, admin);
+  if (!groups.ok()) return Fail(context, groups.status());
+  if (!args.from_file.empty()) {
+    groups->erase(
+        std::remove_if(groups->begin(), groups->end(), [&](const auto& group) { return !file.contains(group); }),
+        groups->end());
+  }
+  const absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(*groups);
+  if (!descriptions.ok()) return Fail(context, descriptions.status());
+  if (!args.execute && !args.dry_run && !args.export_csv) {
+    Warn(context, "nothing is changed without --execute; say --dry-run if that is what you want");
+  }
+  GroupOffsets plans;
+  int exit_code = kExitOk;
+  for (const GroupDescription& group : *descriptions) {
+    if (!group.status.ok() && KafkaErrorOf(group.status) != kafka_errors::kGroupIdNotFound) {
+      exit_code = Fail(context, absl::StrCat("group '", group.group, "': ", group.status.message()));
+      continue;
+    }
+    // Members would commit their own offsets over the new ones.
+    if (group.state != "Empty" && group.state != "Dead") {
+      exit_code = Fail(context, absl::StrCat("Assignments can only be reset if the group '", group.group,
+                                             "' is inactive, but the current state is ", group.state, "."));
+      continue;
+    }
+    absl::StatusOr<Offsets> plan = Plan(args, context, admin, group.group, file);
+    if (!plan.ok()) {
+      exit_code = Fail(context, plan.status());
+      continue;
+    }
+    if (args.execute && !plan->empty()) {
+      std::vector<PartitionOffset> offsets;
+      for (const auto& [partition, offset] : *plan) offsets.push_back({partition, offset});
+      const absl::StatusOr<std::vector<PartitionOffset>> results = admin.AlterGroupOffsets(group.group, offsets);
+      if (!results.ok()) {
+        exit_code = Fail(context, results.status());
+        continue;
+      }
+      for (const auto& [partition, offset, epoch, status] : *results) {
+        if (status.ok()) continue;
+        exit_code = Fail(context, absl::StrCat(ToText(partition), ": ", status.message()));
+        plan->erase(partition);
+      }
+    }
+    plans[group.group] = *std::move(plan);
+  }
+  Print(args, context, plans);
+  return exit_code;
+}
+
+int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin) {
+  const std::string& group = args.groups.front();
+  const absl::StatusOr<std::vector<TopicPartition>> partitions = SelectPartitions(args.topics, admin);
+  if (!partitions.ok()) return Fail(context, partitions.status());
+  const absl::StatusOr<std::vector<PartitionOffset>> results = admin.DeleteGroupOffsets(group, *partitions);
+  if (!results.ok()) return Fail(context, results.status());
+  const bool good =
+      std::all_of(results->begin(), results->end(), [](const auto& result) { return result.status.ok(); });
+  Json list = Json::array();
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITION", "STATUS"}};
+  for (const auto& [partition, offset, epoch, status] : *results) {
+    rows.push_back({partition.topic, absl::StrCat(partition.partition),
+                    status.ok() ? "Successful" : absl::StrCat("Error: ", status.message())});
+    Json entry{{"topic", partition.topic}, {"partition", partition.partition}, {"deleted", status.ok()}};
+    if (!status.ok()) entry["error"] = std::string(status.message());
+    list.push_back(std::move(entry));
+  }
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"partitions", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+  } else {
+    *context.out << (good ? "Request succeeded for deleting offsets from group "
+                          : "Encountered some partition level error, see the follow-up details: ")
+                 << ShownText(group) << ".\n\n";
+    PrintColumns(*context.out, rows);
+  }
+  return good ? kExitOk : kExitFailure;
 }
 
 }  // namespace quorate::cli

@@ -15,7 +15,7 @@
 #include "cli/common/signals.h"
 #include "cli/common/text_input.h"
 #include "cli/records/kafka_client.h"
-#include "cli/records/record_reader.h"
+#include "cli/records/record_text.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {

@@ -1,11 +1,6 @@
 // File: cli/records/record_text.h
 //
-// How console-consumer prints a record: as Kafka's DefaultMessageFormatter does, by the same properties
-// (--formatter-property), or as one line of JSON. The bytes of a value are printed as they are.
-//
-//   CreateTime:1797983934116 <tab> Partition:0 <tab> Offset:7 <tab> h1:v1,h2:v2 <tab> key <tab> value
-//
-// Pure functions.
+// Records as lines of text: console-consumer prints them, and console-producer reads them.
 #ifndef QUORATE_CLI_RECORDS_RECORD_TEXT_H_
 #define QUORATE_CLI_RECORDS_RECORD_TEXT_H_
 
@@ -16,10 +11,20 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "cli/common/client_properties.h"
 
 namespace quorate::cli {
+
+// ---- Printing -------------------------------------------------------------------------------------------------------
+//
+// How console-consumer prints a record: as Kafka's DefaultMessageFormatter does, by the same properties
+// (--formatter-property), or as one line of JSON. The bytes of a value are printed as they are.
+//
+//   CreateTime:1797983934116 <tab> Partition:0 <tab> Offset:7 <tab> h1:v1,h2:v2 <tab> key <tab> value
+//
+// Pure functions.
 
 // Points into the memory of the client.
 struct OutputRecord {
@@ -62,6 +67,43 @@ absl::Status AppendRecord(const RecordFormat& format, const OutputRecord& record
 
 // One line of JSON with all fields. Bytes that aren't UTF-8 go into keyBase64 and valueBase64.
 absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& record, std::string* out);
+
+// ---- Reading --------------------------------------------------------------------------------------------------------
+//
+// Parses an input line of console-producer: a value and, with parse.key and parse.headers, also a key and headers.
+//
+//   h1:v1,h2:v2 <tab> key <tab> value
+//
+// The properties (--reader-property) and their meaning are those of Kafka's LineMessageReader.
+//
+// Pure functions.
+
+struct RecordHeader {
+  std::string key = {};
+  std::optional<std::string> value = {};
+};
+
+struct InputRecord {
+  std::optional<std::string> key = {};
+  std::optional<std::string> value = {};
+  std::vector<RecordHeader> headers = {};
+};
+
+struct RecordReader {
+  bool parse_key = false;
+  bool parse_headers = false;
+  bool ignore_error = false;  // a line without a separator is a value as a whole
+  std::string key_separator = "\t";
+  std::string headers_delimiter = "\t";  // between the headers and what follows them
+  std::string headers_separator = ",";
+  std::string headers_key_separator = ":";
+  std::optional<std::string> null_marker = {};  // a key, header or value with this text is null
+
+  // Later properties win.
+  absl::Status Set(const std::vector<ClientProperty>& properties);
+  // `number` is the line number, from 1, for error messages.
+  [[nodiscard]] absl::StatusOr<InputRecord> Read(const std::string& line, int64_t number) const;
+};
 
 }  // namespace quorate::cli
 

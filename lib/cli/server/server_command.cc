@@ -20,7 +20,6 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/signals.h"
-#include "cli/server/image_security.h"
 #include "cli/server/spdlog_sink.h"
 #include "cli/server/summarizing_log.h"
 #include "cli/server/systemd.h"

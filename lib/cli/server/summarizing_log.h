@@ -13,6 +13,8 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "quorate/environment.h"
 #include "quorate/log_sink.h"
@@ -28,7 +30,22 @@ class SummarizingLog final : public LogSink {
   ~SummarizingLog() override { FlushUntil(Instant::Infinite()); }
 
   [[nodiscard]] bool Enabled(LogLevel level) const override { return sink_->Enabled(level); }
-  void Write(LogLevel level, absl::string_view component, absl::string_view line) override;
+
+  void Write(LogLevel level, absl::string_view component, absl::string_view line) override {
+    if (!Enabled(level)) return;
+    if (level != LogLevel::kDebug && component != "admin" && absl::StartsWith(line, "event=")) {
+      const std::lock_guard<std::mutex> lock(mutex_);
+      Event& event = events_[{level, std::string(line.substr(0, line.find(' ')))}];
+      if (event.lines++ == 0) event.period_ends = clock_->Now() + kPeriod;
+      if (event.lines > kBurst) {
+        event.component = std::string(component);
+        event.last_line = std::string(line);
+        return;
+      }
+    }
+    sink_->Write(level, component, line);
+  }
+
   // Writes the summaries that are due. The owner calls it about once a second.
   void Flush() { FlushUntil(clock_->Now()); }
 
@@ -40,7 +57,15 @@ class SummarizingLog final : public LogSink {
     std::string last_line = {};
   };
 
-  void FlushUntil(Instant now);
+  void FlushUntil(Instant now) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    for (auto& [key, event] : events_) {
+      if (now < event.period_ends) continue;
+      const int64_t held_back = std::exchange(event.lines, 0) - kBurst;
+      if (held_back > 0)
+        sink_->Write(key.first, event.component, absl::StrCat(event.last_line, " repeated=", held_back));
+    }
+  }
 
   const std::shared_ptr<LogSink> sink_;
   Clock* const clock_;

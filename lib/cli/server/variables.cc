@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -12,6 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "cli/common/context.h"
 
 namespace quorate::cli {
 namespace {
@@ -114,6 +116,151 @@ void AddImageDefaults(std::map<std::string, std::string>* properties) {
               {"advertised.listeners", "PLAINTEXT://localhost:9092"},
               {"controller.listener.names", "CONTROLLER"},
               {"controller.quorum.voters", absl::StrCat(set["node.id"], "@localhost:9093")}});
+}
+
+// ---- Image security -------------------------------------------------------------------------------------------------
+
+namespace {
+
+using ImageProperties = std::map<std::string, std::string>;
+
+constexpr absl::string_view kSecretsDirectory = "/etc/kafka/secrets/";
+constexpr absl::string_view kBitnamiStores = "/opt/bitnami/kafka/config/certs/kafka.";
+
+std::string TakeProperty(const std::string& key, ImageProperties* properties) {
+  const auto node = properties->extract(key);
+  return node.empty() ? "" : node.mapped();
+}
+
+std::string VariableOf(const std::string& key) {
+  return absl::StrCat("KAFKA_", absl::StrReplaceAll(absl::AsciiStrToUpper(key), {{".", "_"}}));
+}
+
+// Drops the file's trailing line ends, as the images' scripts do.
+absl::Status SetFromFile(FileSystem* files, const std::string& key, const std::string& path,
+                         ImageProperties* properties) {
+  if (properties->contains(key)) return absl::OkStatus();
+  const absl::StatusOr<std::string> text = ReadFile(files, path);
+  if (text.ok()) (*properties)[key] = text->substr(0, text->find_last_not_of("\r\n") + 1);
+  return text.status();
+}
+
+absl::Status TranslateSecretFiles(FileSystem* files, ImageProperties* properties) {
+  absl::Status status;
+  for (const std::string store : {"ssl.keystore.", "ssl.truststore.", "ssl.key."}) {
+    const std::string file = TakeProperty(store + "filename", properties);
+    const std::string credentials = TakeProperty(store + "credentials", properties);
+    if (!file.empty()) properties->emplace(store + "location", absl::StrCat(kSecretsDirectory, file));
+    if (credentials.empty()) continue;
+    status.Update(SetFromFile(files, store + "password", absl::StrCat(kSecretsDirectory, credentials), properties));
+  }
+  return status;
+}
+
+// KAFKA_TLS_NAME_CLIENT_AUTH is for the listener NAME.
+void TranslateListenersClientAuth(ImageProperties* properties) {
+  for (const auto& [key, value] : ImageProperties(*properties)) {
+    absl::string_view name = key;
+    if (!absl::ConsumePrefix(&name, "tls.") || !absl::ConsumeSuffix(&name, ".client.auth")) continue;
+    properties->erase(key);
+    properties->emplace(absl::StrCat("listener.name.", absl::StrReplaceAll(name, {{".", "_"}}), ".ssl.client.auth"),
+                        value);
+  }
+}
+
+absl::Status TranslateBitnamiTls(FileSystem* files, ImageProperties* properties) {
+  const std::string type = TakeProperty("tls.type", properties);
+  const std::string password = TakeProperty("certificate.password", properties);
+  const std::string client_auth = TakeProperty("tls.client.auth", properties);
+  if (!client_auth.empty()) properties->emplace("ssl.client.auth", client_auth);
+  if (type.empty() && password.empty()) return absl::OkStatus();
+  properties->emplace("ssl.client.auth", "required");
+  if (!password.empty()) properties->emplace("ssl.key.password", password);
+  if (!absl::EqualsIgnoreCase(type, "PEM")) {
+    for (const std::string store : {"keystore", "truststore"}) {
+      properties->emplace("ssl." + store + ".location", absl::StrCat(kBitnamiStores, store, ".jks"));
+      if (!password.empty()) properties->emplace("ssl." + store + ".password", password);
+    }
+    return absl::OkStatus();
+  }
+  properties->insert({{"ssl.keystore.type", "PEM"}, {"ssl.truststore.type", "PEM"}});
+  absl::Status status;
+  for (const auto& [key, file] :
+       {std::pair{"ssl.keystore.key", "keystore.key"}, std::pair{"ssl.keystore.certificate.chain", "keystore.pem"},
+        std::pair{"ssl.truststore.certificates", "truststore.pem"}}) {
+    status.Update(SetFromFile(files, key, absl::StrCat(kBitnamiStores, file), properties));
+  }
+  return status;
+}
+
+// The image has well-known default passwords. Here a user without a password is an error.
+absl::Status TakeUsers(const std::string& names_key, const std::string& passwords_key, ImageProperties* properties,
+                       std::vector<SaslOptions>* users) {
+  const auto take_list = [&](const std::string& key) -> std::vector<std::string> {
+    const std::string text = TakeProperty(key, properties);
+    return absl::StrSplit(text, absl::ByAnyChar(absl::EndsWith(key, "s") ? ",; " : "\n"), absl::SkipEmpty());
+  };
+  const std::vector<std::string> names = take_list(names_key);
+  const std::vector<std::string> passwords = take_list(passwords_key);
+  if (names.size() != passwords.size()) {
+    return Bad(
+        absl::StrCat(VariableOf(passwords_key), " must have one password for each user of ", VariableOf(names_key)));
+  }
+  for (size_t i = 0; i < names.size(); ++i) users->push_back({SaslMechanism::kPlain, names[i], passwords[i]});
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, ImageProperties* properties) {
+  ImageUsers users;
+  absl::Status status = TranslateSecretFiles(files, properties);
+  TranslateListenersClientAuth(properties);
+  status.Update(TranslateBitnamiTls(files, properties));
+  status.Update(TakeUsers("client.users", "client.passwords", properties, &users.clients));
+  status.Update(TakeUsers("inter.broker.user", "inter.broker.password", properties, &users.broker));
+  status.Update(TakeUsers("controller.user", "controller.password", properties, &users.controller));
+  if (!status.ok()) return status;
+  if (users.clients.size() + users.broker.size() + users.controller.size() > 0) {
+    TakeProperty("client.listener.name", properties);  // the clients' accounts are on all broker listeners
+    properties->emplace("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
+  }
+  return users;
+}
+
+void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
+  for (auto& [name, listener] : options->security.listeners) {
+    if (!listener.sasl.has_value()) continue;
+    const bool is_controller = options->IsControllerListener(name);
+    const std::vector<SaslOptions>& own = is_controller ? users.controller : users.broker;
+    if (listener.login.has_value() && listener.login->username.empty() && !own.empty()) {
+      listener.login = SaslOptions{listener.login->mechanism, own.front().username, own.front().password};
+    }
+    // SCRAM's users can log in wherever their mechanism is enabled. As in the image, controllers get only their own.
+    if (is_controller && listener.login.has_value() && !users.clients.empty()) {
+      listener.sasl->mechanisms = {listener.login->mechanism};
+    }
+    if (!listener.sasl->plain_accounts.empty()) continue;
+    std::vector<SaslOptions> accounts = is_controller ? std::vector<SaslOptions>() : users.clients;
+    if (is_controller || listener.login.has_value()) accounts.insert(accounts.end(), own.begin(), own.end());
+    for (const SaslOptions& account : accounts) listener.sasl->plain_accounts[account.username] = account.password;
+  }
+}
+
+absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, Random* random) {
+  std::map<std::string, std::string> passwords;
+  for (const std::vector<SaslOptions>* kind : {&users.controller, &users.broker, &users.clients}) {
+    for (const SaslOptions& user : *kind) passwords.emplace(user.username, user.password);
+  }
+  std::vector<ScramUser> all;
+  for (const auto& [name, password] : passwords) {
+    for (const ScramMechanism mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
+      absl::StatusOr<ScramUser> user = MakeScramUser(name, mechanism, password, random);
+      if (!user.ok()) return user.status();
+      all.push_back(*std::move(user));
+    }
+  }
+  return all;
 }
 
 }  // namespace quorate::cli
