@@ -241,7 +241,7 @@ void AddEntityOptions(CLI::App* command, ConfigsArgs* args, EntityOptions* entit
   command->add_option("--topic", args->topic, "Whose settings: a topic's")->type_name("NAME");
   command->add_option("--broker", args->broker, "One broker's")->type_name("ID");
   command->add_flag("--broker-defaults", args->broker_defaults,
-                    "What all brokers go by that have no setting of their own");
+                    "The default for brokers without a setting of their own");
   command->add_option("--user", entities->user, "A user's quotas and SCRAM credentials")->type_name("NAME");
   command->add_option("--client", entities->client, "A client id's quotas; may go with a user")->type_name("ID");
   command->add_option("--ip", entities->ip, "An IP address's connection rate")->type_name("ADDRESS");
@@ -270,10 +270,10 @@ void AddConfigsCommand(CLI::App* app, Context* context) {
   command->add_flag("--alter", args->alter, "Change settings");
   auto entities = std::make_shared<EntityOptions>();
   AddEntityOptions(command, args.get(), entities.get());
-  command->add_option("--add-config", args->add, "With --alter: what is to be set; [a,b] for a value with commas")
+  command->add_option("--add-config", args->add, "With --alter: the settings; [a,b] for a value with commas")
       ->type_name("KEY=VALUE,...");
   command->add_option("--add-config-file", args->add_file, "The same from a file, a line for each")->type_name("FILE");
-  command->add_option("--delete-config", args->remove, "With --alter: what shall have its default again")
+  command->add_option("--delete-config", args->remove, "With --alter: the keys to reset to their defaults")
       ->type_name("KEY,...");
   command->callback(
       [command, entities, args, context] { context->exit_code = RunConfigs(*command, *entities, *args, *context); });

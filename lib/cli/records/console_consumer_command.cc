@@ -511,9 +511,10 @@ void AddConsoleConsumerCommand(CLI::App* app, Context* context) {
       ->allow_extra_args(false);
   command->add_option("--formatter", args->formatter, "DefaultMessageFormatter, or NoOpMessageFormatter for nothing")
       ->type_name("CLASS");
-  command->add_option("--key-deserializer", args->key_deserializer, "What keys are: String, Long, Integer, and so on")
+  command
+      ->add_option("--key-deserializer", args->key_deserializer, "The type of keys: String, Long, Integer, and so on")
       ->type_name("CLASS");
-  command->add_option("--value-deserializer", args->value_deserializer, "What values are")->type_name("CLASS");
+  command->add_option("--value-deserializer", args->value_deserializer, "The type of values")->type_name("CLASS");
   command->add_flag("--skip-message-on-error", args->skip_on_error, "Leave out records that can't be printed");
   command->callback([args, context] { context->exit_code = RunConsumer(*args, *context); });
 }

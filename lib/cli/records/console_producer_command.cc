@@ -68,7 +68,7 @@ absl::StatusOr<RecordReader> MakeReader(const ProducerArgs& args, const Context&
   constexpr absl::string_view kOnlyOne = "LineMessageReader";
   if (!args.line_reader.empty() && !absl::EndsWith(args.line_reader, kOnlyOne)) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     absl::StrCat("--line-reader: '", args.line_reader, "' can't be loaded; there is ", kOnlyOne));
+                     absl::StrCat("--line-reader: '", args.line_reader, "' isn't supported; use ", kOnlyOne));
   }
   std::vector<ClientProperty> properties;
   for (const std::string& path : args.reader_files) {
@@ -195,7 +195,7 @@ int Report(const ProducerArgs& args, const Context& context, const Deliveries& d
     Fail(context, absl::StrCat(done.failed, " of ", done.failed + done.written, " records weren't written"));
   if (!read.ok()) {
     return Fail(context, read.message(),
-                absl::StrCat("What comes before was sent: ", done.written, " records written"));
+                absl::StrCat("The earlier lines were sent: ", done.written, " records written"));
   }
   return done.failed == 0 ? kExitOk : kExitFailure;
 }
@@ -224,20 +224,20 @@ int RunProducer(const ProducerArgs& args, const Context& context) {
 void AddFlagsOfKafka(CLI::App* command, ProducerArgs* args) {
   KafkaArgs* const kafka = &args->kafka;
   AddPropertyFlag(command, kafka, "--request-required-acks", "acks", "ACKS",
-                  "Who must have a record: all (-1), 1, 0 [all]");
+                  "The replicas that must have a record: all (-1), 1, 0 [all]");
   AddPropertyFlag(command, kafka, "--compression-codec", "compression.type", "CODEC",
                   "none, gzip, snappy, lz4 or zstd; gzip if no word follows")
       ->expected(0, 1)
       ->default_str("gzip");
-  AddPropertyFlag(command, kafka, "--batch-size", "batch.size", "BYTES", "Of records that are sent together, at most");
+  AddPropertyFlag(command, kafka, "--batch-size", "batch.size", "BYTES", "The largest batch of records");
   AddPropertyFlag(command, kafka, "--max-partition-memory-bytes", "batch.size", "BYTES", "The same as --batch-size");
-  AddPropertyFlag(command, kafka, "--max-memory-bytes", "buffer.memory", "BYTES", "Of records that wait, at most");
+  AddPropertyFlag(command, kafka, "--max-memory-bytes", "buffer.memory", "BYTES", "The memory for unsent records");
   AddPropertyFlag(command, kafka, "--timeout", "linger.ms", "MS", "How long a record may wait for others [5]");
   AddPropertyFlag(command, kafka, "--message-send-max-retries", "retries", "N", "How often a record is sent again");
-  AddPropertyFlag(command, kafka, "--retry-backoff-ms", "retry.backoff.ms", "MS", "The pause before");
+  AddPropertyFlag(command, kafka, "--retry-backoff-ms", "retry.backoff.ms", "MS", "The pause before a retry");
   AddPropertyFlag(command, kafka, "--request-timeout-ms", "request.timeout.ms", "MS", "How long the brokers may take");
   AddPropertyFlag(command, kafka, "--metadata-expiry-ms", "metadata.max.age.ms", "MS", "How old metadata may become");
-  AddPropertyFlag(command, kafka, "--socket-buffer-size", "send.buffer.bytes", "BYTES", "Of the connections");
+  AddPropertyFlag(command, kafka, "--socket-buffer-size", "send.buffer.bytes", "BYTES", "The send buffer of a socket");
   AddPropertyFlag(command, kafka, "--max-block-ms", "max.block.ms", "MS",
                   "How long to try to reach the cluster [15000]")
       ->check(WholeNumber(1, INT32_MAX));

@@ -312,7 +312,7 @@ void AddVersions(CLI::App* storage, Context* context) {
   mapping->callback([release, context] { context->exit_code = RunVersionMapping(*release, *context); });
   CLI::App* dependencies = storage->add_subcommand("feature-dependencies", "Show what levels of features depend on");
   auto features = std::make_shared<std::vector<std::string>>();
-  dependencies->add_option("-f,--feature", *features, "Which ones; once for each")
+  dependencies->add_option("-f,--feature", *features, "A feature to show; once for each")
       ->type_name("FEATURE=LEVEL")
       ->allow_extra_args(false)
       ->required();
