@@ -200,6 +200,21 @@ TEST_CASE("Without a flush, an extent whose segment was deleted isn't taken for 
   CHECK(log.machine.journal->Partitions().empty());
 }
 
+TEST_CASE("Without a flush, a missing segment costs no later records of other partitions", "[journal]") {
+  BusyLog log(FlushMode::kNone);
+  log.Start();
+  REQUIRE(log.machine.Create(Key(1)) == absl::OkStatus());
+  log.BecomeBusy();
+  log.Append();
+  const std::string later = MakeBatch(0, 1, 1, 100);
+  REQUIRE(log.machine.Append(Key(1), later, 1) == absl::OkStatus());
+  log.Crash(Survival::kAll);
+  REQUIRE(log.machine.files.Remove(BusyLog::PathOf(0)) == absl::OkStatus());
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  CHECK(log.machine.ReadAll(Key(1), 0, 100'000).value() == later);
+  CHECK_FALSE(log.machine.journal->DamagedRanges(Key(0)).empty());
+}
+
 TEST_CASE("The journal takes the batches for which a segment has no space", "[journal]") {
   BusyLog log(GENERATE(FlushMode::kJournal, FlushMode::kNone));
   log.Start();

@@ -435,11 +435,14 @@ absl::Status Recovery::VerifyExtents() {
         JoinPath(options_.path, PartitionDirectoryName(log->topic, frame.header.key.partition));
     const absl::Status status = verifier.Verify(directory, *extent, /*rewrites=*/!was_durable);
     const bool is_lost = ReasonOf(status) == Reason::kCorruption;
-    if (was_durable && is_lost) {
+    // A segment's name is durable before its extents, so no crash explains a missing file.
+    const std::string path = JoinPath(directory, OffsetFileName(extent->segments.back().base, kLogSuffix));
+    const bool is_damaged = is_lost && (was_durable || !files_->Exists(path).value_or(true));
+    if (is_damaged) {
       frame.extent_damage = std::string(status.message());
       frame.damaged = {{extent->batches.first, extent->batches.last + 1}};
     }
-    if (was_durable || status.ok()) continue;
+    if (was_durable || is_damaged || status.ok()) continue;
     if (!is_lost) return status;
     frame.is_torn_extent = true;
     break;
