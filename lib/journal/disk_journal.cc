@@ -112,8 +112,11 @@ DiskJournal::~DiskJournal() {
 bool DiskJournal::Close() {
   is_closed_ = true;
   queue_.Stop();
-  settler_->Stop();
-  compactor_->Stop();
+  // Other threads check these flags and post under the catalog's lock, so none of them uses the executor after this.
+  catalog_.With([this](const Catalog& /*catalog*/) {
+    settler_->Stop();
+    compactor_->Stop();
+  });
   repairer_->Stop();
   scrubber_->Stop();
   purger_->Stop();

@@ -175,8 +175,9 @@ bool Compactor::IsCurrent() const {
 
 void Compactor::WriteChange() {
   hooks_.write(key_, pass_->change(), [this](const absl::Status& status) {
-    if (stopping_) return;
-    executor_->Post([this, status] { OnWritten(status); });
+    catalog_->With([&](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
+      if (!stopping_) executor_->Post([this, status] { OnWritten(status); });
+    });
   });
 }
 

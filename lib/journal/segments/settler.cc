@@ -188,12 +188,16 @@ void Settler::Wake() {
   if (stopping_) return;
   // A busy journal fills within one tick.
   if (awake_.exchange(true) && !(waits_for_tick_ && IsFilling() && waits_for_tick_.exchange(false))) return;
-  executor_->Post([this] { Step(); });
+  catalog_->With([this](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
+    if (!stopping_) executor_->Post([this] { Step(); });
+  });
 }
 
 void Settler::WakeNow() {
   if (stopping_ || (awake_.exchange(true) && !waits_for_tick_.exchange(false))) return;
-  executor_->Post([this] { Step(); });
+  catalog_->With([this](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
+    if (!stopping_) executor_->Post([this] { Step(); });
+  });
 }
 
 void Settler::WantCatalogs() {
