@@ -87,7 +87,7 @@ TEST_CASE("Times and durations are read as people write them", "[cli]") {
   CHECK(seconds("P7D") == 7 * 86400);
   CHECK(seconds("pt1h30m") == 5400);
   CHECK(seconds("P1DT0.5S") == 86400.5);
-  for (const char* wrong : {"", "P", "PT", "7D", "P1H", "PT1D", "PT1M1H", "P1", "PT-1S"}) {
+  for (const char* wrong : {"", "P", "PT", "7D", "P1H", "PT1D", "PT1M1H", "PT1MT1H", "P1", "PT-1S"}) {
     CAPTURE(wrong);
     CHECK(seconds(wrong) == -1);
   }

@@ -90,12 +90,12 @@ absl::StatusOr<absl::Duration> ParseIsoDuration(const std::string& text, const s
       Bad(absl::StrCat(option, ": '", text, "' isn't a duration; write PnDTnHnMnS, such as P7D or PT1H30M"));
   const std::string upper = absl::AsciiStrToUpper(absl::StripAsciiWhitespace(text));
   absl::string_view rest = upper;
-  if (!absl::ConsumePrefix(&rest, "P") || rest.empty()) return wrong;
+  if (!absl::ConsumePrefix(&rest, "P") || rest.empty() || rest.find('T') != rest.rfind('T')) return wrong;
   absl::Duration total;
   absl::string_view units = "D";  // the units that may still follow
   while (!rest.empty()) {
     if (absl::ConsumePrefix(&rest, "T")) {
-      if (units.size() > 1 || rest.empty()) return wrong;
+      if (rest.empty()) return wrong;
       units = "HMS";
       continue;
     }
