@@ -33,6 +33,8 @@ using partition::Replica;
 // sent.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
+// The longest wait of a request without a session while a replica is being repaired.
+constexpr int32_t kRepairWaitMs = 20;
 
 // Granting a turn charges the throttle this much in advance, so that few turns are granted before the first bytes
 // arrive.
@@ -315,11 +317,12 @@ void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& 
   leader.lost.erase(id);
   const bool writing = !is_offline && !next.has_value() && replica.open() && replica.durable() != replica.end();
   SetWriting(follower, writing);
+  const bool is_paused = is_offline || !replica.open() || replica.backoff_until() > now;
+  if (next.has_value() || is_paused) follower.repairs = next.has_value() && next->last_epoch == partition::kRepairEpoch;
   if (next.has_value() && AwaitsTurn(follower, id, replica)) {
     leader.session.Remove(id);
   } else if (next.has_value() && !next->request_offsets) {
-    const bool repairs = next->last_epoch == partition::kRepairEpoch;
-    leader.session.Set(id, *next, repairs ? next->repair_end : replica.high_watermark());
+    leader.session.Set(id, *next, follower.repairs ? next->repair_end : replica.high_watermark());
     const bool has_turn = follower.turn == Turn::kGranted;
     leader.session.LimitBytes(
         id, has_turn ? Throttle::BytesIn(Throttle::kBurst, follower.partition->follower_rate()) : INT64_MAX);
@@ -420,7 +423,13 @@ void Fetchers::SendDue(NodeId id) {
       if (when > now) return ArmTimer(id, leader, when);
       if (!context_->journal->HasQueueSpace()) return WaitForSpace();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
-      request = leader.session.Next(LimitsOf(context_->options));
+      FetchSessionClient::Limits limits = LimitsOf(context_->options);
+      // Without a session no request can overtake a parked one, so each step of a repair would wait until that ends.
+      const auto repairs = [id](const auto& entry) { return entry.second.leader == id && entry.second.repairs; };
+      if (!leader.session.is_open() && std::any_of(followers_.begin(), followers_.end(), repairs)) {
+        limits.wait_ms = std::min(limits.wait_ms, kRepairWaitMs);
+      }
+      request = leader.session.Next(limits);
       request.request->replica_id = context_->options.self.value();
       request.request->replica_state = {context_->options.self.value(), epoch_.value()};
       leader.sending = true;

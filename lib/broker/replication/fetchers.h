@@ -61,6 +61,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     std::shared_ptr<Partition> partition;
     NodeId leader = kNoNode;
     bool writing = false;  // the fetched records are being written to disk
+    bool repairs = false;  // damaged ranges are being fetched or written
     int32_t leader_epoch = -1;
     Offset responded_from = kNoOffset;  // the fetch offset of the last response
     int errors = 0;                     // responses in a row that left the replica at that offset
