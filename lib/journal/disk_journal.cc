@@ -116,8 +116,8 @@ bool DiskJournal::Close() {
   catalog_.With([this](const Catalog& /*catalog*/) {
     settler_->Stop();
     compactor_->Stop();
+    repairer_->Stop();
   });
-  repairer_->Stop();
   scrubber_->Stop();
   purger_->Stop();
   settle_executor_.reset();

@@ -341,7 +341,10 @@ absl::Status Repairer::Commit() {
   }
   phase_ = Phase::kCommitting;
   parts_.write(key_, *std::move(change), [this](const absl::Status& status) {
-    if (!stopping_) parts_.executor->Post([this, status] { Finish(status); });
+    parts_.catalog->With(
+        [&](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
+          if (!stopping_) parts_.executor->Post([this, status] { Finish(status); });
+        });
   });
   return absl::OkStatus();
 }
