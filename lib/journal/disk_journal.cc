@@ -31,10 +31,10 @@ absl::Status StalledError(const std::string& path) {
                    absl::StrCat("the journal of ", path, " is full, and its records can't be written to segments"));
 }
 
-// nullopt: the broker can't vouch for this directory's data, because some of it may be lost unnoticed. A damaged range
-// doesn't count: its replica knows which offsets are missing, and handles them like damage that is found later.
+// Returns the stored broker epoch, or nullopt if this directory may have lost data unnoticed. A damaged range doesn't
+// count as such a loss: its replica knows which offsets are missing, and handles them like damage that is found later.
 std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
-  // Release 0.2.0 describes damage without naming offsets.
+  // Release 0.2.0 records damage without its offsets, so the replica can't tell which records are lost.
   const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(), [](const auto& entry) {
     return !entry.second.damage.empty() && entry.second.damaged.empty();
   });
@@ -99,7 +99,7 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   purger_ = std::make_unique<JournalPurger>(options_, purger);
   purger_->Start();
   settler_->Wake();
-  // Without flushes, this incarnation's acknowledged writes may not survive it. The disk must record that first.
+  // Without flushes, a crash may lose acknowledged writes. So erase the stored broker epoch before any such write.
   if (state.must_revoke_epoch || (options_.flush == FlushMode::kNone && last_broker_epoch_.has_value())) {
     DiskJournal::SetBrokerEpoch(kNoEpoch, [](const absl::Status&) {});
   }
@@ -187,7 +187,7 @@ void DiskJournal::SaveProducerSnapshot(PartitionKey key, Offset offset, std::str
 
 void DiskJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
   broker_epoch_ = broker_epoch;
-  // Without a flush a crash may lose acknowledged writes, so this directory can't vouch for its broker.
+  // Without flushes, a crash may lose acknowledged writes. Store no epoch, since an epoch claims that none is lost.
   WriteBrokerEpoch(options_.flush == FlushMode::kNone ? kNoEpoch : broker_epoch, std::move(done));
 }
 
@@ -212,7 +212,7 @@ void DiskJournal::RunOnReader(size_t lane, Callback done, Work work) {
     executor.Post([done = std::move(done), work]() mutable { std::move(done)(work()); });
   });
   if (is_posted) return;
-  // The destructor completes it, in call order.
+  // The journal is stopping. Queue the callback, so that Close completes it in call order.
   // NOLINTNEXTLINE(bugprone-use-after-move): it wasn't posted
   Flush([done = std::move(done)](const absl::Status& /*status*/) mutable { std::move(done)(ClosingError()); });
 }
@@ -272,7 +272,7 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
 
 void DiskJournal::Settle(absl::Duration limit, Done done) {
   if (options_.flush == FlushMode::kNone) {
-    // This flushes all acknowledged writes, and no more follow, so the directory is complete again.
+    // This flushes all acknowledged writes, and no more follow, so the broker epoch can be stored again.
     WriteBrokerEpoch(broker_epoch_, [](const absl::Status& /*status*/) {});
   }
   SettleAll(limit, std::move(done), /*is_last=*/true);
@@ -360,8 +360,8 @@ std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
   });
 }
 
-// The next catalog may be far off, or impossible to write without a free inode. So the damage also goes into a frame,
-// which is durable with the next group.
+// The next catalog may be written much later, or never if no inode is free. So the damage also goes into a journal
+// frame, which is durable with the next group.
 void DiskJournal::SaveDamage(const PartitionKey& key) {
   settler_->SaveCatalogs();
   if (quorate_version_ < kQuorateVersionJournal) return;

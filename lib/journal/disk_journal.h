@@ -84,8 +84,8 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool is_offline() const { return loop_.is_offline(); }
   // As Has, but also true until a removal is on disk.
   [[nodiscard]] bool Knows(const PartitionKey& key) const { return queue_.Knows(key); }
-  // Stops the threads and completes all calls, as the destructor would. Later calls are completed by another Close, and
-  // never by the destructor. Returns whether there were calls left.
+  // Stops the threads and completes all calls, as the destructor would. The destructor then completes nothing, so calls
+  // made after this need another Close. Returns whether any calls were still pending.
   bool Close();
 
  private:
@@ -95,16 +95,16 @@ class DiskJournal final : public Journal {
 
   // OK unless the disk, the settler or a partition's directory can't take these batches.
   [[nodiscard]] absl::Status FindObstacle(const std::vector<PartitionAppend>& appends) const;
-  // OK unless the writer is offline or stuck. That also stops the partitions that may use the reserve.
+  // OK unless the writer is offline or stuck. Such an error also applies to partitions that may use the reserve.
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
-  // As Settler::SettleAll, with the partitions that are written directly.
+  // As Settler::SettleAll, but stops all direct writes first, so that their partitions settle too.
   void SettleAll(absl::Duration limit, Done done, bool is_last);
 
   // Calls `done` with the result of `work` on the lane's thread.
   template <typename Callback, typename Work>
   void RunOnReader(size_t lane, Callback done, Work work);
-  // On the lane's thread: reads from the disk, or else the batches that follow in memory after a gap.
+  // Runs on the lane's thread. Reads from the disk; if the disk has no batch from `from` on, reads from the tail.
   absl::StatusOr<std::vector<BufferSlice>> ReadAnywhere(size_t lane, const PartitionKey& key, Offset from,
                                                         size_t max_bytes);
 
@@ -125,7 +125,7 @@ class DiskJournal final : public Journal {
 
   DamageTracker damage_;
   LogReader reader_;
-  std::unique_ptr<Executor> read_executor_;  // of the near lane
+  std::unique_ptr<Executor> read_executor_;  // serves the near lane
   std::array<std::unique_ptr<Executor>, kFarLanes> far_executors_;
   std::unique_ptr<Executor> settle_executor_;
   std::unique_ptr<Executor> executor_;

@@ -37,8 +37,8 @@ inline void SetDamagedOffset(Offset offset, absl::Status* error) {
   error->SetPayload(kDamagedOffsetUrl, absl::Cord(absl::StrCat(offset.value())));
 }
 
-// The offset at which Journal::Read has met a damaged range. No batch lies between the offset that was asked for and
-// this one. kNoOffset for other errors.
+// Returns the offset at which Journal::Read met a damaged range, or kNoOffset for other errors. No batch lies between
+// the requested offset and the returned one.
 inline Offset DamagedOffsetOf(const absl::Status& error) {
   const absl::optional<absl::Cord> payload = error.GetPayload(kDamagedOffsetUrl);
   int64_t offset = 0;
@@ -49,7 +49,7 @@ inline absl::Status InvalidError(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
-// For a removal, which may have completed before a crash.
+// Treats a missing file as success, because a removal may have completed before a crash.
 inline absl::Status UnlessMissing(absl::Status status) { return absl::IsNotFound(status) ? absl::OkStatus() : status; }
 
 }  // namespace quorate::journal

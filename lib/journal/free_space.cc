@@ -73,7 +73,7 @@ bool FreeSpace::Borrow(uint64_t bytes) {
   Refresh();
   const MutexLock lock(mutex_);
   if (free_ < Expected() + options_.reserve_bytes / 2 + bytes) return false;
-  taken_ += bytes / kCopies;  // they are written once
+  taken_ += bytes / kCopies;  // Expected multiplies by kCopies, but compaction writes its output only once
   return true;
 }
 

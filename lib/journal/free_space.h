@@ -25,30 +25,30 @@ class FreeSpace {
  public:
   enum class State {
     kEnough,
-    kShort,  // no offsets are given to new batches
+    kShort,  // new batches are refused before they get offsets
     kNone,   // even batches that have their offsets are refused
   };
 
-  // `options` and `catalog` outlive it.
+  // `options` and `catalog` must outlive this object.
   FreeSpace(const JournalOptions& options, const SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
   State Check();
   // Counts bytes of records that are about to be written.
   void Take(uint64_t bytes);
   // Whether this many bytes can be written in addition to the records, with the reserve staying free.
   bool HasFreeSpaceFor(uint64_t bytes);
-  // Counts bytes that a compaction is about to write, unless they would take more than half of the reserve. Compaction
-  // returns more than it borrows, and may be the only way out of a full disk.
+  // Reserves space for a compaction's output. Fails if that would use more than half of the reserve. Compaction may use
+  // the reserve because it frees more than it borrows, and may be the only way out of a full disk.
   bool Borrow(uint64_t bytes);
-  void GiveBack(uint64_t bytes);  // the files with these borrowed bytes are deleted
+  void GiveBack(uint64_t bytes);  // call after deleting the files that used the borrowed bytes
 
   void AllowReserve(const PartitionKey& key);
-  // Whether the partition may use the reserve, and enough of it is left. New batches need more than those that have
-  // their offsets already, so that an admitted batch is also written.
+  // Whether the partition may use the reserve, and enough of it is left. New batches (`is_new`) need more free space
+  // than batches that already have offsets, so that a batch that was admitted can also be written.
   bool HasReserveFor(const PartitionKey& key, bool is_new = false);
 
  private:
   void Refresh();
-  [[nodiscard]] uint64_t Expected() const QUORATE_REQUIRES(mutex_);  // the bytes known to be still unwritten
+  [[nodiscard]] uint64_t Expected() const QUORATE_REQUIRES(mutex_);  // bytes that are accepted but not yet written
 
   const JournalOptions& options_;
   const SharedCatalog* const catalog_;
@@ -56,8 +56,9 @@ class FreeSpace {
   Instant next_check_ QUORATE_GUARDED_BY(mutex_);
   uint64_t free_ QUORATE_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t unsettled_ QUORATE_GUARDED_BY(mutex_) = 0;
-  uint64_t taken_ QUORATE_GUARDED_BY(mutex_) = 0;         // since the last check
-  uint64_t taken_before_ QUORATE_GUARDED_BY(mutex_) = 0;  // between the last two checks, perhaps unwritten at the last
+  uint64_t taken_ QUORATE_GUARDED_BY(mutex_) = 0;  // record bytes accepted since the last check
+  // Record bytes accepted between the last two checks. They may not have been written yet at the last check.
+  uint64_t taken_before_ QUORATE_GUARDED_BY(mutex_) = 0;
   State state_ QUORATE_GUARDED_BY(mutex_) = State::kEnough;
 
   std::set<PartitionKey> may_use_reserve_ QUORATE_GUARDED_BY(mutex_);

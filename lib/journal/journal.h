@@ -67,7 +67,7 @@ struct PartitionAppend {
   // In memory, each one or more whole record batches of magic 2, checked by the caller, with their final base offsets
   // and leader epochs. The first offset is the end of the partition, or above it (compacted logs have gaps).
   std::vector<BufferSlice> batches;
-  Offset high_watermark;  // as the caller knows it; the stored value is a lower bound
+  Offset high_watermark;  // the caller's current value; the stored value is a lower bound
   // If set, the append is refused unless the partition ends here: a refused predecessor must not leave a gap.
   Offset previous_end = kNoOffset;
 };
@@ -84,7 +84,7 @@ struct PartitionState {
   Offset start;
   Offset high_watermark;  // start <= high_watermark <= end
   Offset end;
-  std::vector<EpochStart> epochs;      // both numbers rise
+  std::vector<EpochStart> epochs;      // sorted by epoch and by start offset
   Offset snapshot_offset = kNoOffset;  // kNoOffset: there is no producer snapshot
   std::string snapshot;
   // Names the corrupt file and position, if known; else empty. Everything else can be read.
@@ -96,11 +96,11 @@ struct PartitionState {
 
 struct KnownPartition {
   PartitionKey key;
-  std::string topic;  // its name
+  std::string topic;  // the topic's name
   Offset start;
   Offset high_watermark;
   Offset end;
-  uint64_t bytes = 0;            // of all batches, in segments and in the journal
+  uint64_t bytes = 0;            // size of all batches, in segments and in the journal
   bool damaged = false;          // Open has the details
   Offset undamaged_end = {};     // the first damaged offset, or else the end
   Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1: there is none
@@ -145,13 +145,14 @@ struct RetentionLimits {
 
 // When a partition is compacted, and which records stay, according to Kafka's topic configuration.
 struct CompactionLimits {
-  Offset last_stable;                                    // nothing from here on is touched
+  Offset last_stable;                                    // records from this offset on aren't compacted
   double min_dirty_ratio = 0.5;                          // min.cleanable.dirty.ratio
   absl::Duration min_lag = absl::ZeroDuration();         // min.compaction.lag.ms
   absl::Duration max_lag = absl::InfiniteDuration();     // max.compaction.lag.ms
   absl::Duration delete_retention = absl::Hours(24);     // delete.retention.ms
   absl::Duration producer_expiration = absl::Hours(24);  // producer.id.expiration.ms
-  bool keeps_markers = false;  // another replica may have the records of a transaction, and still lack its marker
+  // Keeps all transaction markers, because another replica may have a transaction's records and still lack its marker.
+  bool keeps_markers = false;
   // Called before each step of the pass, on the settler's thread and without a lock held. False cancels the rest of
   // the pass. Null: always true.
   std::function<bool()> permitted = nullptr;
@@ -162,8 +163,8 @@ enum class FlushMode {
   kNone,     // a change completes when it is written; on disk within a second (Kafka's way)
 };
 
-// From this level of quorate.version on, no node returns to release 0.2, which reads no damage frames and uses only
-// one directory.
+// From this level of quorate.version on, no node can be downgraded to release 0.2. So the journal may write damage
+// frames and use several directories, neither of which that release supports.
 inline constexpr int16_t kQuorateVersionJournal = 3;
 // From this level on, the journal may hold extent frames.
 inline constexpr int16_t kQuorateVersionDirectWrites = 6;
@@ -176,18 +177,18 @@ struct JournalOptions {
   // release without partitions. False: a missing journal is an error, since it may have held acknowledged records
   // (F-D15).
   bool create = false;
-  int16_t quorate_version = kQuorateVersionJournal;  // until SetQuorateVersion
+  int16_t quorate_version = kQuorateVersionJournal;  // applies until SetQuorateVersion is called
 
   // quorate.data.journal.bytes. The journal takes less if that is more than an eighth of its volume.
   uint64_t journal_bytes = 1u << 30;
   uint64_t journal_bytes_min = 64u << 20;  // however small the volume is
-  uint64_t segment_bytes = 64u << 20;      // of the journal's segments, not of a partition's
+  uint64_t segment_bytes = 64u << 20;      // size of a journal segment, not of a partition's segment
   uint64_t tail_bytes = 64u << 20;         // quorate.data.tail.bytes: the newest batches, kept in memory
   uint64_t queue_bytes = 32u << 20;        // queued bytes at which HasQueueSpace returns false
   // quorate.data.reserve.bytes: records are refused when only this much is free on the file system; 0: never.
   uint64_t reserve_bytes = 256u << 20;
   uint64_t compaction_bytes = 64u << 20;  // memory for the keys of one compaction pass
-  size_t open_files = 512;                // partitions' files: half for readers, half for writers
+  size_t open_files = 512;                // limit on open segment files: half for readers, half for writers
   // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments; 0: it doesn't run.
   uint64_t scrub_bytes_per_second = 8u << 20;
   // quorate.data.direct.bytes: a busy partition with this many bytes per group bypasses the journal; 0: none does.
@@ -195,7 +196,8 @@ struct JournalOptions {
   absl::Duration settle_age = absl::Seconds(10);
   // quorate.data.journal.retention.ms: the journal's files are replaced when they have held a batch for so long.
   absl::Duration journal_retention = absl::InfiniteDuration();
-  absl::Duration shrink_after = absl::InfiniteDuration();  // without an append
+  // The journal deletes its spare files after this long without an append.
+  absl::Duration shrink_after = absl::InfiniteDuration();
 
   FileSystem* files = nullptr;           // null: PosixFileSystem()
   ExecutorFactory* executors = nullptr;  // null: ThreadExecutorFactory()
@@ -208,7 +210,7 @@ struct JournalOptions {
   // the journal's threads, without a lock held; must not wait for the journal. May be null.
   std::function<void(PartitionKey)> on_damage;
   std::function<void(UnlistedPartition)> on_unlisted;  // called during Open; may be null
-  LatencyHistogram* flush_duration = nullptr;          // of the journal's syncs; may be null
+  LatencyHistogram* flush_duration = nullptr;          // records the duration of each journal sync; may be null
 };
 
 class Journal {
@@ -218,8 +220,8 @@ class Journal {
   using StateDone = absl::AnyInvocable<void(absl::StatusOr<PartitionState>) &&>;
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<BufferSlice>>) &&>;
 
-  // Blocks while it reads the newest catalog and replays the journal after it. kCorruption names file and offset: such
-  // a directory must come back as a new replica.
+  // Blocks while it reads the newest catalog and replays the journal after it. A kCorruption error names the file and
+  // offset; the directory must then be formatted and rejoin as a new replica.
   static absl::StatusOr<std::unique_ptr<Journal>> Open(JournalOptions options);
   // One journal over several directories (routing_journal.h). The order of callbacks holds within a directory.
   static absl::StatusOr<std::unique_ptr<Journal>> OpenAll(std::vector<JournalOptions> directories);
@@ -246,14 +248,15 @@ class Journal {
   virtual void Create(PartitionKey key, std::string topic, Done done) = 0;
   // Removes the partition and its segments for good. OK if there is none.
   virtual void Remove(PartitionKey key, Done done) = 0;
-  // For any number of partitions of one directory, each at most once: all or nothing. The batches are readable from the
-  // call on, so followers may have records that aren't durable here yet. Don't call it while a Truncate of the same
-  // partition runs.
+  // Appends to any number of partitions of one directory, atomically. Each partition may appear only once. The batches
+  // are readable as soon as the call is made, so followers may have records that aren't durable here yet. Don't call it
+  // while a Truncate of the same partition runs.
   virtual void Append(std::vector<PartitionAppend> appends, Done done) = 0;
-  // A new leader's epoch begins at the end, before its first batch (K-L27).
+  // Records that a new leader epoch begins at the log end offset, before the leader writes its first batch (K-L27).
   virtual void StartEpoch(PartitionKey key, Epoch epoch, Done done) = 0;
-  // Advances the log start offset; the high watermark rises with it. For retention, DeleteRecords and a leader's start.
-  // Below the present start: nothing happens. Above the end: kInvalidArgument, see Reset.
+  // Advances the log start offset, and the high watermark if that is lower. Called for retention, for DeleteRecords,
+  // and when a follower takes its leader's log start offset. An offset below the current start changes nothing. An
+  // offset above the end fails with kInvalidArgument; see Reset.
   virtual void AdvanceLogStart(PartitionKey key, Offset start, Done done) = 0;
   // Removes everything from the new end on, and returns that end: `offset`, or the beginning of the batch or damaged
   // range that holds it. High watermark and epochs go down with it.
@@ -281,9 +284,9 @@ class Journal {
   // Applies to new segments. Not stored: the caller sets non-default limits again after each start.
   virtual void SetSegmentLimits(PartitionKey key, SegmentLimits limits) = 0;
   // Fills damaged offsets with another replica's batches, which are in memory and checked by the caller. Offsets of
-  // `range` without a batch become a gap. Returns the offset up to which it took the batches, where the caller
-  // continues. The range stops being damaged once all of it, or all of it in one segment, is filled, or soon after the
-  // last call. All other records stay. Completes in any order. kOverloaded: try again in a moment.
+  // `range` without a batch become a gap. All other records stay. Returns the offset from which the caller continues.
+  // The damage is cleared once the whole range, or its whole part in one segment, is filled; otherwise the filled part
+  // is cleared soon after the last call. Completes in any order. kOverloaded: try again in a moment.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Imports a copy of another broker's segments as the log of a partition that never had a record, all or nothing.
   virtual void Import(PartitionKey key, const CopiedLog& log, Done done) = 0;
@@ -306,8 +309,8 @@ class Journal {
   virtual void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) = 0;
 
   // ---- Back pressure ----
-  // False: stop reading from producers and leaders; nothing fails meanwhile. The fuller the journal, the longer
-  // this is false after an append.
+  // If false, the caller should stop reading from producers and leaders; appends don't fail meanwhile. The fuller the
+  // journal, the longer this stays false after an append.
   [[nodiscard]] virtual bool HasQueueSpace() const = 0;
   // Runs `ready` once there is space again (soon, if there is some now).
   virtual void WhenQueueSpace(Task ready) = 0;
@@ -316,7 +319,7 @@ class Journal {
   // How long calls have waited without any of them being written. A full disk doesn't count.
   [[nodiscard]] virtual absl::Duration WriteAge() const = 0;
 
-  // Appends to this partition go on while others are refused, until the reserve is nearly used up. Not stored.
+  // Lets appends to this partition continue on a full disk, until the reserve is nearly used up. Not stored.
   virtual void AllowReserve(PartitionKey key) = 0;
   // CheckAppend for one partition, which may be allowed to use the reserve.
   [[nodiscard]] virtual absl::Status CheckAppendTo(PartitionKey key) const = 0;
@@ -325,7 +328,7 @@ class Journal {
   // Like Remove, but the records stay on disk, in directories named TOPIC-PARTITION.ID-stray. The partitions must not
   // be in use. After an error the caller tries again with those that the journal still has.
   virtual void SetAside(std::vector<PartitionKey> keys, Done done) = 0;
-  // Calls `is_due` for each such directory, on the settler's thread, and deletes it if the result is true.
+  // Calls `is_due` for each stray directory, on the settler's thread, and deletes the directory if it returns true.
   using StrayVisitor = std::function<bool(const PartitionKey& key, const std::string& path)>;
   virtual void SweepStrays(StrayVisitor is_due, Done done) = 0;
 

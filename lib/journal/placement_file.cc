@@ -58,7 +58,7 @@ bool ApplyPlacementLine(absl::string_view line, Placement* placement) {
 
 }  // namespace
 
-// A torn last line counts as damage, because it looks like a corrupt line that was durable.
+// A torn last line counts as damage, because it can't be told from a line that was durable and is now corrupt.
 std::optional<Placement> ReadPlacement(FileSystem* files, const std::string& directory) {
   const absl::StatusOr<std::unique_ptr<File>> file = files->Open(JoinPath(directory, kPlacementName), OpenMode::kRead);
   const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->Size() : file.status();
@@ -89,7 +89,7 @@ absl::StatusOr<std::unique_ptr<PlacementFile>> PlacementFile::Create(const Journ
 }
 
 void PlacementFile::Close() {
-  std::unique_ptr<Executor> executor;  // is destroyed without the lock, which its tasks take
+  std::unique_ptr<Executor> executor;  // destroyed after the lock is released, because its tasks take the lock
   const MutexLock lock(mutex_);
   executor = std::move(executor_);
 }

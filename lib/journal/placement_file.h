@@ -1,10 +1,11 @@
 // File: journal/placement_file.h
 //
-// Lists, in the metadata directory, which of several data directories holds each partition. A start reads it only when
-// a directory is unavailable, to keep that directory's partitions from beginning anew in another one
-// (docs/internals/formats/journal.md). Each start writes it anew from the journals.
+// Lists, in the metadata directory, which of several data directories holds each partition. A starting node reads it
+// only when a directory is unavailable, so that it doesn't recreate that directory's partitions, empty, in another
+// directory (docs/internals/formats/journal.md). Each start rewrites the file from the journals.
 //
-// A missing file is safe, because the node then needs all its directories. So a file that can't be written is deleted.
+// A missing file is safe, because the node then starts only if all its directories are available. So a file that can't
+// be written is deleted.
 //
 // Thread-safe. The thread `quorate-place` writes, with one sync for all changes that have gathered.
 #ifndef QUORATE_JOURNAL_PLACEMENT_FILE_H_
@@ -31,7 +32,8 @@ struct Placement {
   };
   std::map<std::string, DirectoryId> directories = {};  // by path
   std::map<PartitionKey, Partition> partitions = {};
-  int64_t broker_epoch = -1;  // a journal with a later one was used by a release that doesn't keep this file
+  // If a journal has a later broker epoch, this file is stale: a release that doesn't maintain it has run since.
+  int64_t broker_epoch = -1;
 };
 
 // nullopt: the file is missing, unreadable or damaged.
@@ -70,7 +72,7 @@ class PlacementFile {
   const std::shared_ptr<LogSink> log_sink_;
   const std::string directory_;
 
-  // Only in Write.
+  // Only Write uses these three.
   std::unique_ptr<File> file_;  // null: the next write replaces the file
   uint64_t file_bytes_ = 0;
   bool has_warned_ = false;

@@ -45,7 +45,7 @@ void MergeByKey(std::vector<KnownPartition> some, std::vector<KnownPartition>* a
                      [](const KnownPartition& a, const KnownPartition& b) { return a.key < b.key; });
 }
 
-// The offsets are unknown.
+// Describes a partition of an unavailable directory. Its offsets are unknown, and are reported as 0.
 KnownPartition DescribeAbsent(const PartitionKey& key, const std::string& topic) {
   return {key, topic, Offset(0), Offset(0), Offset(0)};
 }
@@ -87,7 +87,8 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
       return opened.status();
     }
   }
-  // Release 0.2 finds its records only if they all stay in one directory.
+  // Put directories with partitions first: until quorate.version rules out release 0.2, new partitions go to the first
+  // directory, and that release finds its records only if they are all in one.
   std::stable_partition(routing->journals_.begin(), routing->journals_.end(),
                         [](const auto& journal) { return !journal->Partitions().empty(); });
   if (absl::Status status = routing->FindRoutes(); !status.ok()) return status;
@@ -138,7 +139,8 @@ absl::Status RoutingJournal::FindRoutes() {
                                        journals_[i]->path(), ": take the outdated directory out of log.dirs"));
     }
   }
-  // A crash may have left an empty log that the placement file lacked, so that a later start created it elsewhere.
+  // Remove empty duplicates. They arise when a crash comes before the placement file lists a new log, and a later start
+  // creates the log again in another directory.
   for (const auto& [key, index] : unused) {
     if (routes_.emplace(key, index).second) continue;
     --counts_[index];
@@ -155,11 +157,11 @@ absl::Status RoutingJournal::FindAbsent(const std::optional<Placement>& stored) 
     const auto listed = stored->directories.find(directory.path);
     if (listed == stored->directories.end()) return directory.cause;
     directory.id = listed->second;
-    // The disks have changed their mount points, so the unavailable one is another than the file says.
+    // The listed directory is open under another path. So mount points have changed, and the missing disk is unknown.
     if (std::ranges::any_of(ids_, [&](const auto& open) { return open.second == directory.id; }))
       return directory.cause;
     for (const auto& [key, partition] : stored->partitions) {
-      // The file wins over a copy in another directory, which is older.
+      // Trust the placement file even if an open directory has the partition too: that copy is older.
       if (partition.directory == directory.id) absent_[key] = {i, partition.topic};
     }
   }
@@ -189,7 +191,7 @@ absl::Status RoutingJournal::CheckPresent(const PartitionKey& key) const {
   return absent == absent_.end() ? absl::OkStatus() : unavailable_[absent->second.directory].cause;
 }
 
-// A callback never runs inside the call.
+// Delivers `error` through a Flush, because a callback must never run inside the call.
 void RoutingJournal::Refuse(absl::Status error, Done done) {
   Of(PartitionKey())->Flush([error = std::move(error), done = std::move(done)](const absl::Status& /*status*/) mutable {
     std::move(done)(std::move(error));
@@ -227,7 +229,7 @@ size_t RoutingJournal::CountPlaces() const { return quorate_version_ < kQuorateV
 
 void RoutingJournal::Append(std::vector<PartitionAppend> appends, Done done) {
   DiskJournal* journal = Of(appends.empty() ? PartitionKey() : appends.front().key);
-  // That journal refuses the whole call if another directory has one of the partitions.
+  // The first partition's journal refuses the whole call if any other partition is in another directory.
   journal->Append(std::move(appends), std::move(done));
 }
 
@@ -246,7 +248,7 @@ absl::Status RoutingJournal::CheckAppendTo(PartitionKey key) const {
 
 void RoutingJournal::Create(PartitionKey key, std::string topic, Done done) {
   if (absl::Status absent = CheckPresent(key); !absent.ok()) return Refuse(std::move(absent), std::move(done));
-  std::vector<int> obstacles;  // of each directory; a full one is better than one that hangs or is offline
+  std::vector<int> obstacles;  // per directory: 0 usable, 1 refuses appends, 2 hung or offline
   for (size_t i = 0, places = CountPlaces(); i < places; ++i) {
     const bool is_unusable = journals_[i]->is_offline() || journals_[i]->WriteAge() > kHungAfter;
     obstacles.push_back(is_unusable ? 2 : static_cast<int>(!journals_[i]->CheckAppendTo(key).ok()));
@@ -330,7 +332,8 @@ std::vector<DirectoryState> RoutingJournal::Directories() const {
   return all;
 }
 
-// A directory without an epoch may be new, or may have lost its partitions. One with an older epoch may be a copy.
+// Returns the lowest epoch, or nullopt if any directory has none. A directory without an epoch may be new or may have
+// lost its partitions, and a directory with an older epoch may be an outdated copy.
 std::optional<int64_t> RoutingJournal::LastBrokerEpoch() const {
   if (!unavailable_.empty()) return std::nullopt;
   std::optional<int64_t> oldest = INT64_MAX;
@@ -355,7 +358,7 @@ void RoutingJournal::Flush(Done done) {
 }
 
 void RoutingJournal::SetSegmentLimits(PartitionKey key, SegmentLimits limits) {
-  // The partition may have no directory yet.
+  // Every journal gets the limits, because the partition may not be assigned to a directory yet.
   for (const auto& journal : journals_) journal->SetSegmentLimits(key, limits);
 }
 

@@ -38,9 +38,9 @@ struct UnavailableDirectory {
 
 struct RoutingOptions {
   std::string placement_path = {};  // the placement file's directory; empty: there is no such file
-  // If set, every directory but this one may be unavailable. Otherwise Open fails with the first cause.
+  // If set, Open tolerates any unavailable directory except the one with this id. If unset, it tolerates none.
   std::optional<DirectoryId> required = {};
-  std::vector<UnavailableDirectory> unavailable = {};  // the caller has failed to use these
+  std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already failed to use
 };
 
 class RoutingJournal final : public Journal {
@@ -127,7 +127,7 @@ class RoutingJournal final : public Journal {
   explicit RoutingJournal(int16_t quorate_version) : quorate_version_(quorate_version) {}
 
   struct AbsentPartition {
-    size_t directory = 0;  // in unavailable_
+    size_t directory = 0;  // index into unavailable_
     std::string topic;
   };
 
@@ -138,16 +138,16 @@ class RoutingJournal final : public Journal {
   [[nodiscard]] absl::Status CheckPresent(const PartitionKey& key) const;
   void Refuse(absl::Status error, Done done);
   [[nodiscard]] std::optional<size_t> RouteOf(const PartitionKey& key) const;
-  // The partition's journal. An unknown partition gets one that is online, which refuses the call as it should.
+  // The partition's journal. For an unknown partition, returns any online journal, which then refuses the call.
   [[nodiscard]] DiskJournal* Of(const PartitionKey& key) const;
   [[nodiscard]] size_t CountPlaces() const;  // how many of the first directories take new partitions
   void ForgetIfRemoved(const PartitionKey& key);
-  // One directory after the other, so that `is_due` never runs concurrently.
+  // Sweeps one directory after the other, so that `is_due` never runs concurrently.
   void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);
 
   // These five are constant after Open.
   std::vector<std::unique_ptr<DiskJournal>> journals_;
-  std::map<std::string, DirectoryId> ids_;  // of journals_, by path
+  std::map<std::string, DirectoryId> ids_;  // the directory id of each journal, by path
   std::vector<UnavailableDirectory> unavailable_;
   std::map<PartitionKey, AbsentPartition> absent_;  // the partitions of unavailable_
   std::unique_ptr<PlacementFile> placement_;        // may be null
@@ -157,7 +157,7 @@ class RoutingJournal final : public Journal {
   // Lock order: this mutex first, then those of the journals and the placement file.
   mutable Mutex mutex_;
   absl::flat_hash_map<PartitionKey, size_t> routes_ QUORATE_GUARDED_BY(mutex_);
-  std::vector<size_t> counts_ QUORATE_GUARDED_BY(mutex_);  // of the routes to each journal
+  std::vector<size_t> counts_ QUORATE_GUARDED_BY(mutex_);  // number of partitions in each journal
 };
 
 }  // namespace quorate::journal

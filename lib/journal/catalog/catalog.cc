@@ -43,7 +43,8 @@ void Catalog::ApplyExtent(const FrameHeader& frame, const Extent& extent) {
   if (log == nullptr) return;
   unsettled_bytes -= log->RunBytes();
   log->Extend(extent, frame.high_watermark);
-  if (extent.segments.size() > 1) Queue(frame.key, log, frame.position);  // the settler notes the closed segments
+  // A segment has rolled. Queue the partition, so that the settler records when the old segment was closed.
+  if (extent.segments.size() > 1) Queue(frame.key, log, frame.position);
 }
 
 void Catalog::ReplayExtent(const FrameHeader& frame, const Extent& extent) {
@@ -107,7 +108,8 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
       break;
   }
   if (log->generation != generation) log->generation = ++generations_;
-  // The settler may have granted the directory since the frame was staged, and hasn't swept it for this change.
+  // The settler may have handed the partition to the DirectWriter after this frame was staged, without sweeping the
+  // directory for this change. Clearing settled_before stops the direct writes and forces that sweep.
   const bool cuts = change.type == Change::Type::kTruncate || change.type == Change::Type::kReset ||
                     change.type == Change::Type::kImport;
   if (cuts && log->direct) log->settled_before = false;
@@ -196,7 +198,7 @@ void Catalog::QueueAll() {
 
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
   if (std::exchange(log->queued, true)) return;
-  // A partition that has nothing in the journal keeps this place in the queue for the batches that it gets later.
+  // A partition with nothing in the journal is queued at the current position, which precedes any batch it gets later.
   if (position == UINT64_MAX) position = applied;
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });

@@ -1,7 +1,7 @@
 // File: journal/catalog/catalog.h
 //
-// The manifest: the durable state of every partition of a directory. The writer applies each group to it once the group
-// is on disk, and recovery applies the same frames again, so a frame takes effect in only one way.
+// The manifest: the durable state of every partition of a directory. The writer applies each group of frames to it once
+// the group is on disk. Recovery applies the same frames with the same code, and so reaches the same state.
 //
 // Not thread-safe: SharedCatalog is.
 #ifndef QUORATE_JOURNAL_CATALOG_CATALOG_H_
@@ -71,15 +71,15 @@ class Catalog {
   std::set<PartitionKey> direct_requests;  // the settler visits these first
   std::optional<int64_t> broker_epoch;
   uint64_t applied = 0;          // frames below this position have had their effect
-  uint64_t appends = 0;          // frames with batches or extents, since the start
-  uint64_t unsettled_bytes = 0;  // of batches in the journal that no segment has yet
+  uint64_t appends = 0;          // counts frames with batches or extents since startup
+  uint64_t unsettled_bytes = 0;  // size of the batches that are in the journal but in no segment yet
 
  private:
   PartitionLog* FindFor(const FrameHeader& frame);
   void ReplayExtent(const FrameHeader& frame, const Extent& extent);
   void ReplayDamage(const FrameHeader& frame, absl::string_view text);
 
-  uint64_t generations_ = 0;  // the last that was given to a partition
+  uint64_t generations_ = 0;  // the last generation that was given to a partition
 };
 
 // The catalog as writer, settler and readers share it. Code inside With must not wait for the disk.

@@ -54,7 +54,7 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
   log->sweep = (flags & kSweepFlag) != 0;
   log->epochs_fell = (flags & kEpochsFellFlag) != 0;
   log->damage = DecodeDamage(reader->TakeString<uint16_t>(kDamageBytesMax), &log->damaged);
-  // Release 0.2.0 doesn't update the damage text when it moves the start or the end.
+  // Release 0.2.0 doesn't update the damage text when the log's start or end moves, so clip the ranges to the log.
   RemoveRange({Offset(0), log->start}, &log->damaged);
   RemoveRange({log->end, Offset(INT64_MAX)}, &log->damaged);
   TakeList(reader, &log->epochs, [&] {
@@ -147,7 +147,7 @@ constexpr size_t kHeaderSumAt = CatalogHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kBlockHeadBytes = 8;           // u32 length, u32 CRC-32C
 constexpr size_t kBlockTargetBytes = 1u << 20;  // a block ends after the entry that reaches this
 constexpr size_t kBlockBytesMax = 1u << 28;
-constexpr int kEntriesPerSlice = 256;  // while they are copied, the journal's writer waits
+constexpr int kEntriesPerSlice = 256;  // kept small, because the journal's writer waits while a slice is copied
 
 std::string EncodeHeader(const CatalogHeader& header, DirectoryId id) {
   std::string out;

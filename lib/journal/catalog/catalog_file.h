@@ -25,19 +25,19 @@ namespace quorate::journal {
 
 struct CatalogHeader {
   static constexpr size_t kBytes = 80;
-  uint64_t replay_from = 0;   // frames from here on have to be replayed
-  uint64_t needs_from = 0;    // nothing of the journal below this is needed
-  uint64_t complete_to = 0;   // the journal was durable up to here when this was finished
+  uint64_t replay_from = 0;   // recovery replays the frames from this position on
+  uint64_t needs_from = 0;    // the journal below this position isn't needed
+  uint64_t complete_to = 0;   // the journal's durable end when this catalog was finished
   int64_t broker_epoch = -1;  // -1: none
-  uint64_t bytes = 0;         // of the file
+  uint64_t bytes = 0;         // size of the file
 };
 
 struct WrittenCatalog {
   uint64_t replay_from = 0;
   uint64_t needs_from = 0;  // the catalog needs all of the journal from here on
   uint64_t bytes = 0;
-  // The sorted positions needed by partitions that can't settle. Their journal segments stay, too. The file's
-  // header records only the lowest needed position.
+  // The sorted journal positions that partitions still need because they can't settle. The journal segments that hold
+  // them are kept too. The file's header records only the lowest needed position.
   std::vector<uint64_t> pinned = {};
 };
 

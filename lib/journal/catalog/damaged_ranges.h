@@ -20,7 +20,8 @@ bool RemoveRange(OffsetRange range, std::vector<OffsetRange>* ranges);
 // The first range that ends above `offset`, or null.
 const OffsetRange* NextRange(const std::vector<OffsetRange>& ranges, Offset offset);
 
-// "[2-3,7-9] description". Only the first ranges are kept, because the field is short; the scrubber finds the others.
+// Returns a text such as "[2-3,7-9] description". The field is short, so only the first ranges are stored; the scrubber
+// finds the others again.
 std::string EncodeDamage(const std::vector<OffsetRange>& ranges, absl::string_view description);
 // Returns the description. A text without ranges is all description.
 std::string DecodeDamage(absl::string_view text, std::vector<OffsetRange>* ranges);

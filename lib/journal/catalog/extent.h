@@ -24,18 +24,18 @@ namespace quorate::journal {
 struct Extent {
   // The batches were durable before the frame was written. Otherwise they all lie at the end of the last segment.
   bool is_synced = false;
-  // The first after batches in the journal. Those are in the segments too, and `segments` lists the whole log, because
-  // no frame records the settler's work.
+  // This is the first extent after batches that went through the journal. Those batches were copied to the segments,
+  // and `segments` lists the whole log, because no frame records the settler's work.
   bool is_first = false;
   uint32_t checksum = 0;  // see ExtendExtentChecksum
   BatchesSummary batches;
-  // With the batches in them: the segment that was active before, and those that the batches have rolled.
+  // The segments after the write: the previously active segment, and any that the batches have rolled.
   absl::InlinedVector<LogSegment, 1> segments;
 
   [[nodiscard]] bool IsInOneSegment() const { return segments.back().base <= batches.first; }
 };
 
-// Adds the leading bytes of a batch, which end with its own CRC.
+// Extends `checksum` with the batch's header up to and including its CRC, which covers the rest of the batch.
 uint32_t ExtendExtentChecksum(uint32_t checksum, const wire::Batch& batch);
 
 std::string EncodeExtent(const Extent& extent);

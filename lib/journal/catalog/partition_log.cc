@@ -60,7 +60,7 @@ void PartitionLog::Append(const BatchesSummary& batches, uint64_t position, Offs
 void PartitionLog::Extend(const Extent& extent, Offset watermark) {
   const BatchesSummary& batches = extent.batches;
   QUORATE_INVARIANT(batches.first >= end || !damage.empty(), "first=", batches.first.value(), " end=", end.value());
-  if (batches.first < end) {  // as in Append
+  if (batches.first < end) {  // a damaged batch overstated the log end; see Append
     RemoveRange({batches.first, end}, &damaged);
     high_watermark = std::min(high_watermark, batches.first);
   }
@@ -109,11 +109,12 @@ void PartitionLog::AdvanceLogStart(Offset offset) {
   const auto first_run = std::find_if(runs.begin(), runs.end(), [&](const Run& run) { return run.last >= start; });
   if (first_run != runs.begin()) {
     runs.erase(runs.begin(), first_run);
-    sweep = true;  // before a crash they may have reached a segment that this catalog doesn't know
+    // Before a crash, the dropped runs may have been copied to a segment that this catalog doesn't list.
+    sweep = true;
     ++generation;
   }
   ClearDamage({Offset(0), start});
-  // The last epoch at or below the start stays, and begins there now.
+  // The last epoch that begins at or below the log start offset stays, and now begins at that offset.
   while (epochs.size() > 1 && epochs[1].start <= start) epochs.erase(epochs.begin());
   if (!epochs.empty()) epochs.front().start = std::max(epochs.front().start, start);
   DropUselessSnapshots();
@@ -122,7 +123,7 @@ void PartitionLog::AdvanceLogStart(Offset offset) {
 
 void PartitionLog::Truncate(const Change& change) {
   const Offset new_end = change.offset;
-  // Even if no batch is removed, the end may have the epoch of a leader that never wrote anything.
+  // Drop epochs even if no batch is removed: a leader that wrote nothing may have left an epoch at the log end.
   while (!epochs.empty() && epochs.back().start >= std::min(new_end, end)) epochs.pop_back();
   if (new_end >= end) return;
   if (new_end <= start) return Reset(new_end);
@@ -137,7 +138,8 @@ void PartitionLog::Truncate(const Change& change) {
     segments.back().bytes = change.segment_bytes;
     roll = truncate_later = true;
   }
-  sweep = true;  // also for runs: before a crash they may have reached a segment that this catalog doesn't know
+  // Sweep even if only runs are dropped: before a crash they may have reached a segment that this catalog doesn't list.
+  sweep = true;
   ClearDamage({new_end, end});
   std::erase_if(runs, [&](const Run& run) { return run.first >= new_end; });
   if (!runs.empty()) runs.back().last = std::min(runs.back().last, new_end - 1);
@@ -203,7 +205,7 @@ bool PartitionLog::MarkDamaged(OffsetRange range, absl::string_view description)
 bool PartitionLog::ClearDamage(OffsetRange range) {
   if (!RemoveRange(range, &damaged)) return false;
   if (damaged.empty()) damage.clear();
-  // Compaction has left out the segments up to the damage, so their keys may still have duplicates.
+  // Compaction skips all segments up to the damage, so they may still have duplicate keys. Mark them as dirty.
   cleaned_to = std::min(cleaned_to, start);
   pass = 0;
   return true;
@@ -216,8 +218,8 @@ void PartitionLog::AddSnapshot(const ProducerSnapshot& snapshot) {
 }
 
 void PartitionLog::DropUselessSnapshots() {
-  // A truncation may go back anywhere, and the newest producer snapshot below it then saves reading the whole log.
-  // Snapshots below the start matter only for their contents, so the newest of them is enough.
+  // A truncation may go back to any offset, and the newest producer snapshot below that offset then saves reading the
+  // whole log. No truncation needs a snapshot below the log start offset except the newest, so drop the older ones.
   constexpr size_t kNewest = 2;
   std::vector<ProducerSnapshot> kept;
   for (size_t i = 0; i < snapshots.size(); ++i) {

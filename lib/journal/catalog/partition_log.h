@@ -24,7 +24,7 @@ namespace quorate::journal {
 
 // Consecutive batches in the journal.
 struct Run {
-  uint64_t position = 0;  // of their first byte
+  uint64_t position = 0;  // journal position of the first byte
   uint64_t bytes = 0;
   Offset first;
   Offset last;                    // later batches were truncated and don't count, though `bytes` includes them
@@ -46,7 +46,7 @@ struct BatchesSummary {
   Offset first;
   Offset last;
   uint64_t bytes = 0;
-  std::vector<EpochStart> epochs;  // the first batch's, and each later change
+  std::vector<EpochStart> epochs;  // the first batch's leader epoch, and each later change of epoch
   int64_t newest_ms = -1;          // the largest timestamp; -1: there is none
 };
 
@@ -62,8 +62,8 @@ struct PartitionLog {
   std::vector<LogSegment> segments;
   std::vector<Run> runs;
   std::vector<ProducerSnapshot> snapshots;
-  bool sweep = false;                // the directory may hold files, or bytes of files, that aren't named here
-  std::string damage;                // describes the corruption, with file and offset; empty: none is known
+  bool sweep = false;  // the directory needs a sweep: it may hold files or bytes that this entry doesn't list
+  std::string damage;  // describes the corruption, with file and offset; empty: none is known
   std::vector<OffsetRange> damaged;  // as PartitionState::damaged
   Offset cleaned_to;                 // compaction left no duplicate keys below this
   // Batches of an older epoch followed those of a newer one, so `epochs` no longer gives each batch's epoch.
@@ -71,14 +71,14 @@ struct PartitionLog {
 
   // ---- In memory only ----
   uint64_t generation = 0;      // changes when segments, or runs that may be settling, are removed
-  bool settled_before = false;  // by this process, so its last segment has no excess bytes
+  bool settled_before = false;  // this process has settled it, so its last segment has no excess bytes
   bool roll = false;            // the next batch that settles rolls a new segment
   bool truncate_later = false;  // a segment has excess bytes, which a reader may still be reading
-  bool truncating = false;      // a truncation in flight names the batches' location: nothing may move
+  bool truncating = false;      // a pending truncation refers to the batches' location, so they must not settle
   bool queued = false;          // waits for the settler
-  bool unusable = false;        // its last visit failed on its directory (UnusableDirectories)
+  bool unusable = false;        // the settler's last visit failed on its directory (UnusableDirectories)
   uint64_t pass = 0;            // the number of the compaction or repair in flight; a truncation ends it
-  bool wants_direct = false;    // the DirectWriter waits for the settler's grant
+  bool wants_direct = false;    // the DirectWriter waits for the settler to hand over the active segment
   bool direct = false;          // the DirectWriter owns the active segment, those after it, and the runs
 
   // ---- Changes ----
@@ -107,7 +107,7 @@ struct PartitionLog {
   [[nodiscard]] uint64_t OldestPosition() const;        // the oldest journal position that it needs; UINT64_MAX: none
   [[nodiscard]] Offset UndamagedEnd() const { return damaged.empty() ? end : damaged.front().begin; }
   [[nodiscard]] Epoch LastBatchEpoch() const;  // -1: there is no batch
-  // The bounds of the last segment that begins at or below `offset`, or else of the first. There must be one.
+  // The bounds of the last segment that begins at or below `offset`, or else of the first. Requires a segment.
   [[nodiscard]] SegmentBounds BoundsAt(Offset offset) const;
   // The newest producer snapshot at or below the end; null: none.
   [[nodiscard]] const ProducerSnapshot* NewestSnapshot() const;

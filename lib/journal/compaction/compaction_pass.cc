@@ -95,7 +95,7 @@ bool KeyMap::IsNewest(absl::string_view key, int64_t offset) const {
 namespace {
 
 constexpr uint64_t kCompactionStepBytes = 1u << 20;
-constexpr uint64_t kGroupSpaceMin = 64u << 10;  // the size of the output is known only at its end
+constexpr uint64_t kGroupSpaceMin = 64u << 10;  // borrowed up front; the rest is borrowed batch by batch
 
 }  // namespace
 
@@ -176,7 +176,7 @@ void CompactionPass::EndPhase() {
     while (next_segment_ < job_.log.size() && EndOf(next_segment_) <= job_.cleaned_to) ++next_segment_;
     return;
   }
-  // The segments may begin above `cleaned_to`: behind damage, or after retention.
+  // Copy only if some keys were read. The first segment may begin above `cleaned_to`, after damage or retention.
   phase_ = keys_end_ > std::max(job_.cleaned_to, job_.log.front().base) ? Phase::kCopy : Phase::kDone;
 }
 
@@ -240,7 +240,8 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
   CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
-  // A partial pass sets the same new delete horizons, but treats none as passed.
+  // A partial pass must not drop tombstones or markers. With the clock at 0 no delete horizon has passed, and the
+  // longer retention makes new horizons come out the same as in a full pass.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
   // The first segment after damage mustn't vanish: its base offset marks where the damage ends.

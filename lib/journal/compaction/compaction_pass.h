@@ -1,9 +1,9 @@
 // File: journal/compaction/compaction_pass.h
 //
 // One compaction pass over a partition's settled segments, which keeps the newest record of each key (K-L40 to K-L46).
-// It reads the segments three times: for transactions and producers, for the newest offset of each key, and to copy the
-// retained records into new segments beside the old ones. The new ones replace the old ones group by group, each
-// through one change that the caller writes to the journal. Until then nothing has changed.
+// It reads the segments three times: to survey transactions and producers, to find the newest offset of each key, and
+// to copy the retained records into new segments beside the old ones. Each new segment replaces a group of old ones,
+// through one change that the caller writes to the journal. Until that change is written, the log is unchanged.
 //
 // Not thread-safe. It works in steps of a few milliseconds and blocks only for the disk.
 #ifndef QUORATE_JOURNAL_COMPACTION_COMPACTION_PASS_H_
@@ -47,7 +47,7 @@ enum class BatchFate { kAsItIs, kChanged, kGone };
 
 struct CleaningTimes {
   int64_t now_ms = 0;
-  int64_t delete_retention_ms = 0;  // how long a tombstone stays once a pass has met it
+  int64_t delete_retention_ms = 0;  // how long a tombstone stays after the first pass that sees it
 };
 
 // Calls `visit` with each record and its offset. False: the records can't be read.
@@ -57,7 +57,7 @@ bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::R
 // state, and stays even without records. A batch whose records can't be read stays as it is.
 BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::string_view key, int64_t offset)> is_newest,
                      bool keep_empty, const CleaningTimes& times, std::string* out);
-// The same for the marker of a transaction that has no records left.
+// As CleanBatch, for the marker of a transaction that has no records left.
 BatchFate CleanMarker(const wire::Batch& marker, bool keep, const CleaningTimes& times, std::string* out);
 // The batch without records.
 std::string EmptyBatch(const wire::Batch& batch);
@@ -85,11 +85,11 @@ class CompactionSurvey {
 
  private:
   struct Producer {
-    int64_t last_data = -1;  // base offset of the batch
-    int16_t epoch = -1;      // of that batch
+    int64_t last_data = -1;  // base offset of the last data batch
+    int16_t epoch = -1;      // producer epoch of the last data batch
     int64_t last_marker = -1;
     int64_t newest_ms = -1;
-    int64_t open_since = -1;               // the first offset of its transaction that hasn't ended
+    int64_t open_since = -1;               // first offset of the open transaction; -1: none
     std::map<int64_t, bool> endings = {};  // offset of a marker → whether it commits
   };
   absl::flat_hash_map<int64_t, Producer> producers_;
@@ -122,35 +122,35 @@ class CompactionPass {
   struct Job {
     FileSystem* files = nullptr;
     BadBlocks* bad_blocks = nullptr;
-    std::string directory;        // of the partition
+    std::string directory;        // the partition's directory
     std::vector<LogSegment> log;  // the segments that may be compacted, oldest first
-    Offset end;                   // the end of the last of them
+    Offset end;                   // end offset of the last segment in `log`
     Offset cleaned_to;            // below this no key occurs twice
     Offset log_start;
     std::vector<EpochStart> epochs;  // empty: unknown
     // Earlier segments are left out, and may have older values of a key. So no tombstone or marker may be dropped.
     bool is_partial = false;
-    uint64_t number = 0;  // of the pass; never used twice
+    uint64_t number = 0;  // identifies the pass; never used twice
     SegmentLimits segment_limits;
     CompactionLimits limits;
     int64_t now_ms = 0;
     size_t keys_bytes_max = 0;
-    bool has_last_segment = false;  // if so, the last batch stays, so that readers reach the log's end
+    bool has_last_segment = false;  // `log` includes the last segment; its last batch stays, so readers reach the end
     bool merges = true;             // false: each segment is replaced by itself, which needs the least space
-    std::function<bool(uint64_t bytes)> borrow_space;  // on the disk, for the new segments beside the old ones
+    std::function<bool(uint64_t bytes)> borrow_space;  // reserves disk space for the new segments
     std::function<void(uint64_t bytes)> give_space_back;
   };
   explicit CompactionPass(Job job);
 
   enum class Progress {
-    kGoesOn,  // call it again
-    kChange,  // write change() into the journal, then go on; or Discard
+    kGoesOn,  // call Step again
+    kChange,  // write change() to the journal and call Step again, or call Discard
     kDone,
   };
   // kDiskFull: there is too little space for the new segments. Those that were already replaced stay replaced.
   absl::StatusOr<Progress> Step();
   [[nodiscard]] const Change& change() const { return change_; }
-  // The offsets that a kCorruption of Step is about.
+  // The damaged offsets, after Step has returned kCorruption.
   [[nodiscard]] OffsetRange damaged() const { return damaged_; }
   // Removes the segments that were written but replaced nothing.
   void Discard();
@@ -166,16 +166,16 @@ class CompactionPass {
   absl::Status Copy(const wire::Batch& batch);
   [[nodiscard]] BatchFate FateOf(const wire::Batch& batch, std::string* changed);
   [[nodiscard]] Offset EndOf(size_t index) const;
-  [[nodiscard]] size_t GroupEnd(size_t begin) const;  // of the segments that merge into one
+  [[nodiscard]] size_t GroupEnd(size_t begin) const;  // ends the group of segments that merge into one
   absl::Status BeginGroup();
   [[nodiscard]] absl::Status NoSpaceError() const;
   absl::StatusOr<Progress> EndGroup();
 
   const Job job_;
   Phase phase_ = Phase::kSurvey;
-  size_t next_segment_ = 0;  // to be opened
-  size_t segments_end_ = 0;  // of this phase, or of the group
-  std::string path_;         // of file_
+  size_t next_segment_ = 0;  // index of the next segment to open
+  size_t segments_end_ = 0;  // index at which this phase, or the current group, ends
+  std::string path_;         // path of file_
   std::unique_ptr<File> file_;
   std::unique_ptr<File> index_;
   std::unique_ptr<SegmentScanner> scanner_;
@@ -183,12 +183,12 @@ class CompactionPass {
 
   CompactionSurvey survey_;
   KeyMap keys_;
-  Offset keys_end_;  // up to where the keys are known
+  Offset keys_end_;  // keys_ covers the records below this offset
 
   size_t group_begin_ = 0;
   std::unique_ptr<LogWriter> writer_;
-  bool is_out_of_space_ = false;            // the rest of the group is only read, in case nothing differs
-  bool differs_ = false;                    // something in the group was changed or dropped
+  bool is_out_of_space_ = false;  // if set, the rest of the group is only read: an unchanged group needs no space
+  bool differs_ = false;          // something in the group was changed or dropped
   absl::flat_hash_set<int64_t> open_data_;  // producers whose current transaction has retained records
   Change change_;
 };

@@ -47,7 +47,7 @@ void Compactor::Step() {
   const Instant begun = options_.clock->Now();
   const absl::StatusOr<CompactionPass::Progress> progress = pass_->Step();
   if (const absl::Status broken = InvariantScope::Take(); !broken.ok()) {
-    // The old segments stay, and with them all records.
+    // Abandon the pass. The old segments stay, so no record is lost.
     options_.log_sink->Write(LogLevel::kError, "journal",
                              absl::StrCat("event=compaction_given_up partition=", key_.topic.ToString(), "-",
                                           key_.partition, " cause=\"", broken.message(), "\""));
@@ -62,7 +62,7 @@ void Compactor::Step() {
     case CompactionPass::Progress::kGoesOn:
       break;
   }
-  Schedule(options_.clock->Now() - begun);  // half of a core at most
+  Schedule(options_.clock->Now() - begun);  // wait as long as the step took, to use at most half a core
 }
 
 // The partition's range that can be compacted, if compacting it is worthwhile.
@@ -165,7 +165,7 @@ void Compactor::Begin() {
   pass_ = std::make_unique<CompactionPass>(std::move(best->job));
 }
 
-// A truncation cancels the pass, and so does the deletion of a segment at the start.
+// False if the pass was cancelled, by a truncation or by the deletion of the log's oldest segments.
 bool Compactor::IsCurrent() const {
   return catalog_->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(key_);

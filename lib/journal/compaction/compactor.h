@@ -31,8 +31,8 @@ namespace quorate::journal {
 class Compactor {
  public:
   struct Hooks {
-    std::function<uint64_t()> catalogs_written;                        // by this incarnation
-    std::function<void()> want_catalogs;                               // requests two new ones, soon
+    std::function<uint64_t()> catalogs_written;                        // counted since startup
+    std::function<void()> want_catalogs;                               // requests two new catalogs soon
     std::function<SegmentLimits(const PartitionKey&)> segment_limits;  // as set by SetSegmentLimits
     std::function<bool(uint64_t bytes)> has_free_space;                // on the disk
     std::function<bool(uint64_t bytes)> borrow_space;                  // as FreeSpace::Borrow
@@ -60,8 +60,8 @@ class Compactor {
   };
   struct Candidate {
     CompactionPass::Job job;
-    double dirty = 0;    // the dirty share of its bytes
-    bool known = false;  // both catalogs know its segments
+    double dirty = 0;    // the share of its bytes that isn't compacted yet
+    bool known = false;  // both catalogs on disk list its segments
   };
 
   void Schedule(absl::Duration delay);
@@ -85,9 +85,9 @@ class Compactor {
   // The executor's thread only.
   std::map<PartitionKey, Request> requests_;
   bool scheduled_ = false;
-  PartitionKey key_;                      // of the pass
-  uint64_t number_ = 0;                   // of the pass
-  std::function<bool()> permitted_;       // of the pass
+  PartitionKey key_;                      // the partition of the running pass
+  uint64_t number_ = 0;                   // the number of the running pass
+  std::function<bool()> permitted_;       // CompactionLimits::permitted of the running pass
   std::unique_ptr<CompactionPass> pass_;  // null: no pass is running
 };
 

@@ -48,7 +48,7 @@ class LogScanner {
   const std::unique_ptr<File> file_;
   const std::string path_;
   const uint64_t bytes_;
-  Offset begin_;  // the batches so far end below this
+  Offset begin_;  // the lowest base offset that the next batch may have
   uint64_t position_ = 0;
   std::string window_;
   uint64_t window_position_ = 0;
@@ -64,7 +64,7 @@ absl::Status LogScanner::Fill(uint64_t wanted) {
 absl::StatusOr<std::optional<wire::Batch>> LogScanner::Next() {
   if (position_ >= bytes_) return std::nullopt;
   uint64_t wanted = wire::kBatchHeaderBytes;
-  // The window may end in a header, and after a refill in the records that follow it.
+  // A batch may need two refills of the window: one for its header, and one for its records.
   for (int attempt = 0; attempt < 3; ++attempt) {
     absl::string_view rest = absl::string_view(window_).substr(position_ - window_position_);
     if (const std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
@@ -128,10 +128,10 @@ class Copier {
   absl::Status Check(const wire::Batch& batch, const std::string& path, uint64_t position);
 
   const LogCopy& job_;
-  std::vector<LogSegment> sources_;  // base and bytes
+  std::vector<LogSegment> sources_;  // only `base` and `bytes` are set
   uint64_t all_bytes_ = 0;
   uint64_t reported_bytes_ = 0;
-  Offset end_;          // of the copied batches
+  Offset end_;          // end offset of the batches copied so far
   int32_t epoch_ = -1;  // the source's leader epoch of the last batch
   CopiedLog out_;
 };
@@ -244,7 +244,7 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
       job_.on_progress(out_.bytes, all_bytes_);
     }
   }
-  if (writer.segments().empty()) return absl::OkStatus();  // an empty segment marks where the log ends
+  if (writer.segments().empty()) return absl::OkStatus();  // an empty segment isn't copied; it only marks the log end
   if (absl::Status status = writer.Finish(); !status.ok()) return status;
   if (absl::Status status = writer.MakeIndexes(); !status.ok()) return status;
   if (absl::Status status = writer.SyncFiles(); !status.ok()) return status;

@@ -36,7 +36,7 @@ namespace quorate::journal {
 struct LogCopy {
   FileSystem* files = nullptr;
   std::string from;                                                    // the partition's directory, as Kafka left it
-  std::string data_directory;                                          // this node's
+  std::string data_directory;                                          // this node's data directory
   std::function<void(const wire::Batch& batch)> on_batch = {};         // for each batch, as it is copied
   std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // about every 64 MiB, and at the end
 };
@@ -55,9 +55,9 @@ absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
 // Removes the remains of a copy, imported or not. OK if there is none.
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 
-// PlaceCopy moves a copied log into the directory of the partition that imports it. Its segments get names there
-// that no catalog knows, like a compaction's output. One change in the journal then makes them the partition's log. A
-// crash before that leaves an empty partition, and files that the sweep removes.
+// PlaceCopy moves a copied log into the directory of the partition that imports it. The segments have temporary names
+// there, like a compaction's output, which no catalog lists. One change in the journal then makes them the partition's
+// log. A crash before that leaves an empty partition, and files that the sweep removes.
 //
 // Blocking; on the settler's thread.
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";

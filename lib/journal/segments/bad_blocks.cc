@@ -56,7 +56,7 @@ bool BadBlocks::IsLost(File* file, const std::string& path, uint64_t position, u
     std::string ignored;
     return ErrnoOf(file->ReadAt(at, bytes, &ignored)) == EIO;
   };
-  // The reads come last, because the disk may have recovered just before the write.
+  // Retry the reads after the probe write, because the disk may have recovered just before that write.
   if (suspect.has_value() && DiskWorks() && fails(suspect->position, suspect->length)) return fails(position, length);
   SetSuspect(path, {position, length, now});
   return false;
@@ -77,7 +77,7 @@ void BadBlocks::SetSuspect(const std::string& path, Suspect suspect) {
                                    [](const auto& a, const auto& b) { return a.second.since < b.second.since; }));
 }
 
-// Another read would prove nothing, because the page cache may serve it.
+// Probes the disk with a synced write. A read would prove nothing, because the page cache may serve it.
 bool BadBlocks::DiskWorks() const {
   const std::string path = JoinPath(options_.path, kProbeName);
   const absl::StatusOr<std::unique_ptr<File>> file = options_.files->Open(path, OpenMode::kOpenOrCreate);

@@ -1,7 +1,8 @@
 // File: journal/segments/bad_blocks.h
 //
-// Distinguishes a block that the device has lost from a transient read error. Consumers skip damage, and repairs and
-// truncations drop it, so EIO becomes damage only if the same bytes keep failing while the disk takes a synced write.
+// Distinguishes a block that the device has lost from a transient read error. A false verdict loses records, because
+// consumers skip damage, and repairs and truncations drop it. So EIO counts as damage only if the same bytes keep
+// failing while a synced write to the same disk succeeds.
 //
 // Thread-safe; blocking.
 #ifndef QUORATE_JOURNAL_SEGMENTS_BAD_BLOCKS_H_
@@ -24,7 +25,7 @@ class BadBlocks {
  public:
   static constexpr absl::Duration kLostAfter = absl::Seconds(30);
 
-  // `options` outlives it.
+  // `options` must outlive this object.
   explicit BadBlocks(const JournalOptions& options) : options_(options) {}
 
   // As File::ReadAt, but a lost block reads as zeros. After the first `needed` bytes, a failing block ends the result.
@@ -32,7 +33,8 @@ class BadBlocks {
                     std::string* out);
 
  private:
-  // A file's first failed read. It stands for the file's other failing blocks, so that each needn't wait kLostAfter.
+  // A file's first failed read. Its timer also counts for the file's other failing blocks, so that they don't each wait
+  // for kLostAfter.
   struct Suspect {
     uint64_t position = 0;
     uint64_t length = 0;

@@ -32,7 +32,8 @@ void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRa
   const std::optional<std::string> name = catalog_->With([&](Catalog& catalog) -> std::optional<std::string> {
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr || log->generation != generation) return std::nullopt;
-    // Ending a compaction from here would expose its new segments to the sweep. The next scrub clears the range.
+    // ClearDamage would cancel a running compaction, and the sweep could then delete its new segments. So leave the
+    // range for the next scrub.
     if (log->pass != 0 || !log->ClearDamage(range)) return std::nullopt;
     return PartitionDirectoryName(log->topic, key.partition);
   });
@@ -56,7 +57,7 @@ bool DamageTracker::IsDataDirectoryGone(const PartitionKey& key) {
   options_.log_sink->Write(
       LogLevel::kError, "journal",
       absl::StrCat("event=directory_gone path=", options_.path, " remedy=\"mount its disk, and restart the node\""));
-  save_(key);  // a write that fails takes the directory offline
+  save_(key);  // forces a write, whose failure takes the directory offline
   return true;
 }
 
@@ -103,7 +104,7 @@ void DamageTracker::CheckSegmentsExist(const PartitionKey& key) {
   for (size_t i = 0; i < log->segments.size(); ++i) {
     const LogSegment& segment = log->segments[i];
     if (std::binary_search(names->begin(), names->end(), OffsetFileName(segment.base, kLogSuffix))) continue;
-    // The output of a compaction has another name at first.
+    // A compaction's output may still have its temporary name, so try that name too.
     std::string path;
     if (!IsMissingFile(OpenSegmentFile(options_.files, directory, segment, kLogSuffix, &path).status())) continue;
     if (IsDataDirectoryGone(key)) return;

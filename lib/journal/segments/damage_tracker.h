@@ -21,17 +21,17 @@ namespace quorate::journal {
 
 class DamageTracker {
  public:
-  // `options` and `catalog` outlive it. `save` persists a partition's damaged ranges.
+  // `options` and `catalog` must outlive this object. `save` persists a partition's damaged ranges.
   DamageTracker(const JournalOptions& options, SharedCatalog* catalog, std::function<void(const PartitionKey&)> save)
       : options_(options), catalog_(catalog), save_(std::move(save)), bad_blocks_(options) {}
 
   // Both do nothing unless the partition still has `generation`: the finding may be about bytes that have left the log.
   void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
   void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
-  // Marks the offsets of the segments that are gone. Blocks for the disk.
+  // Marks the offsets of missing segment files as damaged. Blocks for the disk.
   void CheckSegmentsExist(const PartitionKey& key);
-  // Marks the offsets of all segments if the directory is another topic's. Returns false in that case, or if the owner
-  // can't be read. Blocks for the disk.
+  // Marks all segments as damaged if the directory belongs to another topic. Returns false in that case, or if the
+  // directory's topic id can't be read. Blocks for the disk.
   bool CheckOwner(const PartitionKey& key);
   [[nodiscard]] BadBlocks* bad_blocks() { return &bad_blocks_; }
 

@@ -20,12 +20,12 @@ constexpr uint64_t kQuietLoad = 4;
 constexpr absl::Duration kQuietTimeMax = absl::Seconds(5);
 constexpr absl::Duration kStreamBackoff = absl::Seconds(10);
 
-// With each group, a stream that catches up copies kCatchUpBytes and kCatchUpSpeed times its new bytes.
+// With each group, a stream that is catching up copies kCatchUpBytes plus kCatchUpSpeed times its new bytes.
 constexpr uint64_t kCatchUpBytes = 1u << 20;
 constexpr uint64_t kCatchUpSpeed = 4;
 constexpr uint64_t kRunCostMin = 4096;
 
-constexpr size_t kRollsPerGroupMax = 4;  // each costs syncs, for which all partitions wait
+constexpr size_t kRollsPerGroupMax = 4;  // each roll costs syncs, which delay all partitions
 constexpr uint64_t kUnindexedBytesMax = 4u << 20;
 constexpr uint64_t kWriteOutBytes = 1u << 20;
 
@@ -34,7 +34,8 @@ absl::Status Declined(absl::string_view why) { return MakeError(Reason::kOverloa
 // A sync mostly waits for the device, which can serve several with one flush of its cache.
 constexpr size_t kSyncThreads = 3;
 
-// Each thread takes the next file. So the caller never waits for a helper that hasn't begun.
+// Syncs files on several threads. Each thread, including the caller's, takes the next unsynced file, so the caller
+// never waits for a thread that hasn't started.
 class ParallelSync {
  public:
   explicit ParallelSync(std::vector<File*> files) : files_(std::move(files)) {}
@@ -83,7 +84,8 @@ void DirectWriter::Count(absl::Span<const Append> appends) {
     Load& load = loads_[append.key];
     load.bytes += append.summary->bytes;
     if (std::exchange(load.last_group, groups_) != groups_) ++load.groups;
-    // A sync of its own pays only for a large share of a group. Without flushes, the groups don't matter.
+    // A separate sync is worthwhile only if the partition averages direct_bytes per group. Without flushes, only the
+    // bytes per window matter.
     const bool is_busy = load.bytes / std::max(kBusyLoad, syncs ? load.groups : 0) >= options_.direct_bytes;
     if (is_busy && !Has(append.key)) Request(append.key, options_.clock->Now());
   }
@@ -108,7 +110,8 @@ void DirectWriter::Request(const PartitionKey& key, Instant now) {
 bool DirectWriter::CheckGrant(Stream* stream) {
   return catalog_->With([&](Catalog& catalog) {
     const PartitionLog* log = catalog.Find(stream->key);
-    // The settler begins a new segment after damage, and a repair needs the old one to stand still.
+    // A damaged partition can't be written directly: the settler must roll a new segment, and a repair needs the old
+    // segment to stop growing.
     if (log == nullptr || !log->damage.empty()) return false;
     if (!log->direct) return log->wants_direct;
     if (!log->settled_before) return false;
@@ -133,9 +136,9 @@ bool DirectWriter::StaysBusy(Stream* stream, Instant now) const {
   const Load load = found == loads_.end() ? Load() : found->second;
   if (options_.flush == FlushMode::kJournal && 2 * load.bytes < load.groups * options_.direct_bytes) return false;
   if (load.bytes / kQuietLoad >= options_.direct_bytes) stream->busy_at = now;
-  // The settler leaves a stream's runs alone, so a stream that doesn't copy them would hold the journal back.
+  // Stop an idle stream early if it hasn't caught up. The settler skips its runs, so they would pin journal space.
   if (stream->state != State::kDirect) return now - stream->busy_at <= kWindow;
-  // Writes and syncs succeed on a file that was removed.
+  // Check that the file still exists, because writes and syncs succeed even on a removed file.
   const std::string path =
       JoinPath(stream->directory, OffsetFileName(stream->writer->segments().back().base, kLogSuffix));
   if (!options_.files->Exists(path).value_or(true)) stream->has_failed = true;
@@ -151,7 +154,7 @@ absl::Status DirectWriter::Review() {
     if (stream.state == State::kStopped) continue;
     if (!CheckGrant(&stream) || !StaysBusy(&stream, now)) {
       if (absl::Status status = Stop(&stream); !status.ok()) return status;
-    } else if (stream.state == State::kRequested) {  // the settler's visit may have been void
+    } else if (stream.state == State::kRequested) {  // the settler hasn't granted the request; ask again
       catalog_->With([&stream = stream](Catalog& catalog) { catalog.direct_requests.insert(stream.key); });
       settler_->WakeNow();
     }
@@ -172,7 +175,7 @@ absl::Status DirectWriter::Write(absl::Span<Append> appends, absl::FunctionRef<a
     if (found->second.appends.empty()) in_group_.push_back(&found->second);
     found->second.appends.push_back(&append);
   }
-  // All files are on their way to the disk before the first sync waits.
+  // Start the write-out of every file before the first sync, so that the writes overlap.
   for (Stream* stream : in_group_) {
     if (status.ok()) status = WriteStream(stream, flush);
     stream->appends.clear();
@@ -188,17 +191,17 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
   if (!CheckGrant(stream)) return Stop(stream);
   if (stream->state == State::kRequested) return absl::OkStatus();
   const bool is_behind = stream->state == State::kCatchingUp;
-  if (is_behind) {  // all earlier batches must be runs
+  if (is_behind) {  // flush first, so that CopyRuns sees every earlier batch
     if (absl::Status status = flush(); !status.ok()) return status;
   }
   LogWriter& writer = *stream->writer;
   writer.SetLimits(settler_->LimitsOf(stream->key), absl::ToUnixMillis(options_.clock->WallNow()));
   if (absl::Status status = WriteBatches(stream); !status.ok()) return FallBack(stream, std::move(status));
   const bool has_extents = stream->appends.front()->extent.has_value();
-  // Recovery can verify neither the copied runs nor a name.
+  // Sync now: recovery can't check that copied batches or a new segment's directory entry survived.
   const bool syncs_now = (is_behind && has_extents) || writer.segments().size() > stream->named_segments;
   if (syncs_now) {
-    // A reader that finds no index doesn't look for it again.
+    // Create the indexes now, even if empty: a reader that finds no index doesn't check for it again.
     if (absl::Status status = writer.MakeIndexes(); !status.ok()) return FallBack(stream, std::move(status));
     if (absl::Status status = writer.SyncFiles(); !status.ok()) return status;
     const absl::Status named = options_.files->SyncDirectory(stream->directory);
@@ -273,7 +276,8 @@ absl::Status DirectWriter::AddBatches(Stream* stream, Append* append) {
   return absl::OkStatus();
 }
 
-// Unless a sync follows at once, the last part stays in memory, because the next write continues its last page.
+// Starts writing the new bytes to the disk. Unless a sync follows at once, the last partial chunk is left out, because
+// the next write continues its last page.
 absl::Status DirectWriter::StartWriteOut(Stream* stream) const {
   const bool is_all = options_.flush == FlushMode::kJournal && stream->state == State::kDirect;
   const uint64_t bytes = stream->writer->segments().back().bytes;
@@ -342,7 +346,7 @@ absl::Status DirectWriter::Stop(Stream* stream) {
   if (std::exchange(stream->needs_sync, false)) {
     if (absl::Status status = writer->SyncFiles(); !status.ok()) return status;
   }
-  // Only index entries are left, and an index is a hint.
+  // Only index entries are still unwritten. An index is only a hint, so an error is harmless.
   if (state == State::kDirect && !stream->has_failed) writer->Finish().IgnoreError();
   return absl::OkStatus();
 }

@@ -1,7 +1,8 @@
 // File: journal/segments/direct_writer.h
 //
-// Writes the batches of busy partitions straight to their segments, so that the journal needs only an extent for them.
-// A busy partition has a *stream*, which is requested, catches up, writes directly, and stops. The rules:
+// Writes the batches of busy partitions straight to their segments. The journal then needs only an *extent*, a small
+// frame that says where the batches are. A busy partition has a *stream*, which goes through four states: requested,
+// catching up, writing directly, and stopped. The rules:
 //
 // 1. A partition's active segment has one writer. The settler grants it (PartitionLog::direct) after it has prepared
 //    and synced the directory, and gets it back only when all of the stream's extents have taken effect.
@@ -42,7 +43,7 @@ namespace quorate::journal {
 
 class DirectWriter {
  public:
-  // The load of the partitions is judged once in this time.
+  // The load of each partition is evaluated once per window.
   static constexpr absl::Duration kWindow = absl::Milliseconds(200);
 
   struct Append {
@@ -52,9 +53,9 @@ class DirectWriter {
     std::optional<Extent> extent = std::nullopt;  // the result; none: the batches go to the journal
   };
 
-  // The arguments outlive it.
+  // The arguments must outlive this object.
   DirectWriter(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader);
-  void Attach(Settler* settler) { settler_ = settler; }                // before the first call
+  void Attach(Settler* settler) { settler_ = settler; }                // call before the first write
   void SetQuorateVersion(int16_t level) { quorate_version_ = level; }  // from any thread
 
   [[nodiscard]] bool is_enabled() const {  // from any thread
@@ -63,8 +64,8 @@ class DirectWriter {
   [[nodiscard]] bool has_streams() const { return !streams_.empty(); }
   [[nodiscard]] bool Has(const PartitionKey& key) const { return streams_.contains(key); }
 
-  // Takes all appends of a group. `flush` makes the earlier groups take effect. Here and below, an error takes the
-  // directory offline.
+  // Takes all appends of a group. `flush` makes the earlier groups take effect. An error from this method, or from
+  // those below, takes the directory offline.
   absl::Status Write(absl::Span<Append> appends, absl::FunctionRef<absl::Status()> flush);
   // Makes the batches of all extents durable.
   absl::Status Sync();
@@ -86,15 +87,15 @@ class DirectWriter {
     Instant busy_at;
     std::string directory;
     std::unique_ptr<LogWriter> writer;  // while it catches up or writes directly
-    size_t copied_runs = 0;             // until the first extent
-    size_t named_segments = 0;          // of the writer's: their names are durable
-    Offset end;                         // of the last extent
-    uint64_t written_out = 0;           // of the active segment: write-out has been started up to here
-    uint64_t unindexed_bytes = 0;       // their index entries are only in memory
+    size_t copied_runs = 0;             // runs copied to the segment; reset by the first extent
+    size_t named_segments = 0;          // how many of the writer's segments have a durable directory entry
+    Offset end;                         // end offset of the last extent
+    uint64_t written_out = 0;           // write-out of the active segment has been started up to this position
+    uint64_t unindexed_bytes = 0;       // bytes of batches whose index entries are only in memory
     bool needs_sync = false;            // the batches of an extent aren't durable
     bool has_failed = false;            // the segments may have bytes that no extent covers
-    size_t pending_extents = 0;         // they haven't taken effect
-    std::vector<Append*> appends;       // of the current group
+    size_t pending_extents = 0;         // extents that haven't taken effect in the catalog yet
+    std::vector<Append*> appends;       // this partition's appends in the current group
   };
   // A partition's appends in the current window.
   struct Load {
@@ -110,9 +111,10 @@ class DirectWriter {
   [[nodiscard]] bool StaysBusy(Stream* stream, Instant now) const;
 
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
-  // These three never sync the batches of earlier extents, so the journal can step in after their errors.
+  // These three never sync the batches of earlier extents, so after an error the new batches can still go to the
+  // journal.
   absl::Status WriteBatches(Stream* stream);
-  absl::StatusOr<bool> CopyRuns(Stream* stream);  // true: none is left
+  absl::StatusOr<bool> CopyRuns(Stream* stream);  // true: all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);
   absl::Status StartWriteOut(Stream* stream) const;
   absl::Status FallBack(Stream* stream, absl::Status error);

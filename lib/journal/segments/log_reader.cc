@@ -47,7 +47,7 @@ void OpenFiles::Add(const Name& name, std::shared_ptr<OpenSegmentFiles> log) {
 }
 
 void OpenFiles::CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t generation)> unwanted) {
-  std::list<Entry> closed;  // without the lock: closing a deleted file frees its blocks, which may take long
+  std::list<Entry> closed;  // destroyed after unlocking: closing a deleted file frees its blocks, which is slow
   const MutexLock lock(mutex_);
   for (auto next = order_.begin(); next != order_.end();) {
     const auto entry = next++;
@@ -64,7 +64,7 @@ constexpr size_t kResumePointsMax = 1024;  // per segment
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // read into memory at once, unless one batch is larger
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
-constexpr uint64_t kNearPartsOfTail = 8;  // a reader is far behind if it lacks more than the tail's size over this
+constexpr uint64_t kNearPartsOfTail = 8;  // a reader is far behind if it lags by more than tail_bytes divided by this
 
 bool MayPass(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
 
@@ -250,7 +250,8 @@ LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& sou
     const absl::string_view all = **bytes;
     size_t taken = 0;
     for (absl::string_view rest = all.substr(0, CountedBytes(run, all)); const auto batch = wire::TakeBatch(&rest);) {
-      // The frame's checksum vouches for the base offsets, but not for a batch's own count.
+      // Take the batch's end from the next base offset, which the frame's checksum covers. The batch's own offset count
+      // may be corrupt.
       const OffsetRange offsets{Offset(batch->header.base_offset),
                                 rest.empty() ? run.last + 1 : Offset(wire::ReadBatchHeader(rest.data()).base_offset)};
       if (offsets.end <= from) continue;
@@ -287,7 +288,7 @@ absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> LogReader::OpenSegment(const P
   std::string index_path;
   absl::StatusOr<std::unique_ptr<File>> index =
       OpenSegmentFile(files_, source.directory, source.bounds.segment, kIndexSuffix, &index_path);
-  // The name may belong to another file since the catalog was read.
+  // If the partition has changed since the catalog was read, the name may now belong to another file.
   if (!StillThere(key, source)) return std::shared_ptr<OpenSegmentFiles>();
   if (!file.ok()) return file.status();
   if (IsOutOfDescriptors(index.status())) return index.status();
@@ -314,7 +315,7 @@ LogReader::Pieces LogReader::ReadSegment(size_t lane, const PartitionKey& key, c
     if (*opened == nullptr) return std::nullopt;
     log = *std::move(opened);
     open_.Add({key, base, lane}, log);
-    // Another thread may have closed the obsolete files just before.
+    // If the file became obsolete just before Add, another thread's CloseObsoleteFiles has missed it.
     if (!StillThere(key, source)) CloseObsoleteFiles();
   }
   return ReadPart(key, source, log.get(), from, max_bytes);
@@ -355,7 +356,7 @@ LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& sou
   if (slice.memory.empty()) return std::vector<BufferSlice>();
   if (log->resume_at.size() >= kResumePointsMax) log->resume_at.clear();
   log->resume_at[next] = position + slice.memory.size();
-  // Several readers of the same batches share the page cache, instead of holding a copy each.
+  // Serve a repeated read as a file range, so that its readers share the page cache instead of holding a copy each.
   const bool is_repeated = from >= log->served.begin && next <= log->served.end;
   if (is_repeated && log->file->descriptor() >= 0) {
     slice = BufferSlice{log->file, {}, log->file.get(), position, slice.memory.size()};

@@ -6,7 +6,7 @@
 // Reads are divided among lanes, each with a thread of its own. One lane has the reads near the end of a log, for which
 // followers, tailing consumers and opening partitions wait. Readers that are far behind share the others.
 //
-// Blocking, except LaneOf. Read belongs to its lane's thread; the others may be called from any.
+// Blocking, except LaneOf. Read must run on its lane's thread; the other methods may be called from any thread.
 #ifndef QUORATE_JOURNAL_SEGMENTS_LOG_READER_H_
 #define QUORATE_JOURNAL_SEGMENTS_LOG_READER_H_
 
@@ -48,10 +48,10 @@ inline constexpr size_t kFarLanes = 3;  // numbered from 1
 struct OpenSegmentFiles {
   std::string path;
   std::shared_ptr<File> file;
-  uint64_t generation = 0;               // of the partition, when this was opened
+  uint64_t generation = 0;               // the partition's generation when the files were opened
   std::unique_ptr<File> index;           // null: there was none
-  std::map<Offset, uint64_t> resume_at;  // positions at which reads have ended, by the next offset
-  OffsetRange served = {};               // the latest offsets that were read without a break
+  std::map<Offset, uint64_t> resume_at;  // file positions at which reads ended, by the next offset to read
+  OffsetRange served = {};               // the latest contiguous range of offsets that was read
 };
 
 class OpenFiles {
@@ -61,7 +61,7 @@ class OpenFiles {
   // A log and its index are two files.
   explicit OpenFiles(size_t files_max) : logs_max_(std::max<size_t>(files_max / 2, 1)) {}
 
-  // Null if it isn't open, or is another generation's.
+  // Null if the segment isn't open, or was opened in another generation of the partition.
   std::shared_ptr<OpenSegmentFiles> Find(const Name& name, uint64_t generation);
   void Add(const Name& name, std::shared_ptr<OpenSegmentFiles> log);
   void CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t generation)> unwanted);
@@ -71,13 +71,13 @@ class OpenFiles {
 
   const size_t logs_max_;
   Mutex mutex_;
-  std::list<Entry> order_ QUORATE_GUARDED_BY(mutex_);  // the latest first
+  std::list<Entry> order_ QUORATE_GUARDED_BY(mutex_);  // most recently used first
   std::map<Name, std::list<Entry>::iterator> entries_ QUORATE_GUARDED_BY(mutex_);
 };
 
 class LogReader {
  public:
-  // `segments`, `catalog` and `damage` outlive it.
+  // `segments`, `catalog` and `damage` must outlive this object.
   LogReader(const JournalOptions& options, JournalSegments* segments, const SharedCatalog* catalog,
             DamageTracker* damage);
 
@@ -91,8 +91,8 @@ class LogReader {
   [[nodiscard]] Offset SeekTime(const PartitionKey& key, Offset from, int64_t timestamp) const;
   // The truncation that leaves nothing at or above `offset`.
   absl::StatusOr<Change> FindTruncation(const PartitionKey& key, Offset offset) const;
-  // Reads a run's batches for settling. Only their headers are checked, since later reads check the rest. kCorruption:
-  // they are lost, and `*raw` has their remains.
+  // Reads a run's batches for settling. Only their headers are checked, since later reads check the rest. On
+  // kCorruption the batches are lost, and `*raw` holds the damaged bytes.
   absl::StatusOr<std::string> ReadToSettle(const Run& run, std::string* raw) const;
   absl::StatusOr<std::string> ReadSnapshot(const PartitionKey& key, const std::string& topic,
                                            const ProducerSnapshot& snapshot) const;
@@ -111,7 +111,7 @@ class LogReader {
     SegmentBounds bounds;
     Offset log_end;
     Offset readable_end;    // where known damage begins
-    std::string directory;  // of the partition
+    std::string directory;  // the partition's directory
     uint64_t generation = 0;
   };
   [[nodiscard]] absl::StatusOr<Source> FindSource(const PartitionKey& key, Offset from, size_t max_bytes) const;
@@ -126,8 +126,8 @@ class LogReader {
   Pieces ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
   Pieces ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
                   size_t max_bytes) const;
-  // All bytes of a run, which are the end of `*frame`, and their location. nullopt: it has settled, and its journal
-  // segment was recycled.
+  // Reads the run's frame into `*frame`, and returns the batches in it. `*path` and `*position` get their location.
+  // nullopt: the run has settled, and its journal segment was recycled.
   absl::StatusOr<std::optional<absl::string_view>> ReadRun(const Run& run, std::string* frame, std::string* path,
                                                            uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
@@ -135,7 +135,7 @@ class LogReader {
   // freed.
   absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
                                                              Offset offset) const;
-  // Null: the partition has other segments by now.
+  // Null: the partition's segments have changed since `source` was looked up.
   absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> OpenSegment(const PartitionKey& key, const Source& source) const;
   // The first offset that lies after the segment and isn't below `from`.
   [[nodiscard]] Offset AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const;

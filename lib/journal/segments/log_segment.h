@@ -21,16 +21,17 @@ namespace quorate::journal {
 struct LogSegment {
   Offset base;
   uint64_t bytes = 0;
-  int64_t first_timestamp = -1;             // of its first batch
-  int64_t max_timestamp = -1;               // of all batches; without timestamps: when the last one was written
-  Offset max_timestamp_offset = kNoOffset;  // the last offset of the batch that has it; kNoOffset: no timestamps
-  // The compaction that wrote it: it may be called BASE.log.PASS.cleaned until it is renamed. 0: it has its final name.
+  int64_t first_timestamp = -1;             // max timestamp of the first batch
+  int64_t max_timestamp = -1;               // the largest timestamp; if no batch has any, the time of the last write
+  Offset max_timestamp_offset = kNoOffset;  // last offset of the batch with max_timestamp; kNoOffset: no timestamps
+  // The number of the compaction that wrote the segment, whose file may still be named BASE.log.PASS.cleaned. 0: the
+  // file has its final name.
   uint64_t pass = 0;
 
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry, if this incarnation knows
-  // How many catalogs had been written when the segment was closed. Two catalogs later, both catalogs on disk know all
-  // of it. UINT64_MAX: it is still active.
+  // How many catalogs had been written when the segment was closed. Two catalogs later, both catalogs on disk list the
+  // complete segment. UINT64_MAX: the segment is still active.
   uint64_t complete_at = UINT64_MAX;
 };
 
@@ -65,7 +66,7 @@ size_t IndexBytesWithin(absl::string_view index, absl::string_view suffix, const
 // The last entry at or below `offset`; nullopt if there is none.
 std::optional<IndexEntry> LookUp(File* index, Offset base, Offset offset);
 
-// The records before the batch that ends at this offset are older than `timestamp`, and none in it is newer.
+// `relative_offset` is the last offset of a batch whose newest record has `timestamp`. All earlier batches are older.
 struct TimeIndexEntry {
   int64_t timestamp = -1;
   int32_t relative_offset = 0;

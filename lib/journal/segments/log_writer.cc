@@ -16,7 +16,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kWriteBytes = 1u << 20;
-constexpr size_t kWrittenFilesMax = 16;  // open at a roll
+constexpr size_t kWrittenFilesMax = 16;  // a roll syncs and closes the written files once this many are open
 
 }  // namespace
 
@@ -88,7 +88,7 @@ absl::Status LogWriter::Add(const wire::Batch& batch) {
   LogSegment& segment = log_.back();
   QUORATE_INVARIANT(header.base_offset >= segment.base.value(), "batch=", header.base_offset,
                     " file=", segment.base.value());
-  QUORATE_INVARIANT(segment.bytes <= INT32_MAX, "bytes=", segment.bytes);  // positions in its index
+  QUORATE_INVARIANT(segment.bytes <= INT32_MAX, "bytes=", segment.bytes);  // the index stores 32-bit positions
   if (segment.unindexed > options_.limits.index_interval_bytes) AddIndexEntry(header);
   if (segment.bytes == 0) segment.first_timestamp = header.max_timestamp;
   const bool has_times = segment.max_timestamp_offset != kNoOffset;
@@ -112,7 +112,7 @@ absl::Status LogWriter::Add(const wire::Batch& batch) {
 
 void LogWriter::AddIndexEntry(const wire::BatchHeader& header) {
   LogSegment& segment = log_.back();
-  if (segment.bytes == 0) return;  // a search for the first batch begins there anyway
+  if (segment.bytes == 0) return;  // the first batch needs no entry: a search starts at position 0 by default
   const auto relative = static_cast<int32_t>(header.last_offset() - segment.base.value());
   AppendIndexEntry(IndexEntry{relative, static_cast<int32_t>(segment.bytes)}, &index_);
   AddTimeEntry();
@@ -136,7 +136,7 @@ absl::Status LogWriter::BeginSegment(Offset base) {
     if (absl::Status status = FlushLog(); !status.ok()) return status;
     if (absl::Status status = FlushIndexes(); !status.ok()) return status;
   }
-  // With a short segment.ms each batch may roll a segment.
+  // Limit the open files, because with a short segment.ms each batch may roll a segment.
   if (written_.size() >= kWrittenFilesMax) {
     if (absl::Status status = SyncFiles(); !status.ok()) return status;
     file_ = nullptr;
@@ -184,7 +184,8 @@ absl::Status LogWriter::FlushLog() {
     QUORATE_INVARIANT(buffered_ <= end, "buffered=", buffered_, " end=", end);
     const uint64_t from = end - buffered_;
     if (absl::Status status = file_->WriteAt(from, parts_); !status.ok()) return status;
-    // Wait for the previous part, so that at most two are in flight: the journal's flushes share the disk with them.
+    // Wait for the previous chunk's write-out, so that at most two chunks compete with the journal's flushes for the
+    // disk.
     if (options_.starts_write_out && from > written_out_) {
       if (absl::Status status = file_->StartWriteOut(written_out_, from - written_out_); !status.ok()) return status;
     }
@@ -195,7 +196,7 @@ absl::Status LogWriter::FlushLog() {
   }
   parts_.clear();
   buffered_ = 0;
-  // The last buffer may have batches that aren't added yet.
+  // Keep the last buffer, because it may have batches that aren't added yet.
   while (buffers_.size() > 1) buffers_.pop_front();
   return absl::OkStatus();
 }
@@ -215,8 +216,8 @@ absl::Status LogWriter::FlushIndexes() {
   return FlushIndex(kTimeIndexSuffix, kTimeIndexEntryBytes, &time_index_);
 }
 
-// An incarnation that crashed may have left entries beyond the segment's valid end. They are dropped from the end,
-// because a new entry must come after all others. In both indexes an entry's last field is its place in the segment.
+// A crash may have left entries beyond the segment's valid end. They are dropped first, to keep the index sorted. In
+// both indexes, an entry's last field (a position or a relative offset) shows where in the segment it points.
 absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries) {
   if (entries->empty()) return absl::OkStatus();
   QUORATE_INVARIANT(entries->size() % entry_bytes == 0, "bytes=", entries->size(), " entry=", entry_bytes);

@@ -25,12 +25,12 @@ class LogWriter {
  public:
   struct Options {
     FileSystem* files = nullptr;
-    std::string directory;  // of the partition; exists
+    std::string directory;  // the partition's directory; must exist
     SegmentLimits limits;
     int64_t now_ms = 0;            // for batches without timestamps
     bool roll = false;             // the first batch rolls a new segment
-    uint64_t pass = 0;             // of a compaction, whose segments get temporary names
-    bool starts_write_out = true;  // false: the caller does
+    uint64_t pass = 0;             // if not 0, the compaction's number; segments then get temporary names
+    bool starts_write_out = true;  // false: the caller starts the write-out itself
   };
   // `log`: the partition's segments; the last one is continued.
   LogWriter(Options options, std::vector<LogSegment> log);
@@ -65,14 +65,14 @@ class LogWriter {
 
   [[nodiscard]] File* active_file() const { return file_; }  // null before the first batch
   [[nodiscard]] const std::vector<LogSegment>& segments() const { return log_; }
-  [[nodiscard]] bool rolls() const { return roll_; }  // the next batch rolls a new segment
+  [[nodiscard]] bool rolls() const { return roll_; }  // whether the next batch rolls a new segment
   // The last segment was missing or too short to be continued, so a new one was rolled.
   [[nodiscard]] bool lost_last_segment() const { return lost_last_segment_; }
   [[nodiscard]] size_t files_written() const { return written_.size(); }
 
  private:
   [[nodiscard]] bool MustRoll(const wire::Batch& batch) const;
-  absl::Status ContinueSegment();  // or sets roll_
+  absl::Status ContinueSegment();  // opens the last segment; sets roll_ if it is missing or too short
   absl::Status FlushIndexes();
   absl::Status FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries);
   void AddIndexEntry(const wire::BatchHeader& header);
@@ -93,7 +93,7 @@ class LogWriter {
   uint64_t written_out_ = 0;  // write-out has been started up to here
   std::string index_;         // entries not yet written
   std::string time_index_;
-  int64_t timed_ = -1;  // the newest timestamp in the time index, as far as this visit knows
+  int64_t timed_ = -1;  // the newest timestamp that this writer has put into the time index
 };
 
 }  // namespace quorate::journal

@@ -21,11 +21,12 @@ constexpr absl::string_view kTopicIdKey = "topic_id: ";
 // Whether the file `name` belongs to the partition according to its catalog entry.
 bool IsNamed(const PartitionLog& log, const std::string& name) {
   if (name == kPartitionMetadataName) return true;
-  if (log.pass != 0 && absl::EndsWith(name, absl::StrCat(".", log.pass, ".cleaned"))) return true;  // being written
+  // A running compaction or repair is still writing this file.
+  if (log.pass != 0 && absl::EndsWith(name, absl::StrCat(".", log.pass, ".cleaned"))) return true;
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
     const std::optional<Offset> base = ParseOffsetFileName(name, suffix);
     if (!base.has_value()) continue;
-    // The DirectWriter may roll a segment at any time.
+    // The DirectWriter may roll a segment at any time, so keep segments that the catalog doesn't list yet.
     if (log.direct && (log.segments.empty() || *base > log.segments.back().base)) return true;
     return std::any_of(log.segments.begin(), log.segments.end(),
                        [&](const LogSegment& segment) { return segment.base == *base; });
@@ -86,8 +87,8 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
   return WriteMetadata(directory, key.topic).status();
 }
 
-// This journal didn't write the directory there, and it may be the last copy of any partition. So its name has the id
-// in a form that SweepStrays ignores, and only the operator deletes it.
+// This journal didn't create the directory, and it may be the last copy of some partition. So the new name has the id
+// in a form that SweepStrays ignores, and only the operator deletes the directory.
 absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
   constexpr size_t kNameBytesMax = 255;
   for (int copy = 0;; ++copy) {
@@ -263,14 +264,14 @@ absl::Status PartitionDirectories::SweepStrays(const Journal::StrayVisitor& is_d
 absl::Status PartitionDirectories::Remove(const Removal& removal) const {
   const std::string directory = PathOf(removal.key, removal.topic);
   const std::string doomed = JoinPath(path_, RemovedDirectoryName(removal.topic, removal.key));
-  // A crash may have left a half-emptied directory under that name.
+  // A crash may have left a half-emptied directory under the `doomed` name.
   if (absl::Status status = RemoveWhole(doomed); !status.ok()) return status;
   const absl::StatusOr<bool> exists = files_->Exists(directory);
   if (!exists.ok()) return exists.status();
   if (!*exists) return absl::OkStatus();
   const absl::StatusOr<Uuid> owner = TopicOf(directory);
   if (!owner.ok()) return owner.status();
-  // A recreated topic may have the name by now.
+  // Leave the directory alone if it now belongs to a recreated topic of the same name.
   if (*owner != removal.key.topic && !owner->is_zero()) return absl::OkStatus();
   if (absl::Status status = files_->Rename(directory, doomed); !status.ok()) return status;
   return RemoveWhole(doomed);

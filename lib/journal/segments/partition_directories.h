@@ -22,12 +22,12 @@ namespace quorate::journal {
 
 class PartitionDirectories {
  public:
-  // `files` outlives it.
+  // `files` must outlive this object.
   PartitionDirectories(FileSystem* files, std::string path) : files_(files), path_(std::move(path)) {}
 
   [[nodiscard]] std::string PathOf(const PartitionKey& key, absl::string_view topic) const;
-  // The id of another topic whose directory has taken this partition's place, or zero. Metadata that can't be parsed,
-  // or differs in one character, is corrupt and names no other topic.
+  // If another topic's directory has taken this partition's place, returns that topic's id; otherwise zero. An id that
+  // can't be parsed, or differs in only one character, counts as corrupt rather than as another topic's.
   [[nodiscard]] absl::StatusOr<Uuid> ForeignTopic(const PartitionKey& key, absl::string_view topic) const;
   // Ensures that the partition's directory exists. Another topic's directory is set aside, never merged. If the catalog
   // knows of segments in it (`has_files`), ForeignTopic decides whose it is.

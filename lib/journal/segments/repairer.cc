@@ -22,7 +22,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kRepairStepBytes = 1u << 20;
-constexpr size_t kRepairCallsMax = 16;  // each holds a fetch response in memory
+constexpr size_t kRepairCallsMax = 16;  // limits memory: each queued call holds a fetch response
 constexpr absl::Duration kContinuationWait = absl::Seconds(2);
 constexpr absl::Duration kCatalogsWait = absl::Seconds(30);
 constexpr absl::Duration kCatalogsCheck = absl::Milliseconds(20);
@@ -78,7 +78,7 @@ class Repairer::Rewrite {
       if (!item_->batch.has_value()) {
         KeepDamage({std::max({item_->offsets.begin, wanted.begin, bounds_.log_start}),
                     std::min(item_->offsets.end, wanted.end)});
-        if (item_->offsets.end > wanted.end) return true;  // the rest of it may lie behind the repaired range
+        if (item_->offsets.end > wanted.end) return true;  // keep item_: it may extend past the repaired range
         continue;
       }
       const wire::Batch& batch = *item_->batch;
@@ -90,7 +90,7 @@ class Repairer::Rewrite {
     return false;
   }
 
-  // `batches` stand for the offsets up to `end`, which lies in this segment.
+  // Adds `batches`, which replace the damaged offsets up to `end`. `end` lies in this segment.
   absl::Status Patch(Offset end, const std::vector<BufferSlice>& batches) {
     for (const BufferSlice& slice : batches) {
       for (absl::string_view rest = slice.memory; const auto batch = wire::TakeBatch(&rest);) {
@@ -122,7 +122,7 @@ class Repairer::Rewrite {
     change.segment_bytes = static_cast<uint64_t>(repaired_.end - repaired_.begin);
     change.segment = writer_.segments().front();
     change.segment.pass = options_.pass;
-    // Retention must wait for the records that are still missing, too.
+    // If damage remains, keep the old max timestamp, so that retention doesn't expire the missing records early.
     const LogSegment& old = bounds_.segment;
     if (!left_damaged_.empty() && old.max_timestamp_offset != kNoOffset &&
         (change.segment.max_timestamp_offset == kNoOffset || old.max_timestamp > change.segment.max_timestamp)) {
@@ -172,7 +172,7 @@ class Repairer::Rewrite {
   std::optional<SegmentScanner::Item> item_;  // scanned, and not yet copied
   OffsetRange repaired_;
   Offset written_end_;
-  std::optional<Offset> placeholder_;  // is due before the next batch
+  std::optional<Offset> placeholder_;  // offset of the placeholder to write before the next batch
   std::vector<OffsetRange> left_damaged_;
 };
 
@@ -218,7 +218,8 @@ void Repairer::Step() {
     return Finish(broken);
   }
   if (!wait.ok()) return Finish(wait.status());
-  if (phase_ != Phase::kCommitting) Schedule(std::max(*wait, options_.clock->Now() - begun));  // half of a core at most
+  // Wait at least as long as the step took, to use at most half a core.
+  if (phase_ != Phase::kCommitting) Schedule(std::max(*wait, options_.clock->Now() - begun));
 }
 
 absl::Status Repairer::Begin(const Call& call) {
@@ -248,7 +249,8 @@ absl::Status Repairer::Begin(const Call& call) {
   if (is_in_journal) parts_.settler->SettleSoon();
   if (!status.ok()) return status;
 
-  // Recovery must never find the batches of a replaced segment as runs in the journal.
+  // The swap must wait until both catalogs on disk list the old segment. Otherwise recovery could find its batches as
+  // runs in the journal.
   const uint64_t catalogs = parts_.settler->catalogs_written();
   catalogs_needed_ = (is_last ? catalogs : std::min(catalogs, bounds.segment.complete_at)) + 2;
 
@@ -274,7 +276,7 @@ absl::Status Repairer::Begin(const Call& call) {
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
-  phase_ = Phase::kPatch;  // the caller completes the call
+  phase_ = Phase::kPatch;  // keeps Finish from completing the call, which Step does
   Finish(status);
   return status;
 }
@@ -346,7 +348,7 @@ absl::Status Repairer::Commit() {
   return absl::OkStatus();
 }
 
-// A truncation cancels the repair, and so does the deletion of a segment or of damage at the start.
+// False if the repair was cancelled: by a truncation, or because the log start offset passed a segment or damage.
 bool Repairer::IsCurrent() const {
   return parts_.catalog->With([this](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(key_);
@@ -359,7 +361,7 @@ bool Repairer::IsCurrent() const {
 
 void Repairer::Finish(const absl::Status& status) {
   const Offset end = rewrite_->repaired().end;
-  // After a failed write the journal may name the new segment anyway.
+  // Keep the new segment once the change is submitted: even after a failed write, the journal may refer to it.
   if (phase_ != Phase::kCommitting) rewrite_->Discard();
   rewrite_ = nullptr;
   parts_.catalog->With([this](Catalog& catalog) {

@@ -72,13 +72,13 @@ class Repairer {
   // The executor's thread only.
   std::deque<Call> calls_;
   Executor::TimerId timer_ = Executor::kNoTimer;
-  std::unique_ptr<Rewrite> rewrite_;  // null: no segment is being written, and the rest has no meaning
+  std::unique_ptr<Rewrite> rewrite_;  // null: no repair is running, and the fields below are unused
   Phase phase_ = Phase::kBefore;
   PartitionKey key_;
-  uint64_t number_ = 0;           // of the pass
-  uint64_t catalogs_needed_ = 0;  // at this count, both catalogs on disk know the old segment
+  uint64_t number_ = 0;           // this repair's PartitionLog::pass
+  uint64_t catalogs_needed_ = 0;  // once this many catalogs are written, both on disk list the old segment
   Instant continue_by_;
-  Journal::OffsetDone last_done_;  // of the call that completed the range
+  Journal::OffsetDone last_done_;  // callback of the call that completed the range
 };
 
 }  // namespace quorate::journal

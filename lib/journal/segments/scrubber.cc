@@ -120,7 +120,7 @@ void Scrubber::Step() {
   const Instant now = options_.clock->Now();
   const absl::Duration paid =
       absl::Seconds(static_cast<double>(cost_) / static_cast<double>(options_.scrub_bytes_per_second));
-  next_step_ = now + std::max(paid, now - begun);  // half of the thread at most
+  next_step_ = now + std::max(paid, now - begun);  // uses at most half of the thread's time
   if (pass_is_over) {
     next_step_ = next_step_ + std::clamp(kRestPerPassTime * (next_step_ - pass_begun_), kRestMin, kRestMax);
     pass_begun_ = next_step_;
@@ -145,7 +145,7 @@ bool Scrubber::NextPartition() {
   cost_ += kPartitionCost;
   const bool is_ours = parts_.damage->CheckOwner(*key_);
   parts_.damage->CheckSegmentsExist(*key_);
-  if (!is_ours) key_.reset();  // another topic's batches would pass for intact
+  if (!is_ours) key_.reset();  // skip it: another topic's batches would look intact
   return true;
 }
 
@@ -155,7 +155,8 @@ void Scrubber::NextSegment() {
     PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr) return std::nullopt;
     if (log->segments.empty() || verified_to_ >= std::min(partition_end_, log->SegmentEnd(log->segments.size() - 1))) {
-      // A catalog may describe damage without naming offsets. By now the pass has marked any that are still bad.
+      // A catalog may describe damage without naming offsets. The scan has now marked all offsets that are still bad,
+      // so if there are none, drop the description.
       if (log->damaged.empty() && log->runs.empty()) log->damage.clear();
       return std::nullopt;
     }
@@ -220,7 +221,7 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       intact.end = verified_to_;
       if (!is_over && segment.audit != nullptr) segment.audit->Add((*next)->position, (*next)->batch->header);
     } else {
-      segment.audit = nullptr;  // the stored index helps to find the batches after the damage
+      segment.audit = nullptr;  // don't rebuild: the stored index helps to find the batches after the damage
       intact.end = std::min(intact.end, (*next)->offsets.begin);
       parts_.damage->Mark(*key_, segment.generation, (*next)->offsets,
                           CorruptionError(segment.path, (*next)->position, (*next)->problem).message());
@@ -237,7 +238,7 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
 
 void Scrubber::RebuildIndexes() {
   const LogSegment& scanned = segment_->scanner->bounds().segment;
-  // The settler adds entries for batches that the audit hasn't seen.
+  // Rebuild only if the segment is unchanged. Otherwise the entries for batches added since the audit would be lost.
   const bool is_unchanged = parts_.catalog->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr || log->generation != segment_->generation) return false;

@@ -45,7 +45,7 @@ class IndexAudit {
  private:
   struct Index {
     std::string stored;
-    size_t confirmed = 0;  // bytes of `stored`
+    size_t confirmed = 0;  // length of the prefix of `stored` that matches the batches
     std::string rebuilt = {};
     void Confirm(const std::string& entry);
   };
@@ -56,7 +56,7 @@ class IndexAudit {
   Index time_index_;
   uint64_t indexed_position_ = 0;
   int64_t max_timestamp_ = -1;
-  std::string pending_time_entry_;  // for max_timestamp_, until the next entry of the offset index
+  std::string pending_time_entry_;  // entry for max_timestamp_; added with the next offset index entry
 };
 
 class Scrubber {
@@ -82,7 +82,7 @@ class Scrubber {
     std::unique_ptr<File> log;
     std::unique_ptr<File> index;
     std::unique_ptr<SegmentScanner> scanner;
-    std::unique_ptr<IndexAudit> audit;  // null: not all batches are seen
+    std::unique_ptr<IndexAudit> audit;  // null: the scan skips some batches, so the indexes can't be checked
   };
 
   void Schedule();
@@ -103,9 +103,9 @@ class Scrubber {
   std::optional<PartitionKey> cursor_;  // the last partition of the regular pass
   std::optional<PartitionKey> key_;     // the partition being verified
   Offset verified_to_;
-  Offset partition_end_;  // when the partition's turn came; later batches wait for the next pass
+  Offset partition_end_;  // log end when its scan began; later batches wait for the next pass
   std::optional<Segment> segment_;
-  uint64_t cost_ = 0;  // of this step, in bytes
+  uint64_t cost_ = 0;  // work done in this step, in bytes
   Instant pass_begun_;
   Instant next_step_;
 };

@@ -13,9 +13,9 @@ namespace {
 constexpr uint64_t kHeaderReadBytes = 4096;
 constexpr uint64_t kSearchBytes = 256u << 10;
 constexpr size_t kBatchMagicAt = 16;
-// A greater length is trusted only if a header follows, because a damaged one could allocate a whole segment of memory.
+// A longer batch is read only if another header follows it, so that a corrupt length can't allocate a whole segment.
 constexpr uint64_t kBelievedBatchBytes = 8u << 20;
-// A record's value may look like batches, but hardly for this long.
+// A chain of headers this long counts as real batches. A record's value may look like batches, but rarely for so long.
 constexpr uint64_t kConvincingChainBytes = 8u << 20;
 
 // Doesn't overflow, even for a corrupt header.
@@ -168,7 +168,7 @@ std::optional<uint64_t> SegmentScanner::BufferedBatchBytes() const {
 absl::Status SegmentScanner::SkipDamage() {
   const absl::StatusOr<MaybeHeader> damaged = HeaderAt(position_, kHeaderReadBytes);
   if (!damaged.ok()) return damaged.status();
-  if (damaged->has_value()) {  // its length is probably right
+  if (damaged->has_value()) {  // try the damaged batch's length first: it is probably intact
     const wire::BatchHeader& header = **damaged;
     const absl::StatusOr<bool> resumed =
         TryResume(position_ + header.size(),

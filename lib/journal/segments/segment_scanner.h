@@ -2,8 +2,8 @@
 //
 // Reads a partition's segment batch by batch, verifies each batch, and finds the next intact one after damage.
 //
-// A batch's CRC leaves out its offset, length and leader epoch. So offsets have to follow each other, and epochs have
-// to be the catalog's. One thing stays unnoticed: an offset that has moved within a gap that compaction left.
+// A batch's CRC doesn't cover its offset, length and leader epoch. So the scanner checks that offsets are in order and
+// that epochs match the catalog. It can't detect a corrupt offset that stays within a gap left by compaction.
 //
 // Blocking; one thread at a time.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SEGMENT_SCANNER_H_
@@ -48,12 +48,12 @@ class SegmentScanner {
   // An intact batch, or a damaged stretch of the file.
   struct Item {
     uint64_t position = 0;
-    OffsetRange offsets;               // from the end of the previous item
-    std::optional<wire::Batch> batch;  // valid while window() is the same or is held
-    absl::string_view problem;         // if there is no batch
+    OffsetRange offsets;               // begins where the previous item ended
+    std::optional<wire::Batch> batch;  // valid until window() changes, unless the caller holds the old window
+    absl::string_view problem;         // describes the damage if there is no batch
   };
 
-  // `bad_blocks` and the files outlive it; `index` may be null. The disk is read `read_ahead` bytes at a time.
+  // `bad_blocks` and the files must outlive this object; `index` may be null. Each read fetches `read_ahead` bytes.
   SegmentScanner(BadBlocks* bad_blocks, std::string path, File* log, File* index, SegmentBounds bounds,
                  uint64_t read_ahead)
       : bad_blocks_(bad_blocks),
@@ -83,7 +83,7 @@ class SegmentScanner {
  private:
   using MaybeHeader = std::optional<wire::BatchHeader>;
 
-  // Fewer bytes than `length` where the file ends.
+  // Returns fewer than `length` bytes at the end of the file.
   absl::StatusOr<absl::string_view> BytesAt(uint64_t position, uint64_t length, uint64_t read_ahead);
   // nullopt: no batch can begin there.
   absl::StatusOr<MaybeHeader> HeaderAt(uint64_t position, uint64_t read_ahead);
@@ -101,14 +101,14 @@ class SegmentScanner {
   [[nodiscard]] bool IsIndexed(uint64_t position, const wire::BatchHeader& header) const;
 
   BadBlocks* const bad_blocks_;
-  const std::string path_;  // of the log
+  const std::string path_;  // path of log_
   File* const log_;
   File* const index_;
   const SegmentBounds bounds_;
   const uint64_t read_ahead_;
   BufferPool<std::string>* pool_ = nullptr;
-  uint64_t position_ = 0;  // of the next item
-  Offset begin_;           // the items so far end here
+  uint64_t position_ = 0;  // file position of the next item
+  Offset begin_;           // end offset of the previous item
   std::shared_ptr<const std::string> window_;
   uint64_t window_position_ = 0;
 };

@@ -158,8 +158,9 @@ constexpr absl::Duration kShortTick = absl::Milliseconds(1);
 constexpr uint64_t kSpaceToWork = 8u << 20;  // a failure with more free space than this has another cause
 constexpr double kBytesPerSecondMin = 32e6;
 constexpr double kFasterThanInput = 1.5;
-constexpr double kRateMemory = 0.95;  // the weight that earlier steps keep, at each step
-// A new catalog is due when the journal has grown by this multiple of its size.
+// Each step multiplies the earlier rate measurements by this weight.
+constexpr double kRateMemory = 0.95;
+// A new catalog is due when the journal has grown by this multiple of the last catalog's size.
 constexpr uint64_t kCatalogsPerGrowth = 8;
 constexpr int kCatalogsKept = 2;
 
@@ -186,7 +187,7 @@ Settler::Settler(const JournalOptions& options, JournalSegments* segments, Share
 
 void Settler::Wake() {
   if (stopping_) return;
-  // A busy journal fills within one tick.
+  // If the journal is filling, don't wait for the next tick: a busy journal can fill up within one.
   if (awake_.exchange(true) && !(waits_for_tick_ && IsFilling() && waits_for_tick_.exchange(false))) return;
   executor_->Post([this] { Step(); });
 }
@@ -253,7 +254,8 @@ void Settler::Step() {
   step_bytes_ = 0;
   if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
   TakeTick();
-  if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;  // they release its segments of the journal
+  // New catalogs release the journal segments that those partitions had pinned.
+  if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
   unusable_.RetryDue(begun);
   absl::Status status = Work();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) status = std::move(broken);
@@ -270,7 +272,7 @@ void Settler::Step() {
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
   if (!idle || !unusable_.empty()) {
     waits_for_tick_ = true;
-    // A request that came during this step didn't wake the settler.
+    // A direct-write request that arrived during this step didn't wake the settler, so check for one.
     const bool is_asked = catalog_->With([](const Catalog& catalog) { return !catalog.direct_requests.empty(); });
     return Schedule(is_asked ? kShortTick : kTick);
   }
@@ -330,7 +332,7 @@ absl::Status Settler::Work() {
           return status;
         }
       }
-      if (leaves_runs) continue;  // the round has queued them
+      if (leaves_runs) continue;  // FinishRound has requeued the partitions with unsettled runs
       if (!next.has_value()) break;
       if (absl::Status status = round_.BeginVisit(*next); !status.ok()) {
         round_.Requeue(*next);
@@ -366,7 +368,7 @@ std::optional<PartitionKey> Settler::NextPartition() {
       const Catalog::Unsettled first = *next;
       PartitionLog* log = catalog.Find(first.key);
       if (log != nullptr && !IsDue(catalog, first.position)) return std::nullopt;
-      // Such a partition keeps its place until its stream has caught up or stopped.
+      // Skip a partition that the DirectWriter owns. It stays queued until its stream has caught up or stopped.
       if (log != nullptr && log->direct && (!log->runs.empty() || !log->settled_before)) {
         ++next;
         continue;
@@ -410,7 +412,7 @@ bool Settler::IsFilling() const {
   return catalog_->With([this](const Catalog& catalog) { return IsFilling(catalog); });
 }
 
-// Counts the previous step if this one continues its round. Its pacing delay isn't part of the time.
+// Adds the previous step to the measured rate, if this step continues the same round. Pacing delays don't count.
 void Settler::MeasureRate(Instant now) {
   const std::optional<Instant> since = std::exchange(busy_since_, std::nullopt);
   if (!since.has_value() || now <= *since) return;
@@ -432,7 +434,7 @@ absl::Duration Settler::PacingDelay(Instant begun) const {
   const double rate = std::max(kBytesPerSecondMin, input * kFasterThanInput);
   const absl::Duration taken = options_.clock->Now() - begun;
   const double fill = static_cast<double>(segments_->used_bytes()) / static_cast<double>(options_.journal_bytes);
-  const double share = std::clamp(2 - 4 * fill, 0.0, 1.0);  // 1 up to a quarter, 0 from half on
+  const double share = std::clamp(2 - 4 * fill, 0.0, 1.0);  // 1 up to a quarter full, 0 from half full on
   return std::max(absl::ZeroDuration(), absl::Seconds(share * static_cast<double>(step_bytes_) / rate) - taken);
 }
 
@@ -448,8 +450,8 @@ bool Settler::CatalogIsDue(bool is_wanted) {
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
-  // Recovery notices the loss of a broker's newest journal segment only if a catalog points into it. A huge catalog
-  // isn't worth writing for that.
+  // Recovery notices the loss of a broker's newest journal segment only if a catalog points into it. So write a catalog
+  // after each journal roll, unless the catalog is huge.
   const std::optional<JournalSegment> newest = segments_->Find(applied - 1);
   const bool lags = newest.has_value() && last.replay_from <= newest->position + kBlockBytes &&
                     kCatalogsPerGrowth * last.bytes <= options_.segment_bytes && grown > 0 &&

@@ -33,7 +33,8 @@
 
 namespace quorate::journal {
 
-// Whether the error concerns a name or a resource rather than the disk's health. The batches are safe in the journal.
+// Whether the error concerns a file name or a resource rather than the disk's health. The settler can retry after such
+// an error, because the batches are safe in the journal.
 bool IsWorthRetrying(const absl::Status& error);
 
 // The partitions that can't settle because of their own directory, for example its permissions. Such a partition leaves
@@ -43,7 +44,7 @@ bool IsWorthRetrying(const absl::Status& error);
 // Check may be called from any thread, all else from the settler's.
 class UnusableDirectories {
  public:
-  // `options` and `catalog` outlive it.
+  // `options` and `catalog` must outlive this object.
   UnusableDirectories(const JournalOptions& options, SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
 
   // The caller has requeued the partition. After a first failure it stays queued, because the next visit recreates a
@@ -62,7 +63,7 @@ class UnusableDirectories {
  private:
   struct Failure {
     Backoff backoff{absl::Seconds(1), absl::Seconds(8)};
-    Instant retry_at = Instant::Infinite();  // infinite: it is in the queue
+    Instant retry_at = Instant::Infinite();  // infinite: the partition is in the settler's queue
   };
 
   const JournalOptions& options_;
@@ -77,33 +78,33 @@ class UnusableDirectories {
 class Settler {
  public:
   struct Hooks {
-    std::function<uint64_t()> durable_end;            // of the journal
-    std::function<void()> freed;                      // there may be space again
+    std::function<uint64_t()> durable_end;            // returns the journal's durable end
+    std::function<void()> freed;                      // the journal may have space again
     std::function<void(const absl::Status&)> failed;  // the disk returned an error
     std::function<void()> touch;                      // writes an empty frame, so that a new catalog gets a new name
   };
 
-  // The objects that the pointers refer to outlive it. `catalogs`: those on disk.
+  // The objects that the pointers refer to must outlive the settler. `catalogs` lists the catalogs on disk.
   Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, LogReader* reader,
           DamageTracker* damage, Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs);
 
   // Signals that the journal has new data. Cheap; the settler sleeps while there is none.
   void Wake();
-  void WakeNow();  // for Catalog::direct_requests
+  void WakeNow();  // as Wake, but skips the tick; for Catalog::direct_requests
   void Stop();     // no further step begins
   void SetSegmentLimits(const PartitionKey& key, const SegmentLimits& limits) { limits_.Set(key, limits); }
   [[nodiscard]] SegmentLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
-  // On the executor's thread: the number of catalogs that this incarnation has written, and a request for two new ones.
+  // Executor's thread only. catalogs_written counts the catalogs since startup; WantCatalogs requests two new ones.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
-  [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // likewise
-  void SettleSoon();    // likewise: all batches that are in the journal now are due
+  [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // executor's thread only
+  void SettleSoon();    // executor's thread only; makes all batches now in the journal due
   void SaveCatalogs();  // WantCatalogs from any thread
   // Removes the directory of a partition whose removal waits for space in the journal.
   void RemoveEarly(const PartitionKey& key);
   // Whether the last step failed for a transient reason, such as a full disk. The settler retries by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
-  // The rate that it has reached lately, without its pacing delays; 0: unknown.
+  // The settler's recent throughput, not counting its pacing delays; 0: unknown.
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_; }
   // OK unless the partition's own directory keeps it from settling.
   [[nodiscard]] absl::Status CheckDirectory(const PartitionKey& key) const { return unusable_.Check(key); }
@@ -114,7 +115,7 @@ class Settler {
  private:
   struct Tick {
     Instant when;
-    uint64_t position = 0;  // of the journal then
+    uint64_t position = 0;  // the journal's position at that time
   };
 
   void Schedule(absl::Duration delay);
@@ -135,7 +136,7 @@ class Settler {
   std::optional<PartitionKey> NextPartition();
   absl::Status FinishRound();
 
-  // Whether the journal has settled data that should be released now. It is freed only after two more catalogs.
+  // Whether settled journal segments should be freed now. Freeing them takes two more catalogs.
   [[nodiscard]] bool MustFree() const;
   [[nodiscard]] bool CatalogIsDue(bool is_wanted);
   absl::Status WriteNewCatalog();
@@ -150,7 +151,7 @@ class Settler {
 
   SegmentLimitsTable limits_;
   UnusableDirectories unusable_;
-  std::atomic<bool> awake_{false};           // a step is to come
+  std::atomic<bool> awake_{false};           // a step is running or scheduled
   std::atomic<bool> waits_for_tick_{false};  // no batch was due at the last step
   std::atomic<double> bytes_per_second_{0};
   std::atomic<bool> stopping_{false};
@@ -158,7 +159,7 @@ class Settler {
   std::atomic<bool> stalled_{false};
 
   // The executor's thread only.
-  Executor::TimerId timer_ = Executor::kNoTimer;  // of the next step
+  Executor::TimerId timer_ = Executor::kNoTimer;  // timer of the next step
   std::vector<WrittenCatalog> catalogs_;          // on disk, oldest first
   std::deque<Tick> ticks_;
   SettlerRound round_;
@@ -167,11 +168,11 @@ class Settler {
   double measured_bytes_ = 0;
   double measured_seconds_ = 0;
   bool offline_ = false;
-  std::optional<Instant> hurry_until_;  // SettleAll: everything is due
-  uint64_t due_below_ = 0;              // a position, by SettleSoon
-  int catalogs_wanted_ = 0;             // still to be written, even if little has changed
+  std::optional<Instant> hurry_until_;  // set by SettleAll; while set, all batches are due
+  uint64_t due_below_ = 0;              // set by SettleSoon: batches below this journal position are due
+  int catalogs_wanted_ = 0;             // catalogs to write even if little has changed
   uint64_t catalogs_written_ = 0;
-  uint64_t touched_at_ = 0;  // where the journal ended when it was last touched
+  uint64_t touched_at_ = 0;  // the journal's end at the last call of hooks_.touch
   Journal::Done all_done_;
   bool is_last_ = false;  // SettleAll's argument
 };

@@ -17,7 +17,8 @@ namespace {
 
 // A visit settles at least a journal segment's size divided by this, if the partition has that much.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
-// A shared visit counts as this much, so that a step of such visits ends.
+// A visit to a directly written partition writes no batches. It is charged this many bytes, so that the step still
+// ends.
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
 
 // Whether the error concerns a single path, so that other paths may still work.
@@ -70,7 +71,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   };
   std::optional<PartitionLog> log = copy_log();
   if (!log.has_value()) return absl::OkStatus();
-  if (log->direct && !log->settled_before) {  // the directory can be checked only when the stream has stopped
+  if (log->direct && !log->settled_before) {  // wait until direct writes have stopped before checking the directory
     Requeue(key);
     return absl::OkStatus();
   }
@@ -140,14 +141,14 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
       // A journal segment is freed only when all partitions have left it, so no partition runs far ahead.
       const bool is_ahead = log->runs[visit.runs].position >= log->runs.front().position + options_.segment_bytes &&
                             visit.run_bytes >= options_.segment_bytes / kVisitsPerSegmentMax;
-      visit.is_partial = enough || is_ahead;  // the rest has its turn in the next round
+      visit.is_partial = enough || is_ahead;  // the remaining runs settle in the next round
       if (visit.is_partial) return std::nullopt;
       return log->runs[visit.runs];
     });
     if (!run.has_value()) {
       visiting_ = false;
       if (visit.is_shared) *step_bytes += kSharedVisitBytes;
-      // The visit is void if the partition was truncated or removed meanwhile, and its directory may be gone.
+      // Abandon the visit if the partition was truncated or removed meanwhile: its directory may be gone.
       if (!IsCurrent(visit)) return absl::OkStatus();
       if (absl::Status status = SettleSnapshots(&visit); !status.ok()) return status;
       if (absl::Status status = visit.writer->Finish(); !status.ok()) return status;
@@ -282,7 +283,7 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
     catalog->Requeue(visit->key, log);
     return;
   }
-  // Only settled runs leave the journal: one run too many would be lost.
+  // Check the counts before erasing runs: erasing a run that hasn't settled would lose its records.
   const bool fits = visit->runs <= log->runs.size() && visit->run_bytes <= catalog->unsettled_bytes;
   if (!QUORATE_INVARIANT(fits, "settled=", visit->runs, " of=", log->runs.size(), " bytes=", visit->run_bytes,
                          " unsettled_bytes=", catalog->unsettled_bytes)) {

@@ -1,6 +1,7 @@
 // File: journal/segments/settler_round.h
 //
-// A round of the settler: it writes one partition after another, syncs once for all, and only then updates the catalog.
+// A round of the settler: it writes one partition after another (a *visit* each), syncs once for all, and only then
+// updates the catalog.
 //
 // Written bytes count only when the whole round is synced. Until then a crash or a truncation leaves bytes beyond a
 // segment's end, which are truncated before the next write. The bytes below a segment's end are written once and never
@@ -55,7 +56,7 @@ class SettlerRound {
   // The settler pauses after this many bytes.
   static constexpr uint64_t kStepBytes = 4u << 20;
 
-  // The objects that the pointers refer to outlive it.
+  // The objects that the pointers refer to must outlive this object.
   SettlerRound(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader, DamageTracker* damage,
                SegmentLimitsTable* limits)
       : options_(options),
@@ -69,20 +70,20 @@ class SettlerRound {
   // Deletes the directories of removed partitions. A directory that can't be removed is tried again by the next call.
   absl::Status RemoveDirectories();
   absl::Status BeginVisit(const PartitionKey& key);
-  // Continues until the visit is over, or `*step_bytes`, to which it adds, reaches kStepBytes.
+  // Continues the visit and adds the written bytes to `*step_bytes`. Stops at the visit's end or at kStepBytes.
   absl::Status ContinueVisit(uint64_t* step_bytes);
   // Syncs, and updates the catalog. The object is then empty, ready for the next round.
   absl::Status Finish(uint64_t catalogs_written);
-  // Discards the round instead, and queues its partitions again.
+  // Discards the round without syncing, and queues its partitions again.
   void Drop();
   // If the last error came from one partition's directory: drops that partition's visit alone, and returns its key.
   std::optional<PartitionKey> DropFailedVisit(const absl::Status& error);
   void LeavePartition() { current_.reset(); }  // the next error isn't blamed on a partition
-  // For a partition that was taken off the queue, and whose visit has failed or hasn't begun.
+  // Queues a partition again after its visit has failed or couldn't begin.
   void Requeue(const PartitionKey& key);
-  // The process is short of descriptors. Rounds grow again as they succeed.
+  // Call when the process is short of descriptors. The limit grows again with each successful round.
   void UseFewerFiles() { files_max_ = std::max<size_t>(files_max_ / 16, 1); }
-  // No reader is left: queues the partitions whose segments still hold truncated batches.
+  // Queues the partitions whose segments still hold truncated batches. Call it only when no reader is left.
   void QueueTruncatedSegments();
 
   [[nodiscard]] bool empty() const { return visits_.empty(); }
@@ -98,12 +99,12 @@ class SettlerRound {
     std::string topic;
     uint64_t generation = 0;
     bool renamed = false;     // a sweep or the renaming of a compaction's output changed the directory
-    bool is_partial = false;  // it has left runs for the next round
+    bool is_partial = false;  // some runs are left for the next round
     bool is_shared = false;   // the DirectWriter owns the runs and the active segment
-    bool grants = false;      // the DirectWriter gets them when the round is synced
+    bool grants = false;      // hand the partition to the DirectWriter once the round is synced
     std::unique_ptr<LogWriter> writer;
-    size_t runs = 0;         // settled so far
-    uint64_t run_bytes = 0;  // in them
+    size_t runs = 0;         // number of runs settled so far
+    uint64_t run_bytes = 0;  // size of those runs
     std::vector<ProducerSnapshot> snapshots;
     std::vector<std::pair<OffsetRange, std::string>> lost;  // runs that were damaged in the journal
   };
@@ -127,13 +128,13 @@ class SettlerRound {
   SegmentLimitsTable* const limits_;
   const PartitionDirectories directories_;
 
-  size_t files_max_;  // open in a round
+  size_t files_max_;  // limit on the files that a round keeps open
   std::vector<Visit> visits_;
-  bool visiting_ = false;                // the last of them isn't done
+  bool visiting_ = false;                // the last visit isn't finished
   std::optional<PartitionKey> current_;  // the partition whose files are being touched
   bool removal_fails_ = false;           // so that the failure is logged once
   uint64_t round_bytes_ = 0;
-  size_t round_files_ = 0;  // open until the round is synced
+  size_t round_files_ = 0;  // files that stay open until the round is synced
 };
 
 }  // namespace quorate::journal

@@ -153,7 +153,8 @@ constexpr size_t kCorrectedBodyBytesMax = 4096;
 // The limit for frames without batches, where each candidate length costs a checksum over the whole body.
 constexpr size_t kTriedBodyBytesMax = 2u << 20;
 
-// Undoes the CRC's step over a zero byte. A syndrome that was moved back to a damaged byte is that byte's error.
+// Undoes the CRC's step over one zero byte. Once the syndrome is moved back to the damaged byte, it equals the bits
+// that were flipped in that byte.
 uint32_t MoveSyndromeBack(uint32_t syndrome) {
   for (int bit = 0; bit < CHAR_BIT; ++bit) {
     syndrome = (syndrome >> 31) != 0 ? ((syndrome ^ kCrc32cPolynomial) << 1) | 1 : syndrome << 1;

@@ -22,7 +22,7 @@
 
 namespace quorate::journal {
 
-// Groups begin at multiples of this: a block that holds something durable is never written again.
+// Groups begin at multiples of this, so that a block with durable data is never written again.
 inline constexpr uint64_t kBlockBytes = 4096;
 inline constexpr uint64_t kFrameAlignment = 8;
 inline constexpr uint32_t kFrameMagic = 0x32465251;  // "QRF2"
@@ -32,8 +32,9 @@ inline constexpr uint64_t kFrameBodyBytesMax = 1u << 30;
 constexpr uint64_t RoundUp(uint64_t value, uint64_t to) { return (value + to - 1) / to * to; }
 
 struct SegmentHeader {
-  uint64_t position = 0;  // of the segment's first byte
-  // Frames from here up to this segment are void: a crash left them, and those worth keeping were copied.
+  uint64_t position = 0;  // journal position of the segment's first byte
+  // Recovery ignores the frames from this position up to this segment. A crash left them, and the intact ones were
+  // copied.
   uint64_t cancels_from = 0;
   // At least one block follows each group, unless the segment is full. Release 0.2 doesn't ensure that.
   bool has_trailing_block = false;
@@ -46,7 +47,7 @@ enum class FrameKind : uint32_t {
   kBatches = 1,           // record batches of one partition
   kChange = 2,            // change.h
   kProducerSnapshot = 3,  // i64 offset, then the producer snapshot
-  kWatermarks = 4,        // of any number of partitions; with none it only records how far the journal is durable
+  kWatermarks = 4,        // high watermarks of any partitions; if empty, it only records the durable end
   kExtent = 5,            // extent.h
 };
 
@@ -54,11 +55,11 @@ struct FrameHeader {
   static constexpr size_t kBytes = 64;
   uint32_t body_bytes = 0;
   uint64_t position = 0;
-  uint64_t synced_through = 0;  // everything below was durable when this was written
+  uint64_t synced_through = 0;  // the journal was durable below this position when the frame was written
   PartitionKey key;
   FrameKind kind = FrameKind::kWatermarks;
   Offset high_watermark;
-  uint32_t group_offset = 0;  // from the first byte of the group, so that a missing frame is detected
+  uint32_t group_offset = 0;  // distance from the group's first byte; reveals a missing frame
 
   [[nodiscard]] uint64_t end() const { return RoundUp(position + kBytes + body_bytes, kFrameAlignment); }
 };
@@ -80,8 +81,9 @@ class FrameCodec {
   // The stored checksum XOR the computed one.
   [[nodiscard]] uint32_t Syndrome(const FrameHeader& header, absl::string_view frame) const;
 
-  // A sync marker follows a group once its sync has returned, until the next group overwrites it. It is never synced
-  // itself: it survives a kill, and usually no power loss. Writes kSyncMarkerBytes bytes.
+  // Writes a sync marker of kSyncMarkerBytes bytes. The marker follows a group once the group's sync has returned,
+  // until the next group overwrites it. It is never synced itself, so it survives a killed process, but usually not a
+  // power loss.
   void EncodeSyncMarker(uint64_t position, uint64_t durable_end, char* out) const;
   // The `durable_end` of the marker at the start of `bytes`, if there is one that was written for `position`.
   [[nodiscard]] std::optional<uint64_t> ParseSyncMarker(absl::string_view bytes, uint64_t position) const;
@@ -90,18 +92,19 @@ class FrameCodec {
   uint32_t seed_;  // CRC of the directory id
 };
 
-// Adds the leading bytes of each batch, which its own CRC doesn't cover. Fewer if the batches aren't whole.
+// Appends to `heads` each batch's leading bytes, which its own CRC doesn't cover. Stops at an incomplete batch.
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads);
 
 // A frame's checksum covers its header and the first 21 bytes of each batch. A mismatch alone doesn't show whether the
 // header can be trusted, and so which partition is affected. The functions below find the damaged byte.
 
-// Returns the header at the start of `bytes` with the right magic and position, if at most one of their bytes is wrong.
-// Only the checksum can distinguish it from a frame of the segment's earlier use.
+// Returns the header at the start of `bytes` with its magic and position corrected, if at most one of their bytes is
+// wrong. The caller must verify the checksum, because the frame may be left from the segment's earlier use.
 std::optional<std::string> CorrectMagicAndPosition(absl::string_view bytes, uint64_t position);
 
-// The frame as it was written, if one damaged byte is the only explanation of its wrong checksum. The byte is in the
-// header or in the head of a batch; in a short body of another kind it is one bit. `frame` has header and body.
+// Returns the frame as it was written, if exactly one damaged byte explains its wrong checksum. That byte may be in the
+// frame's header or in a batch's leading bytes. In a short body without batches, only a single bit is corrected.
+// `frame` has header and body.
 std::optional<std::string> CorrectFrame(const FrameCodec& codec, const FrameHeader& header, absl::string_view frame);
 
 // The frame as it was written, if one byte of its length or its kind is damaged. `rest` begins with the frame.

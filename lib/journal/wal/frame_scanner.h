@@ -21,14 +21,14 @@ namespace quorate::journal {
 
 class FrameScanner {
  public:
-  // `segment` and `codec` outlive it. `from`: a position in the segment where a group begins.
+  // `segment` and `codec` must outlive this object. `from` is a position in the segment where a group begins.
   FrameScanner(const JournalSegment* segment, const FrameCodec* codec, uint64_t from);
 
   struct Frame {
     FrameHeader header;
-    absl::string_view bytes;         // header and body, until the next call
-    bool is_corrected = false;       // the disk has a damaged byte in it, and `bytes` has the right one
-    bool is_body_corrected = false;  // that byte isn't in the header
+    absl::string_view bytes;         // header and body; valid until the next call
+    bool is_corrected = false;       // one byte is damaged on disk, and is corrected in `bytes`
+    bool is_body_corrected = false;  // the corrected byte is in the body
     [[nodiscard]] absl::string_view body() const { return bytes.substr(FrameHeader::kBytes, header.body_bytes); }
   };
   // The next frame below `limit`, or nullopt: then end() is where the next frame would have begun.
@@ -41,8 +41,8 @@ class FrameScanner {
     // The largest `synced_through` of any frame that begins a block. It shows how far the journal was once durable,
     // even though the walk doesn't get there.
     uint64_t mark = 0;
-    uint64_t synced_end = 0;   // the same, according to sync markers
-    bool has_remains = false;  // of frames that the walk didn't reach, and that may have been synced
+    uint64_t synced_end = 0;   // the largest durable end that a sync marker records
+    bool has_remains = false;  // there are traces of later frames, which may have been synced
   };
   absl::StatusOr<Rest> ScanRest();
 
@@ -50,7 +50,7 @@ class FrameScanner {
   // Up to `bytes` bytes at `position`; fewer at the end of the file. Valid until the next call.
   absl::StatusOr<absl::string_view> Window(uint64_t position, uint64_t bytes);
   absl::StatusOr<std::optional<Frame>> FrameAt(uint64_t position);
-  // Not OK if the frame is intact, though its kind is unknown.
+  // Fails if the frame is intact but its kind is unknown to this release.
   absl::Status CheckKind(absl::string_view head, uint64_t position);
   // Whether a frame that can't be read seems to follow end(), or to begin the next group.
   absl::StatusOr<bool> HasBrokenSuccessor();

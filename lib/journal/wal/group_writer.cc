@@ -98,7 +98,8 @@ bool GroupWriter::IsRemoving(const PartitionKey& key) const {
   });
 }
 
-// Replaces the frames whose batches the DirectWriter has taken. A Write that is repeated finds that done.
+// Offers the new batches to the DirectWriter, and turns the frames that it takes into extents. A retried Write doesn't
+// offer the same frames again.
 absl::Status GroupWriter::WriteDirectly() {
   const size_t from = std::exchange(offered_, frames_.size());
   if (!direct_->is_enabled()) return absl::OkStatus();
@@ -139,7 +140,8 @@ absl::Status GroupWriter::BeginSegment() {
   }
   if (!next.ok()) return next.status();
   active_ = *std::move(next);
-  // The flag protects the broker epoch, so a journal without one keeps the header of release 0.2.
+  // has_trailing_block only serves to decide whether the broker epoch still holds. So a journal without an epoch leaves
+  // it unset, and writes the same header as release 0.2.
   const auto sets_epoch = [](const Frame& frame) {
     const auto* change = std::get_if<Change>(&frame.effect);
     return change != nullptr && change->type == Change::Type::kBrokerEpoch;
@@ -151,8 +153,8 @@ absl::Status GroupWriter::BeginSegment() {
   return absl::OkStatus();
 }
 
-// There is no inode for this incarnation's first segment, so the rest of the last one is used. A crash may have left
-// frames with these very positions there: erase them durably first.
+// Continues in the last segment when there is no inode for the first new segment since startup. A crash may have left
+// frames there with the positions that are about to be used, so they are erased durably first.
 absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
   std::optional<JournalSegment> last = segments_->Find(written_end_);
   const uint64_t position = RoundUp(written_end_, kBlockBytes);
@@ -209,13 +211,14 @@ uint64_t GroupWriter::Encode(uint64_t position) {
 
 // Syncing a file that has grown commits the file system's own journal, and takes twice as long. So a new segment is
 // zero-filled ahead in steps; a recycled one already has its blocks. At least one block follows each group, so that
-// recovery notices a file that was cut short. That block is written first, because a kill may come between the two.
+// recovery notices a file that was cut short. That block is written before the group, because the process may be killed
+// between the two writes.
 absl::Status GroupWriter::WritePieces(uint64_t from) {
   uint64_t end = from;
   for (absl::string_view slice : slices_) end += slice.size();
   uint64_t filled = std::max(active_->filled, end);
   if (end == filled && end < active_->capacity) {
-    const bool is_large = end - from > kFillBytes / 4;  // don't make its sync even longer
+    const bool is_large = end - from > kFillBytes / 4;  // then fill only one block, to keep the sync short
     uint64_t fill = std::min(is_large ? kBlockBytes : kFillBytes, active_->capacity - end);
     const auto zero_fill = [&] { return ExplainFull(files_, path_, fill, active_->file->ZeroFill(end, fill)); };
     absl::Status status = zero_fill();
@@ -244,7 +247,7 @@ absl::Status GroupWriter::Write() {
   // A block that holds something durable is never written again.
   QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
                     " written=", written_end_);
-  // A block for each small extent would be much of the traffic, so a group with extents grows until its flush.
+  // Padding each small extent to a block would waste much I/O, so a group with extents keeps growing until its flush.
   if (!has_unflushed_extents_) group_ = position_;
   const uint64_t begin = has_unflushed_extents_ ? written_end_ : position_;
   const uint64_t end = Encode(begin);
@@ -252,7 +255,8 @@ absl::Status GroupWriter::Write() {
   // After a broken invariant, nothing of the group may reach the disk.
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
   if (absl::Status status = WritePieces(begin - active_->position - segment_header_.size()); !status.ok()) {
-    // The remains may share a block with frames that a flush will make durable. A new segment cancels them.
+    // The failed write may have left bytes in a block whose earlier frames a flush will make durable. Move on to a new
+    // segment, whose header cancels those bytes.
     if (has_unflushed_extents_) position_ = active_->end();
     return status;
   }
@@ -299,8 +303,8 @@ absl::Status GroupWriter::Flush() {
   return absl::OkStatus();
 }
 
-// The marker fills its block, so that the kernel needn't read the block first. The next group has the same block, so
-// the disk gets no further write. Recovery works without a marker, so an error doesn't matter.
+// The marker is padded to a full block, so that the kernel needn't read the block first. The next group overwrites that
+// block, so the marker costs no extra disk write. Recovery works without a marker, so errors are ignored.
 void GroupWriter::WriteSyncMarker() {
   if (position_ >= active_->end()) return;
   char marker[kSyncMarkerBytes];

@@ -36,7 +36,7 @@ namespace quorate::journal {
 
 class GroupWriter {
  public:
-  // `segments`, `catalog` and `direct` outlive it.
+  // `segments`, `catalog` and `direct` must outlive this object.
   GroupWriter(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, DirectWriter* direct,
               const RecoveredJournal& state);
 
@@ -49,10 +49,10 @@ class GroupWriter {
 
   [[nodiscard]] bool empty() const { return frames_.empty(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
-  // Whether something of this partition was added that hasn't taken effect yet.
+  // Whether a frame of this partition was added and hasn't taken effect yet.
   [[nodiscard]] bool Concerns(const PartitionKey& key) const;
-  [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // its removal was added, and isn't written
-  // Whether an extent that isn't durable exists, or may come of the added batches.
+  [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // its removal is added but not yet written
+  // Whether an extent isn't durable yet, or the added batches may still become an extent.
   [[nodiscard]] bool MayHaveExtents() const { return adds_extents_ || has_unflushed_extents_; }
 
   // Writes the added frames, without making them durable. kDiskFull: there was no space, and it can be called again.
@@ -73,7 +73,7 @@ class GroupWriter {
     FrameHeader header;
     std::variant<BatchesSummary, Change, SnapshotEffect, std::vector<Watermark>, Extent> effect;
     const std::vector<BufferSlice>* batches = nullptr;
-    std::string body;  // if it isn't batches
+    std::string body;  // empty for a frame of batches
   };
 
   void Add(Frame frame, uint64_t body_bytes);
@@ -95,22 +95,22 @@ class GroupWriter {
   SharedCatalog* const catalog_;
   DirectWriter* const direct_;
 
-  const bool may_resume_;  // until a segment is active
+  const bool may_resume_;  // the last segment may be continued, as long as none is active
   std::optional<JournalSegment> active_;
-  uint64_t position_;     // of the next group, or of the next segment
-  uint64_t written_end_;  // of the last frame
+  uint64_t position_;     // journal position of the next group, or of the next segment
+  uint64_t written_end_;  // end of the last written frame
   std::atomic<uint64_t> durable_end_;
-  uint64_t unflushed_bytes_ = 0;  // with the batches of extents
+  uint64_t unflushed_bytes_ = 0;  // includes the batches that extents refer to
   uint64_t group_ = 0;            // where the last group begins
   bool has_unflushed_extents_ = false;
 
-  std::vector<Frame> frames_;  // to be written
-  uint64_t bytes_ = 0;         // their size
-  size_t offered_ = 0;         // the DirectWriter has seen this many of them
-  bool adds_extents_ = false;  // one of them is an extent, or may become one
-  std::deque<Frame> written_;  // to be flushed
+  std::vector<Frame> frames_;  // added but not yet written
+  uint64_t bytes_ = 0;         // size of frames_
+  size_t offered_ = 0;         // how many of frames_ the DirectWriter has seen
+  bool adds_extents_ = false;  // one of frames_ is an extent, or may become one
+  std::deque<Frame> written_;  // written but not yet flushed
 
-  std::string segment_header_;  // of the active segment, if it isn't written yet
+  std::string segment_header_;  // the active segment's header, until it is written
 
   // Buffers of the current write; kept to reuse their memory.
   std::vector<std::array<char, FrameHeader::kBytes>> headers_;

@@ -9,7 +9,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kPurgeCheckInterval = absl::Seconds(5);
-constexpr size_t kIdleFilesMax = 2;  // purging so few isn't worth two catalogs
+constexpr size_t kIdleFilesMax = 2;  // an idle journal keeps this many files, since a purge costs two catalogs
 
 }  // namespace
 
@@ -36,7 +36,7 @@ void JournalPurger::Check(Instant previous) {
     idle_at_ = now + options_.shrink_after;
   }
   const bool is_due = now >= purge_at_ || (now >= idle_at_ && parts_.segments->file_count() > kIdleFilesMax);
-  // A new file needs new blocks, and the writer must not wait for those.
+  // Don't purge on a full disk: the writer would have to wait for blocks for its new file.
   if (is_due && parts_.space->Check() != FreeSpace::State::kNone) {
     purge_at_ = idle_at_ = Instant::Infinite();
     parts_.segments->Retire();

@@ -44,7 +44,7 @@ class JournalPurger {
   std::atomic<bool> stopping_{false};
 
   // The executor's thread only.
-  uint64_t appends_ = 0;  // as the catalog counted them at the last check
+  uint64_t appends_ = 0;  // Catalog::appends at the last check
   Instant purge_at_ = Instant::Infinite();
   Instant idle_at_ = Instant::Infinite();
 };

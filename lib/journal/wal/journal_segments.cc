@@ -52,7 +52,7 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
   while (next.file == nullptr) {
     std::optional<JournalSegment> old = TakeFree();
     if (!old.has_value()) break;
-    // A file that a reader still holds is unlinked instead of reused. So is a retired one, or one of another size.
+    // Delete the file instead of reusing it if a reader still holds it, its size differs, or it is retired.
     const bool useless = old->file.use_count() > 1 || old->capacity != next.capacity || IsRetired(*old);
     absl::Status status = absl::OkStatus();
     if (useless) {
@@ -121,7 +121,7 @@ void JournalSegments::RemoveSurplus() {
     uint64_t bytes = 0;
     for (const JournalSegment& segment : used_) bytes += segment.capacity;
     for (JournalSegment& segment : std::exchange(free_, {})) {
-      // A file beyond the used ones has a name that Begin may want. It stays, so that only Begin touches it.
+      // Keep a file that lies beyond the used segments: Begin may be about to use its name, and a removal would race.
       const bool is_ahead = used_.empty() || segment.position >= used_.back().end();
       const bool fits = segment.capacity == segment_bytes_ && bytes + segment.capacity <= journal_bytes_;
       const bool stays = is_ahead || (fits && !IsRetired(segment));

@@ -23,10 +23,10 @@
 namespace quorate::journal {
 
 struct JournalSegment {
-  uint64_t position = 0;  // of its first byte
+  uint64_t position = 0;  // journal position of the first byte
   uint64_t capacity = 0;
   uint64_t filled = 0;      // bytes of the file whose blocks are allocated
-  uint64_t generation = 0;  // of the JournalSegments when the file was created; recycling keeps it
+  uint64_t generation = 0;  // JournalSegments' generation when the file was created; recycling keeps it
   std::string path;
   std::shared_ptr<File> file;
   [[nodiscard]] uint64_t end() const { return position + capacity; }
@@ -34,7 +34,7 @@ struct JournalSegment {
 
 class JournalSegments {
  public:
-  // `files` outlives it.
+  // `files` must outlive this object.
   JournalSegments(FileSystem* files, std::string directory) : files_(files), directory_(std::move(directory)) {}
   // Recovery calls it before anything else.
   void SetLimits(uint64_t segment_bytes, uint64_t journal_bytes);
@@ -51,7 +51,8 @@ class JournalSegments {
   void Release(uint64_t position, const std::vector<uint64_t>& pinned);
   // Whether Release would free a segment.
   [[nodiscard]] bool CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const;
-  [[nodiscard]] uint64_t PinnedBytes(const std::vector<uint64_t>& pinned) const;  // of the segments that hold them
+  // The total size of the segments that hold one of the positions `pinned`.
+  [[nodiscard]] uint64_t PinnedBytes(const std::vector<uint64_t>& pinned) const;
   // Removes the free files that can't be used again, or that exceed the journal's limit.
   void RemoveSurplus();
 
@@ -64,7 +65,7 @@ class JournalSegments {
   // The segment that holds `position`.
   [[nodiscard]] std::optional<JournalSegment> Find(uint64_t position) const;
   [[nodiscard]] uint64_t used_bytes() const { return BytesBelow(UINT64_MAX); }
-  [[nodiscard]] uint64_t BytesBelow(uint64_t position) const;  // of the used segments
+  [[nodiscard]] uint64_t BytesBelow(uint64_t position) const;  // counts only the used segments
   [[nodiscard]] size_t file_count() const;
 
  private:

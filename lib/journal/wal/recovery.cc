@@ -42,13 +42,13 @@ struct OldSegment {
 struct PendingFrame {
   FrameHeader header;
   std::optional<BatchesSummary> batches;
-  std::string body;    // of other kinds
-  std::string damage;  // a batch in it has the wrong checksum
+  std::string body;    // the frame's body, unless it holds batches
+  std::string damage;  // set if a batch in the frame has a wrong checksum
   std::vector<OffsetRange> damaged;
   std::string corrected;         // the frame as it was written, if one byte was corrected and all else is intact
-  bool has_wrong_heads = false;  // the disk has a wrong byte in front of a batch's own checksum
-  bool is_torn_extent = false;   // its batches may never have been durable, and aren't in their segment
-  std::string extent_damage;     // they were durable, and aren't there
+  bool has_wrong_heads = false;  // a byte that precedes a batch's own checksum is damaged on disk
+  bool is_torn_extent = false;   // the extent's batches aren't in their segment, and may never have been durable
+  std::string extent_damage;     // set if the extent's batches were durable but aren't in their segment
 };
 
 // The last offset of a batch whose CRC is wrong, and whose header may be wrong, too. `rest` follows it in the frame.
@@ -114,13 +114,13 @@ class Recovery {
   std::vector<OldSegment> old_;              // by position
   RecoveredJournal out_;
   uint64_t replay_from_ = 0;
-  uint64_t mark_ = 0;                    // everything below was durable once
-  uint64_t mark_behind_ = 0;             // the same, according to frames beyond the end
-  uint64_t synced_end_ = 0;              // the same, according to sync markers
-  bool has_remains_ = false;             // of frames beyond the end that may have been acknowledged
-  std::set<PartitionKey> unknown_ends_;  // their last batch is damaged, and may have more offsets than it says
+  uint64_t mark_ = 0;                    // the journal is known to have been durable below this position
+  uint64_t mark_behind_ = 0;             // as mark_, according to frames after the last readable one
+  uint64_t synced_end_ = 0;              // as mark_, according to sync markers
+  bool has_remains_ = false;             // traces of frames follow the end, and may have been acknowledged
+  std::set<PartitionKey> unknown_ends_;  // partitions whose last batch is damaged and may understate its offsets
   std::deque<PendingFrame> pending_;
-  const OldSegment* last_ = nullptr;  // where the journal ends
+  const OldSegment* last_ = nullptr;  // the segment in which the journal ends
 };
 
 absl::Status Recovery::FindFiles() {
@@ -190,7 +190,7 @@ absl::Status Recovery::LoadCatalog() {
     if (damage.ok()) damage = CorruptionError(options_.path, 0, "it has lost its catalogs");
     return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(damage.message(), kRemedy));
   }
-  // The previous catalog keeps its part of the journal. Older ones were being removed.
+  // Keep the previous catalog, and the journal segments that it needs. Older ones are left from an interrupted removal.
   catalog_positions_.pop_back();
   for (bool previous = true; !catalog_positions_.empty(); catalog_positions_.pop_back()) {
     const std::string path = JoinPath(options_.path, CatalogName(catalog_positions_.back()));
@@ -219,7 +219,7 @@ void Recovery::FitToVolume(uint64_t file_bytes) {
       options_.segment_bytes = std::min(options_.segment_bytes, fitted / kFittedSegments);
     }
   }
-  // Space is freed segment by segment, and never the active one's.
+  // Space is freed only in whole segments, and never the active segment, so the journal needs several of them.
   options_.segment_bytes = std::min(options_.segment_bytes, options_.journal_bytes / kJournalSegmentsMin);
   options_.segment_bytes = RoundUp(std::max(options_.segment_bytes, 2 * kBlockBytes), kBlockBytes);
   segments_->SetLimits(options_.segment_bytes, options_.journal_bytes);
@@ -404,7 +404,8 @@ void Recovery::Apply(const PendingFrame& pending) {
   for (const OffsetRange& range : pending.damaged) log->MarkDamaged(range, damage);
 }
 
-// Single segments are checked when their partition is opened, so that a start needn't list every directory.
+// Checks only that each partition's directory exists. Its segments are checked when the partition is opened, so that a
+// start needn't list every directory.
 void Recovery::MarkMissingDirectories() {
   for (auto& [key, log] : out_.catalog.partitions) {
     if (log.segments.empty()) continue;
@@ -419,7 +420,7 @@ void Recovery::MarkMissingDirectories() {
 
 // Checks the extents above the mark, and makes their batches durable. Readers and the scrubber check the older ones.
 absl::Status Recovery::VerifyExtents() {
-  std::map<PartitionKey, uint64_t> last_changes;  // each may have removed the batches before it
+  std::map<PartitionKey, uint64_t> last_changes;  // last change per partition; it may have removed earlier batches
   for (const PendingFrame& frame : pending_) {
     if (frame.header.kind == FrameKind::kChange) last_changes[frame.header.key] = frame.header.position;
   }
@@ -447,8 +448,9 @@ absl::Status Recovery::VerifyExtents() {
   return verifier.Sync();
 }
 
-// A torn group may have valid frames before and after a damaged body. Without a sync marker, a group that was
-// acknowledged and then damaged looks the same. Returns whether acknowledged records may be lost.
+// Drops the pending frames from the first torn one on. A torn group may have valid frames before and after a damaged
+// body. Without a sync marker, a group that was acknowledged and later damaged looks the same as a torn one. Returns
+// whether acknowledged records may be lost.
 bool Recovery::DropTorn() {
   const auto torn = std::find_if(pending_.begin(), pending_.end(), [&](const PendingFrame& frame) {
     if (frame.is_torn_extent) return true;
@@ -462,7 +464,7 @@ bool Recovery::DropTorn() {
   return drops || has_remains_ || synced_end_ > end || !unknown_ends_.empty() || IsCutShort(end);
 }
 
-// The writer extends a file beyond its last synced group unless it is full, so a file that ends there has lost its end.
+// Whether the last file has lost its end. Unless a file is full, the writer extends it beyond its last synced group.
 bool Recovery::IsCutShort(uint64_t end) const {
   if (last_ == nullptr || !last_->header.has_value() || !last_->header->has_trailing_block) return false;
   const JournalSegment& file = last_->file;
@@ -480,7 +482,8 @@ bool Recovery::HasBrokerEpoch() const {
   return epoch >= 0;
 }
 
-// The copied frames supersede the evidence of the loss. So they must also record that the directory may be incomplete.
+// After the copy, a later recovery no longer sees that records may be lost. So add a frame that erases the broker
+// epoch, which records that the directory may be incomplete.
 void Recovery::RevokeBrokerEpoch() {
   options_.log_sink->Write(LogLevel::kWarning, "journal",
                            absl::StrCat("event=last_write_dropped path=", options_.path,
@@ -567,7 +570,7 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   }
   target->filled = RoundUp(at, kBlockBytes);
   std::string padding(target->filled - at, '\0');
-  if (target->filled < target->capacity) {  // the file gets its name only after the sync
+  if (target->filled < target->capacity) {  // a marker is safe here: the file is renamed only after the sync
     padding.resize(padding.size() + kBlockBytes);
     codec_.EncodeSyncMarker(target->position + target->filled, target->position + at, &padding[target->filled - at]);
   }
@@ -577,8 +580,8 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   return files_->SyncDirectory(options_.path);
 }
 
-// There is no inode or no block for a copy. Rewriting the frames in place needs neither. It is the second
-// choice, because a power failure during the write may tear a block that was durable.
+// Makes the uncertain frames durable by rewriting them in place, when there is no inode or block for a copy. This is
+// only a fallback, because a power failure during the write may tear a block that was durable.
 absl::Status Recovery::RewriteUncertain() {
   constexpr uint64_t kRewriteBytes = 1u << 20;
   const JournalSegment& segment = last_->file;
@@ -602,7 +605,8 @@ void Recovery::SortSegments() {
   uint64_t needed = UINT64_MAX;
   for (const WrittenCatalog& catalog : out_.catalogs) needed = std::min(needed, catalog.needs_from);
   for (OldSegment& segment : old_) {
-    // A segment that was never begun holds nothing. One that was begun records which frames before it are void.
+    // A segment without a header holds nothing. A segment with a header stays even if it has no frames, because the
+    // header cancels earlier frames.
     const bool useless =
         segment.file.end() <= needed || (!segment.header.has_value() && segment.file.position >= out_.durable_end);
     if (useless) {

@@ -27,9 +27,9 @@ struct RecoveredJournal {
   uint64_t durable_end = 0;              // the end of the last valid frame
   // The segment that holds the copied frames, and in which writing continues; nullopt if nothing was copied.
   std::optional<JournalSegment> active;
-  bool ends_in_last_segment = false;  // no later one cancels frames that are written after `durable_end`
-  bool must_revoke_epoch = false;     // the catalog has no broker epoch, but there was no space to record that
-  uint64_t write_position = 0;        // of the next group, or of the next segment if there is no active one
+  bool ends_in_last_segment = false;  // no later segment would cancel frames written after `durable_end`
+  bool must_revoke_epoch = false;     // the broker epoch is revoked in memory, but there was no space to record that
+  uint64_t write_position = 0;        // position of the next group, or of the next segment if none is active
 };
 
 // Lowers `journal_bytes` and `segment_bytes` of `options` to fit the volume.

@@ -34,11 +34,11 @@ class Tail {
     Offset end;
     Offset high_watermark;
     bool watermark_is_new = false;  // it rose, and no frame has recorded that
-    bool removed = false;           // until that is on disk, so that the catalog's entry isn't used
+    bool removed = false;           // set until the removal is on disk; hides the catalog's entry
     int changing = 0;               // truncations in flight: the end isn't known
-    uint64_t call = 0;              // the last one that removed it or appended to it
+    uint64_t call = 0;              // number of the last call that removed the partition or appended to it
     Offset known_from;              // `entries` has all batches from here on
-    std::vector<Entry> entries;     // those before `begin` are spent
+    std::vector<Entry> entries;     // entries before index `begin` are evicted
     size_t begin = 0;
   };
 
@@ -69,7 +69,7 @@ class Tail {
   const uint64_t bytes_max_;
   uint64_t bytes_ = 0;
   absl::flat_hash_map<PartitionKey, std::unique_ptr<Partition>> partitions_;
-  std::deque<Oldest> order_;  // of all entries, some of which may be gone
+  std::deque<Oldest> order_;  // all entries in append order, including some that are already dropped
 };
 
 // Selects whole batches in memory, from the one that holds `from` on, as many as fit and at least one.

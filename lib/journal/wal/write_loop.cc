@@ -25,7 +25,7 @@ constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
 constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
 
-constexpr double kPacedRateMax = 2;  // times the settler's
+constexpr double kPacedRateMax = 2;  // as a multiple of the settler's rate
 constexpr double kPacedRateMin = 0.125;
 constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);  // appends may run this far ahead; timers are no finer
 constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);
@@ -111,7 +111,7 @@ void WriteLoop::StopDirectWrites(Task next) {
 bool WriteLoop::HasQueueSpace() const { return CanTakeCalls() && !pacer_.ResumeAt().has_value(); }
 
 bool WriteLoop::CanTakeCalls() const {
-  // Waiting for a settler that has stalled or stopped might never end, so callers go on and are refused.
+  // A stalled or stopped settler may never free space, so let callers through to get an error instead of waiting.
   return queue_.bytes() < options_.queue_bytes && (!IsJournalFull() || settler_->stalled() || is_offline_);
 }
 
@@ -181,7 +181,7 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
     options_.log_sink->Write(LogLevel::kError, "journal",
                              absl::StrCat("event=disk_full path=", options_.path, " error=\"", full.message(), "\""));
   }
-  // An open segment would keep its space after its removal.
+  // Stop direct writes, because a segment that is still open frees no space when it is deleted.
   if (absl::Status status = direct_.StopAll(); !status.ok()) GoOffline(std::move(status));
   RemoveDirectoriesEarly();
   runner_->PostAt(options_.clock->Now() + kFullDiskInterval, [this] { Drain(); });
@@ -192,7 +192,7 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
 void WriteLoop::RemoveDirectoriesEarly() {
   std::vector<PartitionKey> keys;
   for (size_t i = 0; i < calls_.size(); ++i) {
-    // A staged call may have taken effect, and the partition may be a new one by now.
+    // Skip a staged removal that is already written: the partition may have been recreated since.
     const std::optional<PartitionKey> key = RemovedBy(calls_[i]);
     if (key.has_value() && (i >= staged_ || writer_.IsRemoving(*key))) keys.push_back(*key);
   }
@@ -218,7 +218,7 @@ absl::Status WriteLoop::Stage(Call* call) {
   }
   if (auto* retention = std::get_if<RetainCall>(&call->body)) return StageRetention(retention);
   if (auto* snapshot = std::get_if<SnapshotCall>(&call->body)) {
-    // It needs no flush of its own: a change that deletes its records comes later, and is flushed.
+    // A snapshot needs no flush of its own: any change that deletes the records it covers comes later, and is flushed.
     if (snapshot->refusal.ok()) writer_.AddSnapshot(snapshot->key, snapshot->offset, snapshot->snapshot);
     mark_is_old_ = true;
     return absl::OkStatus();
@@ -247,8 +247,8 @@ absl::Status WriteLoop::Stage(Call* call) {
 }
 
 absl::Status WriteLoop::StageChange(const PartitionKey& key, Change change) {
-  // Recovery takes an unsynced extent without its batches for the journal's torn end. A change may remove those
-  // batches, so its frame must prove that the extents before it were durable.
+  // If an unsynced extent's batches are missing, recovery treats it as the journal's torn end. A change may remove
+  // those batches, so flush first: the change's frame then proves that the earlier extents were durable.
   const bool needs_proof = options_.flush == FlushMode::kNone && writer_.MayHaveExtents();
   if (needs_proof || (direct_.IsStoppedBy(key, change) && writer_.Concerns(key))) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -284,15 +284,15 @@ absl::Status WriteLoop::StageTruncation(TruncateCall* call) {
 }
 
 absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
-  // Flush this partition's earlier calls first. An earlier truncation cancels a compaction, and an earlier append an
-  // import.
+  // Flush this partition's earlier calls first. An earlier truncation cancels a compaction. An earlier append cancels
+  // an import.
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
   }
   const bool current = catalog_.With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(call->key);
     if (log == nullptr || log->pass == 0) return false;
-    // A repair may have begun since a compaction was cancelled, or the other way round.
+    // Refuse the result of a cancelled pass, even if another compaction or repair has begun since.
     if (const uint64_t pass = call->change->segment.pass; pass != 0 && pass != log->pass) return false;
     return call->change->type == Change::Type::kReplace || log->IsUnused();
   });
@@ -301,7 +301,7 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
   return absl::OkStatus();
 }
 
-// The frame has the ranges as they are at its place in the journal: a truncation may have removed some since the call.
+// Reads the damaged ranges now rather than at the call, because a truncation may have removed some in between.
 absl::Status WriteLoop::StageDamage(ChangeCall* call) {
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -324,12 +324,12 @@ absl::Status WriteLoop::StageRetention(RetainCall* call) {
     change.offset = StartAfterRetention(*log, call->limits, call->high_watermark, now_ms);
     return change.offset > log->start;
   });
-  // An idle node writes nothing, however many partitions it checks.
+  // Write a frame only if the log start offset rises, so that retention checks cause no I/O on an idle node.
   if (rises) {
     must_flush_ = mark_is_old_ = true;
     if (absl::Status status = StageChange(call->key, change); !status.ok()) return status;
   }
-  call->high_watermark = change.offset;  // the result
+  call->high_watermark = change.offset;  // the field carries the new log start offset to Complete
   return absl::OkStatus();
 }
 
@@ -389,7 +389,7 @@ void WriteLoop::GoOffline(absl::Status status) {
   if (!failure_.ok()) return;
   failure_ = status;
   is_offline_ = true;
-  settler_->Stop();  // the next start may read a failed frame, so nothing may move after it
+  settler_->Stop();  // the next start may replay the failed frame, so the segments must not change any more
   queue_.Fail(status);
   if (ReasonOf(status) == Reason::kShuttingDown) return;
   options_.log_sink->Write(
@@ -407,13 +407,13 @@ void WriteLoop::ArmTimer() {
 
 void WriteLoop::OnTimer() {
   timer_armed_ = false;
-  // Writes and syncs succeed on a file that was removed.
+  // Check that the file still exists, because writes and syncs succeed even on a removed file.
   if (absl::Status status = writer_.CheckSegmentExists(); !status.ok()) return GoOffline(std::move(status));
   const bool needs_frame = std::exchange(mark_is_old_, false) || writer_.unflushed_bytes() > 0;
   if (queue_.PushWatermarks(needs_frame)) must_flush_ = true;
 }
 
-// The streams of partitions that have fallen silent stop too.
+// Reviews the streams on a timer, so that a stream also stops when no more appends arrive.
 void WriteLoop::ArmReview() {
   if (!direct_.has_streams() || !failure_.ok() || std::exchange(review_armed_, true)) return;
   runner_->PostAt(options_.clock->Now() + DirectWriter::kWindow, [this] {

@@ -35,7 +35,7 @@ class AppendPacer {
  private:
   Clock* const clock_;
   const uint64_t journal_bytes_;
-  mutable std::atomic<int64_t> paid_until_{0};  // an Instant's nanoseconds; 0: no debt, so no clock read
+  mutable std::atomic<int64_t> paid_until_{0};  // appends wait until this Instant, in nanoseconds; 0: no wait
 };
 
 class WriteLoop {
@@ -116,7 +116,7 @@ class WriteLoop {
   bool timer_armed_ = false;
   bool review_armed_ = false;
   bool waits_for_pacer_ = false;  // a timer will wake the waiters
-  bool mark_is_old_ = false;      // no later frame records yet that the last data frame is durable
+  bool mark_is_old_ = false;      // no frame records yet that the last data frame is durable
 };
 
 }  // namespace quorate::journal

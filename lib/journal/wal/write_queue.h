@@ -74,10 +74,10 @@ struct Call {
 
 class WriteQueue {
  public:
-  // Each posts a task for the writer. They run under the queue's lock, so that none follows Stop.
+  // Each hook posts a task for the writer. Hooks run under the queue's lock, so that none runs after Stop.
   struct Hooks {
-    std::function<void()> drain;           // an idle writer has a call
-    std::function<void()> watermark_rose;  // for the first time since PushWatermarks
+    std::function<void()> drain;           // a call has arrived while the writer is idle
+    std::function<void()> watermark_rose;  // a high watermark rose for the first time since PushWatermarks
     std::function<void()> waiter_added;
   };
   struct Health {
@@ -85,7 +85,7 @@ class WriteQueue {
     bool waits_for_disk = false;  // the disk is full, so new records are refused
   };
 
-  // `catalog` outlives it.
+  // `catalog` must outlive this object.
   WriteQueue(const JournalOptions& options, const SharedCatalog* catalog);
   void Attach(Hooks hooks) { hooks_ = std::move(hooks); }  // before the first call
 
@@ -106,9 +106,9 @@ class WriteQueue {
 
   // As DiskJournal::Knows.
   [[nodiscard]] bool Knows(const PartitionKey& key) const;
-  // Reads the first batches in memory, after the disk had none from `from` on. nullopt: the tail's beginning isn't
-  // `*tail_from`, so batches may have been evicted since. The caller reads the disk again, and passes the updated
-  // value.
+  // Reads the tail's first batches, after the disk had none from `from` on. Returns nullopt and updates `*tail_from` if
+  // the tail doesn't begin there, because batches may have been evicted since the disk was read. The caller then reads
+  // the disk again, and retries with the updated value.
   std::optional<std::vector<BufferSlice>> ReadAfterGap(const PartitionKey& key, Offset from, size_t max_bytes,
                                                        std::optional<Offset>* tail_from);
   // Refuses appends to an unused partition until a ChangeCall with `imports` has completed.
@@ -116,9 +116,9 @@ class WriteQueue {
   // Both queue a call that needs no check.
   void Push(CallBody body);
   void PushChange(const PartitionKey& key, std::optional<Change> change, Journal::Done done);
-  void AddWaiter(Task ready);  // for queue space
+  void AddWaiter(Task ready);  // `ready` runs when the queue has space
 
-  [[nodiscard]] uint64_t bytes() const;  // of the calls that haven't completed
+  [[nodiscard]] uint64_t bytes() const;  // size of the calls that haven't completed
   [[nodiscard]] Health health() const;
   [[nodiscard]] absl::Duration WriteAge() const;  // as Journal::WriteAge
 
@@ -141,7 +141,7 @@ class WriteQueue {
   std::vector<Task> TakeWaiters();
   // The partitions whose removal waits in the queue.
   [[nodiscard]] std::vector<PartitionKey> QueuedRemovals() const;
-  void WaitForDisk();  // until FinishGroup
+  void WaitForDisk();  // reports a full disk until the next FinishGroup
   void Fail(absl::Status cause);
 
  private:
@@ -164,9 +164,9 @@ class WriteQueue {
   uint64_t last_call_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t written_call_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;  // the writer isn't idle
-  Instant progress_at_ QUORATE_GUARDED_BY(mutex_);     // while it isn't: when it was woken, or finished a group
+  Instant progress_at_ QUORATE_GUARDED_BY(mutex_);     // when the writer was last woken or finished a group
   bool stopping_ QUORATE_GUARDED_BY(mutex_) = false;
-  std::vector<PartitionKey> risen_ QUORATE_GUARDED_BY(mutex_);  // their new high watermark is in no frame yet
+  std::vector<PartitionKey> risen_ QUORATE_GUARDED_BY(mutex_);  // partitions with an unwritten high watermark
   std::vector<Task> waiters_ QUORATE_GUARDED_BY(mutex_);
   bool waits_for_disk_ QUORATE_GUARDED_BY(mutex_) = false;
   absl::Status failure_ QUORATE_GUARDED_BY(mutex_);
