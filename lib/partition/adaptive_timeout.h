@@ -21,7 +21,7 @@ struct SilenceBounds {
   absl::Duration max = absl::InfiniteDuration();  // wins if it is below `min`
 
   [[nodiscard]] bool enabled() const { return min != absl::InfiniteDuration(); }
-  // Detectors count silence in checks, not by the clock: a pause of the observer then counts as one interval.
+  // Detectors measure silence by counting checks, not by the clock, so that their own pause counts as one interval.
   [[nodiscard]] absl::Duration check_interval() const {
     return std::clamp(std::min(min, max) / 4, absl::Milliseconds(10), absl::Milliseconds(250));
   }

@@ -27,18 +27,18 @@ constexpr bool IsSequenceAhead(int32_t sequence, int32_t other) {
 }
 
 struct BatchInfo {
-  Offset base;  // of its first record; a leader decides it
+  Offset base;  // the first record's offset, which the leader assigns
   int32_t last_delta = 0;
   int32_t leader_epoch = -1;
-  int64_t producer_id = -1;  // none: not idempotent
+  int64_t producer_id = -1;  // -1: not idempotent
   int16_t producer_epoch = -1;
   int32_t first_sequence = -1;
   bool transactional = false;
   Marker marker = Marker::kNone;
-  int32_t coordinator_epoch = -1;  // of a marker
+  int32_t coordinator_epoch = -1;  // set only for a marker
   int64_t max_timestamp = -1;
-  // Each transaction of this producer has an epoch of its own, and its marker has the next one (K-T11). The request
-  // says so, and not the batch, so only the leader knows it.
+  // The producer uses a new epoch for each transaction, and the transaction's marker has the next epoch (K-T11). Only
+  // the leader knows this, because it comes from the request and isn't stored in the batch.
   bool bumps_epoch = false;
 
   [[nodiscard]] Offset last() const { return base + last_delta; }

@@ -34,7 +34,7 @@ class EpochList {
  public:
   EpochList() = default;
 
-  // Both numbers rise from entry to entry, as a log store gives them.
+  // Epochs and start offsets must both increase from entry to entry.
   explicit EpochList(std::vector<EpochStart> entries) : entries_(std::move(entries)) {
     const auto disorder =
         std::adjacent_find(entries_.begin(), entries_.end(), [](const EpochStart& before, const EpochStart& after) {
@@ -71,8 +71,8 @@ class EpochList {
     return std::nullopt;
   }
 
-  // The largest known epoch up to `epoch`, and where it ends. (-1, -1) when `epoch` is newer than all (K-O5); an epoch
-  // older than all ends where the first known one begins.
+  // Returns the largest known epoch up to `epoch`, and its end offset. Returns (-1, -1) if `epoch` is newer than all
+  // known epochs (K-O5). An epoch older than all of them ends where the first known epoch begins.
   [[nodiscard]] EpochEnd EndOf(int32_t epoch, Offset log_end) const {
     if (epoch < 0 || epoch > last_epoch()) return {};
     if (epoch == last_epoch()) return {epoch, log_end};

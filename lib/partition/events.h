@@ -37,7 +37,7 @@ struct OffsetRange {
   friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
 };
 
-// A decision that must be logged for the operator. Each but kGapCopied is reported at most once per role.
+// A decision that must be logged for the operator. Each kind except kGapCopied is reported at most once per role.
 struct Incident {
   enum class Kind : uint8_t {
     kTruncationRefused,  // leader `peer` lacks committed records from `offset` on, and this follower keeps them
@@ -55,7 +55,7 @@ struct Incident {
 // The partition as the metadata has it.
 struct Placement {
   PartitionInfo partition;
-  std::vector<Peer> peers;  // the brokers of the other replicas, as far as they are registered
+  std::vector<Peer> peers;  // the registered brokers of the other replicas
 };
 
 // A change of the stored log, besides appends.
@@ -76,14 +76,14 @@ struct LogChange {
 struct Finished {
   uint64_t token = 0;
   wire::ErrorCode error = wire::kNone;  // a Kafka error code
-  Offset offset;  // a write's base offset, also with an error; after a deletion the log's new start
+  Offset offset;  // a write's base offset, even after an error; for a deletion, the new log start offset
   friend bool operator==(const Finished&, const Finished&) = default;
 };
 
 // How far a reader may read: followers to the log end, consumers to the high watermark or the last stable offset.
 enum class ReadLimit : uint8_t { kEnd, kHighWatermark, kLastStable };
 
-// The work that follows an event. `log` comes first and in order, before any later append.
+// The work that the owner must do after an event. It applies `log` first, in order, before any later append.
 struct Effects {
   std::vector<LogChange> log;
   std::vector<Finished> finished;  // writes and deletions of records
@@ -112,7 +112,7 @@ struct StoredLog {
   Offset end;
   EpochList epochs;
   Producers producers;
-  uint64_t replayed_bytes = 0;            // of the batches after the producer snapshot
+  uint64_t replayed_bytes = 0;            // size of the batches replayed after the producer snapshot
   std::vector<OffsetRange> damaged = {};  // offsets whose records are lost, in order
   bool producers_partial = false;         // damage hid batches from `producers`
 };
@@ -126,24 +126,26 @@ struct Verification {
 
 struct Write {
   uint64_t token = 0;
-  int16_t acks = -1;  // 0 and 1: only this replica has to have it
+  int16_t acks = -1;  // 0 and 1: the write waits for no follower
   Instant deadline = Instant::Infinite();
   wire::ErrorCode refused =
       wire::kNone;      // the error from validating the batch; matters only if this replica leads (K-P8)
   int64_t wall_ms = 0;  // the time for producer expiry
-  // Replaces an earlier `deadline` if the write waits for no follower: a client's timeout bounds only replication.
+  // If the write waits for no follower, it times out at the later of this and `deadline`, because a client's timeout
+  // limits only replication.
   Instant flush_deadline = {};
   bool follows_refusal = false;  // this broker may just have refused an earlier batch of the producer (K-I5)
   size_t producers_max = Producers::kProducersMax;
-  std::optional<Verification> verification = std::nullopt;  // the batch is refused unless it still holds
-  // Set by a coordinator: the leader epoch in which it loaded the log. Its batches have no sequence numbers.
+  std::optional<Verification> verification = std::nullopt;  // if set, the batch is refused once this is outdated
+  // Set when a coordinator writes: the leader epoch in which it loaded the log. A coordinator's batches have no
+  // sequence numbers.
   std::optional<int32_t> coordinator_of_epoch = std::nullopt;
 };
 
 struct Admission {
   wire::ErrorCode error = wire::kNone;
   Offset base = kNoOffset;  // the batch's base offset; for a duplicate, the original one
-  bool append = false;      // write it; `token` is finished later unless acks is 0
+  bool append = false;      // the caller must write the batch; `token` is finished later unless acks is 0
 };
 
 struct IsrMember {
@@ -160,25 +162,26 @@ struct IsrProposal {
 struct ReadPlan {
   wire::ErrorCode error = wire::kNone;
   std::optional<EpochEnd> diverging = std::nullopt;  // the reader's log diverges from there on
-  Offset limit = kNoOffset;                          // read below it
+  Offset limit = kNoOffset;                          // the read must stop below this offset
   Offset high_watermark = kNoOffset;
   Offset last_stable = kNoOffset;
   Offset start = kNoOffset;
   Offset skip_to = kNoOffset;  // if set, the fetch offset is in a damaged range; read from here instead
-  // With an error for a follower's repair: where this log's own damage ends. Sent as the log start offset.
+  // The end of this log's own damaged range, when a follower's repair fetch is refused. It is sent in the log start
+  // offset field.
   Offset damage_end = kNoOffset;
 };
 
 struct ClientRead {
   Offset from;
-  int32_t leader_epoch = -1;  // the one that the client knows
-  int32_t last_epoch = -1;    // of the last record that it read
+  int32_t leader_epoch = -1;  // the leader epoch that the client knows
+  int32_t last_epoch = -1;    // the leader epoch of the last record that the client read
   bool stable_only = false;   // read_committed
-  bool from_follower = true;  // Fetch from version 11 on
+  bool from_follower = true;  // a follower may serve the read (Fetch version 11 and later)
 };
 
-// As a follower's last epoch: the fetch is for a damaged range, and its high watermark is the end of that range.
-// Earlier releases take it for a fetch without an epoch.
+// A follower sends this as its last fetched epoch to repair a damaged range. The fetch's high watermark field then
+// carries the end of that range. Earlier releases treat it as a fetch without an epoch.
 inline constexpr int32_t kRepairEpoch = -2;
 
 struct FollowerFetch {
@@ -198,8 +201,10 @@ struct FetchPosition {
   Offset from;
   Offset start;
   bool request_offsets = false;  // first request the leader's start and end offsets (K-R32)
-  bool in_isr = true;  // a change makes the follower name the partition again, so that it rejoins without traffic
-  Offset repair_end = kNoOffset;  // with kRepairEpoch
+  // When this changes, the follower lists the partition in its fetch again, so that it rejoins the ISR even if the
+  // partition is idle.
+  bool in_isr = true;
+  Offset repair_end = kNoOffset;  // end of the damaged range, if last_epoch is kRepairEpoch
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;
 };
 

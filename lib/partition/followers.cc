@@ -10,7 +10,7 @@
 namespace quorate::partition {
 namespace {
 
-// Each time a slow follower rejoins the ISR, producers wait through another timeout.
+// A stalled follower rejoins the ISR only after a backoff, because each new stall delays producers by a timeout.
 constexpr absl::Duration kRejoinBackoffMin = absl::Seconds(1);
 constexpr absl::Duration kRejoinBackoffMax = absl::Seconds(64);
 constexpr absl::Duration kStallsForgottenAfter = absl::Minutes(2);
@@ -36,7 +36,8 @@ void Followers::SetReplicas(const PartitionInfo& partition, NodeId self, Offset 
   }
   for (Follower& follower : followers_) {
     const bool was_in_isr = std::exchange(follower.in_isr, Contains(partition.isr, follower.id));
-    // Its last fetch may be recent, and the high watermark would wait for it as for a follower that is about to join.
+    // Mark a lagging follower that has just left the ISR as stalled. Otherwise its recent fetch would make it count as
+    // about to join, and the high watermark would still wait for it.
     if (was_in_isr && !follower.in_isr && follower.end < leader_end) follower.stalled = true;
   }
 }
@@ -45,7 +46,7 @@ void Followers::OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, 
   const auto found =
       std::find_if(followers_.begin(), followers_.end(), [id](const Follower& follower) { return follower.id == id; });
   if (found == followers_.end()) return;
-  // A follower that fetches beyond the end has diverged, and got a diverging epoch instead.
+  // A fetch beyond the log end never gets here: the leader responds with a diverging epoch or an error.
   QUORATE_INVARIANT(from >= Offset(0) && from <= leader_end, "follower=", id.value(), " from=", from.value(),
                     " leader_end=", leader_end.value());
   Follower& follower = *found;

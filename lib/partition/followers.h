@@ -32,7 +32,7 @@ struct Follower {
   NodeId id = kNoNode;
   Offset end = kNoOffset;              // its durable end; unknown until its first fetch in this leader epoch
   Offset start = kNoOffset;            // its log start offset
-  BrokerEpoch epoch = kNoBrokerEpoch;  // of the broker that fetched
+  BrokerEpoch epoch = kNoBrokerEpoch;  // the broker epoch in its last fetch
   // When it was last caught up. A follower that is always one record behind is in sync, too: it only has to reach the
   // end that the log had at its previous fetch (K-R12).
   std::optional<Instant> caught_up;
@@ -40,8 +40,8 @@ struct Follower {
   Instant last_fetch;
   bool in_isr = false;
   bool stalled = false;  // it held up the other replicas, and has made no progress since
-  int stalls = 0;        // recent ones; each doubles the backoff
-  Instant rejoin_at;     // the end of that backoff; in the past once it is over
+  int stalls = 0;        // number of recent stalls; each doubles the backoff
+  Instant rejoin_at;     // it may not rejoin the ISR before this time
 
   [[nodiscard]] bool IsCaughtUp(Offset leader_end, Instant now, absl::Duration lag_time_max) const {
     return end == leader_end || (caught_up.has_value() && now - *caught_up <= lag_time_max);

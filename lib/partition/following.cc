@@ -10,7 +10,7 @@
 namespace quorate::partition {
 namespace {
 
-constexpr absl::Duration kBackoff = absl::Seconds(1);  // of one partition, after an error of its own (K-R36)
+constexpr absl::Duration kBackoff = absl::Seconds(1);  // delays one partition after its fetch fails (K-R36)
 
 }  // namespace
 
@@ -30,7 +30,7 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
                          .request_offsets = request_offsets_,
                          .in_isr = Contains(assignment_.isr, options_.self)};
   const std::optional<OffsetRange> repair = NextRepair();
-  // The leader doesn't admit a follower that sends no log start offset to the ISR.
+  // Send no log start offset, which keeps the leader from admitting this follower to the ISR.
   if (repair.has_value() || MayHideRecords()) position.start = kNoOffset;
   if (repair.has_value() && history_matches_) {
     position.from = repair->begin;
@@ -56,7 +56,7 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
     return 0;
   }
   if (response.error == wire::kFencedLeaderEpoch) {
-    stands_still_ = true;  // the leader is ahead; our metadata will follow
+    stands_still_ = true;  // the leader has a newer epoch; wait for the metadata to catch up
     return 0;
   }
   if (requested.last_epoch == kRepairEpoch) {
@@ -86,8 +86,8 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   return !log_.open() || NextRepair().has_value() ? 0 : AppendBatches(now, response, wall_ms, out);
 }
 
-// Whether this empty log may start above records that an unclean leader has. A log without epochs can't diverge, so no
-// other check would reveal that.
+// Whether this empty log may start above records that an uncleanly elected leader still has. A log without epochs never
+// shows as diverging, so no other check would reveal that.
 bool Following::MayHideRecords() const {
   const bool is_blank = log_.epochs().last_epoch() < 0 && log_.start() == log_.end();
   return !history_matches_ && is_blank && log_.start() > Offset(0) && !Contains(assignment_.isr, options_.self) &&
@@ -133,7 +133,7 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
   history_matches_ = false;
   repaired_ = {};
   if (offset >= log_.start()) return log_.Truncate(offset, out);
-  // The logs diverge below this one's start, at an offset that the remaining epochs don't show.
+  // The logs diverge below this log's start, and the remaining epochs don't show where. So discard the whole log.
   log_.Reset(std::max(leader_start, Offset(0)), out);
 }
 
@@ -174,7 +174,7 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   if (response.error == wire::kCorruptMessage) {
     if (leader_damage_.empty())
       out->incidents.push_back({Incident::Kind::kRepairImpossible, requested.leader, requested.from});
-    // A leader of an earlier release doesn't say where its damage ends.
+    // A leader of an earlier release doesn't say where its damage ends, so assume that it lacks the whole range.
     const OffsetRange lacking{requested.from, response.start > requested.from ? response.start : requested.repair_end};
     leader_damage_.insert(std::ranges::upper_bound(leader_damage_, lacking.begin, {}, &OffsetRange::begin), lacking);
     return ReloadIfDue(out);
@@ -183,10 +183,12 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   if (response.batches.empty()) return;
   const Offset end = std::min(response.batches.back().end(), requested.repair_end);
   if (end <= requested.from) return BackOff(now + kBackoff);
-  // A damaged offset count in the last batch may have left the log end inside that batch. No intact record follows it.
+  // A damaged offset count in the last batch may have left the log end inside that batch. No intact record follows it,
+  // so truncate the damaged range and fetch it normally.
   const auto holds_end = [this](const BatchInfo& batch) { return batch.base < log_.end() && batch.end() > log_.end(); };
   if (end == log_.end() && std::ranges::any_of(response.batches, holds_end)) {
-    // The controller relies on the members of the ISR and the ELR to know where the committed records end.
+    // Members of the ISR and the ELR must not truncate: the controller relies on them to know where the committed
+    // records end.
     if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self))
       return BackOff(now + kBackoff);
     repaired_ = {};
@@ -207,7 +209,7 @@ void Following::OnRepaired(Instant now, const FetchPosition& requested, std::opt
     return BackOff(now + kBackoff);
   }
   repaired_ = {repaired_.end == requested.from ? repaired_.begin : requested.from, *reached};
-  // The store has finished a segment. Damage that turns up there later is new.
+  // If the store no longer lists the range as damaged, forget it, so that new damage there is repaired again.
   if (log_.SkipDamage(requested.from) == requested.from) repaired_ = {};
   ReloadIfDue(out);
 }

@@ -3,7 +3,7 @@
 // A replica while it follows the leader of one leader epoch. It chooses the fetch offset, appends the fetched batches,
 // and truncates records that the leader never had. Only a follower truncates; the leader's log is authoritative.
 //
-// A follower never gives up what may be the last copy of a committed record:
+// A follower never discards records that may be the last copy of committed data:
 //   - It refuses to truncate below its own high watermark, unless a lossy election came after its last epoch.
 //   - With a damaged log it fetches only the damaged ranges, and its store patches them in. It stays out of the ISR
 //     meanwhile. A range that is damaged on the leader, too, waits for the next leader.
@@ -27,7 +27,7 @@ namespace quorate::partition {
 
 class Following {
  public:
-  // The arguments are the replica's, and outlive the role.
+  // The arguments belong to the replica, and must outlive this object.
   Following(const ReplicaOptions& options, const PartitionInfo& assignment, LogState* log)
       : options_(options), assignment_(assignment), log_(*log) {}
 
@@ -63,9 +63,9 @@ class Following {
   bool repair_reported_ = false;
   bool repair_in_flight_ = false;
   OffsetRange repaired_;                    // the store has taken these offsets, but may still list them as damaged
-  std::vector<OffsetRange> leader_damage_;  // in order; a leader's log regains nothing within its epoch
+  std::vector<OffsetRange> leader_damage_;  // sorted; the leader repairs nothing within its epoch
   bool request_offsets_ = false;
-  bool stands_still_ = false;  // until the next leader epoch (K-R36)
+  bool stands_still_ = false;  // fetching is suspended until the next leader epoch (K-R36)
   Instant backoff_until_;
 };
 

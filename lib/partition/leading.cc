@@ -11,7 +11,7 @@
 namespace quorate::partition {
 namespace {
 
-// A producer has several batches in flight. This is longer than they take to arrive here.
+// How long a refusal also applies to later batches. A producer's other in-flight batches arrive within this time.
 constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
 
 }  // namespace
@@ -47,7 +47,8 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
     epoch_durable_ = false;
     out->log.push_back(
         {.kind = LogChange::Kind::kStartEpoch, .epoch = assignment_.leader_epoch, .offset = epoch_start_});
-    // Batches that arrived under the previous leader were refused, perhaps by this very broker.
+    // Batches that arrived before this epoch were refused, perhaps by this broker. Remember that, so that the batches
+    // sent after them get a retriable error too.
     if (assignment_.leader_epoch > 0) refusal_.Remember(now, wire::kNotLeaderOrFollower);
   }
   AdvanceWatermark(now, out);
@@ -55,7 +56,7 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
 }
 
 void Leading::OnPlacement(Instant now, Effects* out) {
-  // Metadata newer than a proposal's base has either applied the proposal or made it void.
+  // A newer partition epoch means that the controller has either applied the proposal or will refuse it.
   if (proposal_.has_value() && assignment_.partition_epoch > proposal_->partition_epoch) proposal_.reset();
   followers_.SetReplicas(assignment_, options_.self, log_.end());
   AdvanceWatermark(now, out);
@@ -106,8 +107,8 @@ void Leading::CheckInvariants() const {
 // ---- Writing ----
 
 bool Leading::HasMinIsr() const {
-  // A minimum that the replicas could never reach counts as all of them (K-P11).
-  // Replicas that are being added don't count. An older controller counts them, and its ELR relies on that.
+  // min.insync.replicas is capped at the number of replicas (K-P11), not counting replicas that are being added. They
+  // do count while there is an ELR, because an older controller counts them and its ELR relies on that.
   const size_t adding = assignment_.elr.empty() ? assignment_.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(options_.min_insync_replicas, 1)),
                               std::max<size_t>(assignment_.replicas.size() - adding, 1));
@@ -118,14 +119,15 @@ Producers::Verdict Leading::CheckProducer(const BatchInfo& batch, const Write& w
   const Producers& producers = log_.producers();
   if (write.coordinator_of_epoch.has_value()) return {.error = producers.CheckEpochs(batch)};
   const Producers::Verdict verdict = producers.Check(batch, write.producers_max);
-  // A transaction with an epoch of its own begins with sequence 0 (K-I7).
+  // A producer that bumps its epoch for each transaction must begin each transaction with sequence 0 (K-I7).
   if (verdict.begins_late && batch.bumps_epoch && !producers.ContinuesTransaction(batch)) {
     return {.error = wire::kOutOfOrderSequenceNumber};
   }
   return verdict;
 }
 
-// A batch that follows its transaction's marker would open a transaction that no coordinator ever ends (K-T10).
+// Whether the verified transaction is still open. A batch appended after its transaction's marker would open a new
+// transaction that no coordinator ever ends (K-T10).
 bool Leading::StillHolds(const Verification& verification, int64_t producer_id) const {
   return verification.leader_epoch == assignment_.leader_epoch && verification.log_end >= first_end_ &&
          !log_.producers().MayHaveEnded(producer_id, verification.log_end, verification.coordinator_epoch);
@@ -143,14 +145,14 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (write.refused != wire::kNone) return {.error = write.refused};
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
   const Producers::Verdict verdict = CheckProducer(batch, write);
-  // The previous batch was refused a moment ago, and will be retried. A client that got OUT_OF_ORDER_SEQUENCE_NUMBER
-  // now might assume lost records and give up. And if a new producer's second batch were accepted here, the first would
-  // be lost, because it would arrive too late (K-I5).
+  // If the producer's previous batch was just refused and will be retried, refuse this batch with a retriable error
+  // too. OUT_OF_ORDER_SEQUENCE_NUMBER might make the client assume lost records and give up. And accepting a new
+  // producer's second batch would lose its first, whose retry would be out of order (K-I5).
   const bool is_early = verdict.error == wire::kOutOfOrderSequenceNumber || verdict.begins_late;
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
   if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
   if (verdict.error != wire::kNone) return {.error = verdict.error};
-  // The producer retries, and is verified again.
+  // The verification is outdated. Return a retriable error, so that the producer's retry is verified again.
   if (write.verification.has_value() && !StillHolds(*write.verification, batch.producer_id)) {
     return {.error = refusal_.Remember(now, wire::kNotEnoughReplicas)};
   }
@@ -164,9 +166,9 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
     QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
                       " log_end=", log_.end().value());
     if (!round_.has_value() && end > log_.high_watermark()) {
-      last_round_end_ = log_.high_watermark();  // the previous leader appended the batch, so it has had no round here
+      last_round_end_ = log_.high_watermark();  // the previous leader appended the batch, so start a round for it
       TrackRound(now);
-      TrackRound(now);  // the healthy replicas may have it already
+      TrackRound(now);  // update the new round: the healthy replicas may already have the batch
     }
   } else {
     BatchInfo appended = batch;
@@ -293,12 +295,12 @@ bool Leading::MayJoinIsr(const Follower& follower) const {
       std::find_if(peers_.begin(), peers_.end(), [&](const Peer& other) { return other.id == follower.id; });
   const bool is_eligible =
       peer != peers_.end() && peer->active && (follower.epoch == kNoBrokerEpoch || follower.epoch == peer->epoch);
-  // If it becomes the leader, it must not expose deleted records.
+  // The follower also needs the current log start offset, or it would expose deleted records as the next leader.
   return is_eligible && follower.end >= epoch_start_ && follower.start >= log_.durable_start();
 }
 
-// An old fetch proves nothing: below min.insync.replicas the high watermark stands still, and a follower that was
-// dropped for its silence still seems to have reached it.
+// The follower must also be caught up recently. Below min.insync.replicas the high watermark stands still, so a
+// follower that was dropped for not fetching still seems to have reached it.
 bool Leading::IsJoining(const Follower& follower, Instant now) const {
   return MayJoinIsr(follower) && !follower.stalled && now >= follower.rejoin_at &&
          follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
@@ -313,7 +315,8 @@ std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
       successors.push_back({follower.id, follower.epoch});
     }
   }
-  // Two replicas with the same damage would pass the leadership back and forth, past a third that has the records.
+  // Prefer successors without this log's damage. Otherwise two damaged replicas would pass the leadership back and
+  // forth, and never to a third that has the records.
   const auto shares_damage = [this](const IsrMember& member) {
     return std::ranges::find(shared_damage_, member.id, &FollowerDamage::follower) != shared_damage_.end();
   };
@@ -326,8 +329,8 @@ std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
 }
 
 std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
-  // The controller refuses a whole list for one ineligible newcomer, so a lagging member is removed in its own proposal
-  // first.
+  // The controller refuses the whole proposal if one new member is ineligible. So remove lagging members first, in a
+  // proposal that adds none.
   const bool shrinks = std::any_of(followers_.all().begin(), followers_.all().end(), [&](const Follower& follower) {
     return Contains(assignment_.isr, follower.id) && !follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
   });
@@ -351,7 +354,7 @@ std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
 
 std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effects* out) {
   if (proposal_.has_value()) return proposal_;
-  // The controller refuses a list with a broker that it has fenced, and is about to remove that broker itself.
+  // Propose nothing while an ISR member is fenced: the controller would refuse, and is about to remove that member.
   for (const Peer& peer : peers_) {
     if (Contains(assignment_.isr, peer.id) && !peer.active) return std::nullopt;
   }
@@ -360,7 +363,8 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
     return proposal_;
   }
   std::vector<IsrMember> wanted = WantedIsr(now);
-  // Followers get nothing from a leader whose disk hangs, and as the only member it could never be replaced.
+  // If this leader's own disk hangs, the followers lag because they get no records. Resign instead of dropping them,
+  // because a sole ISR member could never be replaced.
   if (wanted.size() == 1 && assignment_.isr.size() > 1 && IsOwnDiskLate(now)) {
     wanted.clear();
     for (const Follower& follower : followers_.all()) {
@@ -388,7 +392,7 @@ void Leading::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::Erro
   // These two errors guarantee that nothing changed. After any other result, success included, the metadata shows the
   // outcome (K-R23).
   const bool is_refused = error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted;
-  // A controller of release 0.2 doesn't accept a resignation.
+  // A controller of release 0.2 refuses a resignation with INVALID_REQUEST, which also means that nothing changed.
   const bool is_too_new = error == wire::kInvalidRequest &&
                           std::none_of(proposal.isr.begin(), proposal.isr.end(),
                                        [this](const IsrMember& member) { return member.id == options_.self; });
@@ -417,7 +421,7 @@ ReplicaList Leading::FollowersToWake() const {
 
 size_t Leading::EarlyIsrFloor() const { return static_cast<size_t>(std::max(options_.min_insync_replicas, 2)); }
 
-// A follower can't be blamed for records that the leader doesn't serve yet.
+// Whether the follower has the round's records, not counting those that the leader doesn't serve yet.
 bool Leading::HasRound(const Follower& follower) const {
   return follower.end >= std::min(round_->end, FollowerLimit());
 }
@@ -462,7 +466,8 @@ void Leading::TrackRound(Instant now) {
       timeout_.Observe(now, now - round_->began);
     }
     if (progress.leader_lags || progress.follower_lags) return;
-    // The slowest replica extends the timeout only a little, or one that keeps getting slower would never be dropped.
+    // Cap the slowest replica's effect on the timeout. Otherwise a replica that keeps slowing down would never be
+    // dropped.
     if (!round_->found_stall) timeout_.Observe(now, std::min(now - round_->began, options_.silence.min / 2));
     const bool has_more = log_.end() > round_->end;
     round_.reset();
@@ -483,7 +488,8 @@ void Leading::CheckRound(Instant now, Effects* out) {
   const RoundProgress progress = ProgressOfRound(now);
   const bool is_early_allowed = progress.members_done >= EarlyIsrFloor();
   if (progress.leader_lags && !disk_stalled_ && progress.members_done > 0) {
-    // Below EarlyIsrFloor, a leader gets as much time as Kafka gives a follower.
+    // If resigning would leave fewer than EarlyIsrFloor members, the leader gets as much time as Kafka gives a
+    // follower.
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
   }
@@ -492,7 +498,7 @@ void Leading::CheckRound(Instant now, Effects* out) {
   for (const Follower& follower : followers_.all()) {
     if (follower.stalled || HasRound(follower) || !CountsForWatermark(follower, now)) continue;
     if (Contains(assignment_.isr, follower.id) && !is_early_allowed) continue;
-    // Before its first fetch a follower has to learn of this leader and open its log.
+    // A follower that hasn't fetched yet gets twice the time, because it must learn of this leader and open its log.
     if (round_->waited < (follower.end == kNoOffset ? std::min(2 * allowed, options_.silence.max) : allowed)) continue;
     followers_.MarkStalled(now, follower.id);
     round_->found_stall = true;
@@ -524,8 +530,8 @@ void Leading::FinishDeletions(Effects* out) {
                                      [&](const Peer& peer) { return peer.id == follower.id && peer.active; });
     // A follower that may lead next needs the new start, even if it is fenced.
     const bool may_lead = Contains(assignment_.isr, follower.id) || Contains(assignment_.elr, follower.id);
-    // A follower that repairs its log sends no start, perhaps for hours. It can't rejoin the ISR without the new start
-    // anyway.
+    // Don't wait for a follower that repairs its log: it sends no log start offset, perhaps for hours. It can't rejoin
+    // the ISR without the new start anyway.
     const bool repairs = follower.end != kNoOffset && follower.start == kNoOffset;
     if ((is_live && !repairs) || may_lead) everywhere = std::min(everywhere, follower.start);
   }

@@ -6,10 +6,10 @@
 // Followers get all records below the log end. The leader counts itself, like every replica, only up to its durable
 // end. So the records that consumers see are on the disks of all in-sync replicas (K-R24).
 //
-// A leader epoch is led by one incarnation only. Records that the leader sent to followers before its own disk had them
-// may be missing after a crash, and offsets that were used twice in one epoch could never be told apart. So a replica
-// that finds the epoch in its log waits for the next one (K-R6). For the same reason followers get no records of an
-// epoch until its start is durable.
+// Only one incarnation of a broker may lead a given leader epoch. A crash may lose records that the leader had already
+// sent to followers. If it then reused their offsets in the same epoch, the two versions could never be told apart. So
+// a replica that finds the epoch in its log waits for the next epoch (K-R6). For the same reason, followers get no
+// records of an epoch until its start is durable.
 //
 // A replica that holds up the others leaves the ISR early, the leader included.
 //
@@ -41,7 +41,7 @@ class Leading {
   // Whether the log lets this replica lead the epoch for which the metadata names it.
   [[nodiscard]] static bool MayBegin(const LogState& log, const PartitionInfo& assignment);
 
-  // The arguments are the replica's, and outlive the role.
+  // The arguments belong to the replica, and must outlive this object.
   Leading(const ReplicaOptions& options, const Placement& placement, LogState* log, LastRefusal* refusal)
       : options_(options), assignment_(placement.partition), peers_(placement.peers), log_(*log), refusal_(*refusal) {}
 
@@ -63,7 +63,7 @@ class Leading {
 
   [[nodiscard]] ReadPlan PlanFollowerRead(const FollowerFetch& fetch) const;
   void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
-  // With `resigns` the proposal lacks the leader, if another member can take over.
+  // If `resigns` is set and another ISR member can take over, the proposal omits the leader.
   std::optional<IsrProposal> ProposeIsr(Instant now, bool resigns, Effects* out);
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
   [[nodiscard]] ReplicaList FollowersToWake() const;
@@ -75,13 +75,13 @@ class Leading {
   void CheckInvariants() const;
 
  private:
-  // The replication of the log up to one offset.
+  // Tracks how long the replicas take to reach one log end offset, in order to detect a replica that stalls.
   struct Round {
     Offset end;
     Instant began;
     Instant next_check;
     bool others_done = false;    // enough replicas have the records to go on without the rest
-    absl::Duration waited = {};  // since then, counted in checks
+    absl::Duration waited = {};  // time since others_done was set; each check adds to it
     bool found_stall = false;
   };
   struct FollowerDamage {
@@ -89,7 +89,7 @@ class Leading {
     OffsetRange range;
   };
   struct RoundProgress {
-    size_t members_done = 0;  // of the ISR
+    size_t members_done = 0;  // ISR members that have reached the round's end
     bool leader_lags = false;
     bool follower_lags = false;
   };
@@ -103,7 +103,7 @@ class Leading {
   [[nodiscard]] std::vector<IsrMember> WantedIsr(Instant now) const;
   [[nodiscard]] std::vector<IsrMember> Successors(Instant now, bool resigns) const;
 
-  // Only Kafka's timeouts take the ISR below this size.
+  // The smallest ISR that early removal of a stalled replica may leave. Only Kafka's timeouts shrink it further.
   [[nodiscard]] size_t EarlyIsrFloor() const;
   [[nodiscard]] bool HasRound(const Follower& follower) const;
   [[nodiscard]] bool IsOwnDiskLate(Instant now) const;
@@ -119,7 +119,7 @@ class Leading {
   LastRefusal& refusal_;
 
   Followers followers_;
-  std::vector<FollowerDamage> shared_damage_;  // each range begins in damage of this log
+  std::vector<FollowerDamage> shared_damage_;  // followers' damaged ranges that begin where this log is damaged too
   Offset first_end_;                           // the log end when this role began
   Offset epoch_start_;                         // the end when this leader epoch began
   bool epoch_durable_ = true;                  // whether the epoch's start is on disk
@@ -132,7 +132,7 @@ class Leading {
   Offset last_round_end_;
   AdaptiveTimeout timeout_;
   bool disk_stalled_ = false;                  // the followers have records that this leader's disk still lacks
-  Instant backoff_end_ = Instant::Infinite();  // the next Follower::rejoin_at that a follower waits for
+  Instant backoff_end_ = Instant::Infinite();  // the earliest Follower::rejoin_at that is still to come
 };
 
 }  // namespace quorate::partition

@@ -139,8 +139,8 @@ void LogState::RaiseStart(Offset offset, Effects* out) {
 void LogState::OnStartDurable(Offset start) {
   // A log that was reset meanwhile may start lower, and the old log's start doesn't apply to it.
   durable_start_ = std::max(durable_start_, std::min(start, start_));
-  // Drop epochs only once the start is reported to others. Without those epochs, a follower's records below the start
-  // would look like ours, and it would briefly serve them.
+  // Drop old epochs only now that the new log start offset is reported to others. Without those epochs, a follower's
+  // diverging records below the start would go unnoticed, and it would briefly serve them.
   epochs_.RaiseStart(durable_start_);
 }
 
@@ -149,7 +149,7 @@ void LogState::Truncate(Offset offset, Effects* out) {
   QUORATE_INVARIANT(offset >= start_ && offset <= end_, "offset=", offset.value(), " start=", start_.value(),
                     " end=", end_.value());
   open_ = false;
-  // A bound until the log is reopened and its new end is known.
+  // Lower the high watermark now; Open lowers it further if the log's new end is below `offset`.
   high_watermark_ = std::min(high_watermark_, offset);
   out->log.push_back({.kind = LogChange::Kind::kTruncate, .offset = offset});
 }
@@ -158,7 +158,7 @@ void LogState::Reset(Offset offset, Effects* out) {
   QUORATE_INVARIANT(open_, "offset=", offset.value());
   QUORATE_INVARIANT(offset >= Offset(0), "offset=", offset.value());
   start_ = high_watermark_ = end_ = durable_start_ = offset;
-  durable_ = kNoOffset;  // after a crash the old log might still be there
+  durable_ = kNoOffset;  // not durable until the reset is: a crash might bring the old log back
   epochs_ = EpochList();
   producers_ = Producers();
   damaged_.clear();

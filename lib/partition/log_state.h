@@ -48,7 +48,7 @@ class WaitingWrites {
   };
   void ForgetSpent();
 
-  std::vector<Write> writes_;  // by `needed`; those before `first_` are spent
+  std::vector<Write> writes_;  // sorted by `needed`; those before `first_` are finished
   size_t first_ = 0;
   Instant next_deadline_ = Instant::Infinite();
 };
@@ -76,7 +76,7 @@ class LogState {
   void Open(StoredLog log, Effects* out);
   void Close() { open_ = false; }
 
-  // The batch has its offsets and its leader epoch.
+  // The batch must already have its offsets and its leader epoch.
   void Append(const BatchInfo& batch, int64_t wall_ms);
   void BeginEpoch(int32_t epoch, Offset start) { epochs_.Begin(epoch, start); }
   void OnDurable(Offset end) { durable_ = std::max(durable_, std::min(end, end_)); }
@@ -92,7 +92,7 @@ class LogState {
   // The first offset from `offset` on that lies in no damaged range.
   [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
-  // Damage hid batches when the producer state was built. It is outdated once some of them are readable again.
+  // Partial: damage hid some batches when the producer state was built. Outdated: some of those are readable again.
   [[nodiscard]] bool producers_partial() const { return producers_partial_; }
   [[nodiscard]] bool producers_outdated() const { return producers_outdated_; }
   [[nodiscard]] bool IsStillDamaged(const Producers::Hole& hole) const {
@@ -107,7 +107,7 @@ class LogState {
   [[nodiscard]] bool open() const { return open_; }
   [[nodiscard]] Offset start() const { return start_; }
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
-  // The first records of an open transaction may have been deleted.
+  // Never below the log start offset, even if an open transaction's first records were deleted.
   [[nodiscard]] Offset last_stable() const { return std::max(start_, producers_.LastStable(high_watermark_)); }
   [[nodiscard]] Offset end() const { return end_; }
   [[nodiscard]] Offset durable() const { return durable_; }
@@ -120,7 +120,7 @@ class LogState {
  private:
   bool open_ = false;
   Offset start_;
-  Offset durable_start_;  // the start that is reported to others, so that no deleted record comes back
+  Offset durable_start_;  // start_ as on disk; other replicas get this one, which no crash can lower
   Offset high_watermark_;
   Offset durable_;
   Offset end_;

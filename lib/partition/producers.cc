@@ -18,7 +18,8 @@ namespace quorate::partition {
 namespace {
 
 // Writes and reads the integer fields of a producer snapshot (docs/internals/formats/producer-note.md): little endian,
-// or as zigzag varints. A varint with `previous` is the difference to that value, which then becomes the field's.
+// or as zigzag varints. If `previous` is given, the varint holds the difference from `*previous`, which is then set to
+// the field's value.
 //
 // One thread at a time.
 
@@ -69,8 +70,8 @@ constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
 constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": with holes or forgotten transactions
 
-// If a producer's next batch may skip sequence numbers, a snapshot stores its coordinator epoch mirrored to below -1.
-// The function is its own inverse.
+// A snapshot flags a producer whose next batch may skip sequence numbers by mapping its coordinator epoch to a value
+// below -1. The function is its own inverse.
 int32_t MirrorEpoch(int32_t epoch) { return static_cast<int32_t>(std::max<int64_t>(-3 - int64_t{epoch}, INT32_MIN)); }
 
 absl::Status Damaged(absl::string_view what) {
@@ -128,7 +129,8 @@ wire::ErrorCode Producers::CheckEpochs(const BatchInfo& batch) const {
   const Producer& known = found->second;
   if (batch.producer_epoch < known.epoch) return wire::kInvalidProducerEpoch;
   if (batch.marker == Marker::kNone) return wire::kNone;
-  // A late copy of the previous transaction's marker has the epoch of the open one (KIP-1228).
+  // Refuse a late duplicate of the previous transaction's marker. It has the same epoch as the open transaction, and
+  // would end it (KIP-1228).
   if (batch.bumps_epoch && ContinuesTransaction(batch)) return wire::kInvalidProducerEpoch;
   return batch.coordinator_epoch < known.coordinator_epoch ? wire::kTransactionCoordinatorFenced : wire::kNone;
 }
@@ -202,7 +204,7 @@ void Producers::EndTransaction(int64_t producer_id, Producer& producer, Offset l
   ForgetAborted(lengths.size(), *median);
 }
 
-// Forgets those of the oldest `among` transactions that aren't longer than `length_max`.
+// Among the oldest `among` aborted transactions, forgets those that span at most `length_max` offsets.
 void Producers::ForgetAborted(size_t among, int64_t length_max) {
   const auto end = aborted_.begin() + static_cast<std::ptrdiff_t>(among);
   const auto forget = [&](const Aborted& entry) {
@@ -215,7 +217,7 @@ void Producers::ForgetAborted(size_t among, int64_t length_max) {
 
 void Producers::OnHole(Offset begin, Offset end) {
   holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
-  // Each open transaction ends at an offset of its own if possible, at which a follower can store its marker.
+  // Give each open transaction its own end offset if possible, so that a follower can store a marker there.
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;
     EndTransaction(id, producers_[id], last, /*aborts=*/true);
@@ -231,7 +233,8 @@ void Producers::Expire(int64_t now_ms, int64_t after_ms, size_t producers_max) {
   });
 }
 
-// Only a replica that copies or replays a log gets here. No leader knew more than the newest kProducersMax producers.
+// Only a replica that copies or replays a log exceeds the limit. Dropping the oldest producers is safe, because no
+// leader knew more than the newest kProducersMax.
 void Producers::ForgetOldest() {
   std::vector<std::pair<Offset, int64_t>> by_age;
   by_age.reserve(producers_.size());
@@ -305,7 +308,8 @@ void Producers::RaiseStart(Offset start) {
 std::string Producers::Encode(size_t bytes_max) const {
   std::string bytes = EncodeAs(false, kBatchesKept);
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, kBatchesKept);
-  // As in Kafka, the retry of an earlier batch is then refused as out of order. It is never stored twice.
+  // With only the last batch, a retry of an earlier batch is refused as out of order, as in Kafka. It is never stored
+  // twice.
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, 1);
   if (bytes.size() <= bytes_max || aborted_.empty()) return bytes;
   Producers smaller = *this;

@@ -29,7 +29,7 @@ namespace quorate::partition {
 
 class Producers {
  public:
-  // The highest limit that a leader can have: this many producers fit into a snapshot.
+  // The upper bound of a leader's producer limit, chosen so that all producers fit into a snapshot.
   static constexpr size_t kProducersMax = 50'000;
   static constexpr size_t kBatchesKept = 5;
   static constexpr size_t kAbortedMax = 8192;
@@ -48,7 +48,7 @@ class Producers {
   };
   // Whether a leader that keeps at most `producers_max` producers may append `batch`.
   [[nodiscard]] Verdict Check(const BatchInfo& batch, size_t producers_max) const;
-  // The same for a batch without sequence numbers: a marker, or a coordinator's records (K-T24).
+  // As Check, for a batch without sequence numbers: a marker, or a coordinator's records (K-T24).
   [[nodiscard]] wire::ErrorCode CheckEpochs(const BatchInfo& batch) const;
 
   // Records that `batch` is in the log. Followers accept whatever their leader accepted. `now_ms` is the time for
@@ -59,29 +59,30 @@ class Producers {
   // written some of them, so its next batch may skip sequence numbers.
   void OnGap() { ++gaps_; }
 
-  // Forgets producers that were idle for `after_ms` and have no open transaction. A replica that copies an old log sees
-  // all its producers at once, so a table that is half full uses the batches' timestamps, as Kafka does.
+  // Forgets producers that were idle for `after_ms` and have no open transaction. Idle time normally counts from when
+  // this replica saw the producer. But a replica that copies an old log sees all producers at once, so once the table
+  // is half full, it counts from the batches' timestamps, as in Kafka.
   void Expire(int64_t now_ms, int64_t after_ms, size_t producers_max = kProducersMax);
 
   // ---- Transactions ----
   struct Aborted {
     int64_t producer_id = -1;
     Offset first;
-    Offset last;  // of the marker; if that is lost, an offset before the producer's next batch
+    Offset last;  // the marker's offset; if it is lost, an offset before the producer's next batch
     friend bool operator==(const Aborted&, const Aborted&) = default;
   };
   // Offsets that were damaged when this state was built. Any open transaction may have ended there.
   struct Hole {
-    Offset undecided_from;  // the first offset of those transactions, or `begin`
+    Offset undecided_from;  // first offset of the oldest transaction open at `begin`, or else `begin`
     Offset begin;
     Offset end;
   };
   // Aborted transactions beyond the limit are forgotten, the short ones first. Readers find their markers in the log.
   struct Forgotten {
-    Offset below = kNoOffset;  // their markers lie below this offset,
-    int64_t length = 0;        // and at most this many offsets after their first record
+    Offset below = kNoOffset;  // their markers lie below this offset
+    int64_t length = 0;        // each marker is at most this many offsets after its transaction's first record
   };
-  // Records a damaged range. The open transactions count as aborted. The batches that follow begin new ones.
+  // Records a damaged range. The open transactions count as aborted, and later batches begin new transactions.
   void OnHole(Offset begin, Offset end);
   [[nodiscard]] const std::vector<Hole>& holes() const { return holes_; }
   [[nodiscard]] const Forgotten& forgotten() const { return forgotten_; }
@@ -97,8 +98,8 @@ class Producers {
   }
   // Whether the batch belongs to a transaction that is open here.
   [[nodiscard]] bool ContinuesTransaction(const BatchInfo& batch) const;
-  // Whether the transaction that a coordinator confirmed may have ended since the log ended at `log_end`: the producer
-  // has a marker from there on, or one of a later coordinator.
+  // Whether the transaction that a coordinator confirmed may have ended since the log ended at `log_end`. That is so if
+  // the producer has a marker at or above that offset, or a marker from a later coordinator epoch.
   [[nodiscard]] bool MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const;
   // When this replica saw the oldest open transaction begin; nullopt if there is none.
   [[nodiscard]] std::optional<int64_t> OldestOpenSinceMs() const;
@@ -109,7 +110,7 @@ class Producers {
     int32_t last_sequence = -1;
     int64_t timestamp_ms = -1;
     int32_t coordinator_epoch = -1;
-    Offset transaction = kNoOffset;  // the first offset of the open one
+    Offset transaction = kNoOffset;  // first offset of the open transaction
   };
   // Sorted by producer id.
   [[nodiscard]] std::vector<Description> Describe() const;
@@ -118,8 +119,8 @@ class Producers {
   [[nodiscard]] size_t size() const { return producers_.size(); }
 
   // Convert to and from a producer snapshot (docs/internals/formats/producer-note.md); Decode fails on invalid bytes.
-  // Encode uses the first form that fits into `bytes_max`: fixed fields, varints, varints with each producer's last
-  // batch only, and that without aborted transactions.
+  // Encode uses the first of these forms that fits into `bytes_max`: fixed-size fields; varints; varints with only each
+  // producer's last batch; the same without aborted transactions.
   [[nodiscard]] std::string Encode(size_t bytes_max) const;
   static absl::StatusOr<Producers> Decode(absl::string_view snapshot);
 
@@ -131,14 +132,14 @@ class Producers {
   };
   struct Producer {
     int16_t epoch = -1;
-    uint8_t batches = 0;  // the valid entries of `sent`, the newest last
+    uint8_t batches = 0;  // number of valid entries in `sent`, the newest last
     int32_t coordinator_epoch = -1;
     int64_t last_seen_ms = 0;
-    int64_t timestamp_ms = 0;        // of its last batch, at most last_seen_ms
-    uint64_t gaps = 0;               // gaps_ at its last batch
-    Offset transaction = kNoOffset;  // the first offset of the open one
-    int64_t transaction_ms = 0;      // when that began; after a snapshot, its last batch
-    Offset last_marker = kNoOffset;  // of those that didn't bump the epoch; not in snapshots
+    int64_t timestamp_ms = 0;        // timestamp of its last batch, at most last_seen_ms
+    uint64_t gaps = 0;               // value of gaps_ at its last batch
+    Offset transaction = kNoOffset;  // first offset of the open transaction
+    int64_t transaction_ms = 0;      // when that transaction began; after Decode, last_seen_ms
+    Offset last_marker = kNoOffset;  // the last marker that didn't bump the epoch; not in snapshots
     std::array<Sent, kBatchesKept> sent;
   };
   struct Ended {  // a transaction whose marker isn't below the high watermark yet
@@ -153,11 +154,11 @@ class Producers {
   [[nodiscard]] std::string EncodeAs(bool varints, size_t batches_max) const;
 
   absl::flat_hash_map<int64_t, Producer> producers_;
-  std::set<std::pair<Offset, int64_t>> open_;  // transactions by their first offset
-  std::vector<Ended> ended_;                   // by marker
-  std::vector<Aborted> aborted_;               // by marker
+  std::set<std::pair<Offset, int64_t>> open_;  // open transactions: first offset and producer id
+  std::vector<Ended> ended_;                   // sorted by marker offset
+  std::vector<Aborted> aborted_;               // sorted by marker offset
   int64_t longest_aborted_ = 0;                // in offsets; it bounds the search of AbortedIn
-  uint64_t gaps_ = 0;                          // calls of OnGap
+  uint64_t gaps_ = 0;                          // counts the calls of OnGap
   size_t aborted_max_ = kAbortedMax;
   Forgotten forgotten_;
   std::vector<Hole> holes_;  // in order

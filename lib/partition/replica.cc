@@ -55,7 +55,7 @@ void Replica::OnAssignment(Instant now, const PartitionInfo& partition, std::vec
     if (open()) BeginRole(now, out);
     if (failed_) Resign(now, out);
   } else if (following() != nullptr) {
-    out->fetch = true;  // its place in the ISR may have changed
+    out->fetch = true;  // it may have joined or left the ISR
   } else if (leading() != nullptr) {
     leading()->OnPlacement(now, out);
   } else if (resigns_from_ == partition.leader_epoch) {
@@ -105,7 +105,7 @@ void Replica::OnFailed(Instant now, Effects* out) {
   if (closed_with_ != wire::kNone) return;
   if (leading() != nullptr) {
     resumable_epoch_ = assignment().leader_epoch;
-    inherited_ = leading()->ProposeIsr(now, false, out);  // one in flight may still be committed
+    inherited_ = leading()->ProposeIsr(now, false, out);  // a proposal in flight may still be committed
     refusal_.Remember(now, wire::kKafkaStorageError);
   }
   if (!std::exchange(failed_, true)) failed_at_ = now;
@@ -238,8 +238,8 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
     for (const NodeId member : assignment().isr) {
       if (member != options_.self) others.isr.push_back({member, kNoBrokerEpoch});
     }
-    // An empty ISR asks for an eligible leader replica. A log that has just failed may be back in a moment, with
-    // records of acks=1 that those replicas lack.
+    // An empty ISR asks the controller to elect an eligible leader replica. Don't ask right after a failure: the log
+    // may be back in a moment, with acks=1 records that those replicas lack.
     const bool has_eligible = std::any_of(placement_.peers.begin(), placement_.peers.end(), [this](const Peer& peer) {
       return peer.active && Contains(assignment().elr, peer.id);
     });
@@ -310,7 +310,7 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
 Offset Replica::UndecidedFrom(Offset from) const {
   for (const Producers::Hole& hole : producers().holes()) {
     if (hole.end <= from) continue;
-    // No repair brings a sole replica's markers back, so its transactions stay aborted.
+    // A sole replica's lost markers can't be repaired, so its transactions stay aborted, and reads go up to the hole.
     return assignment().replicas.size() <= 1 && log_.IsStillDamaged(hole) ? hole.begin : hole.undecided_from;
   }
   return Offset(INT64_MAX);
@@ -341,10 +341,10 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   ReadPlan plan = leading()->PlanFollowerRead(fetch);
   const Offset intact = log_.SkipDamage(fetch.from);
   if (plan.error != wire::kNone || plan.diverging.has_value() || intact == fetch.from) return plan;
-  // A follower that checks its log against this one must not mistake the hole for a gap left by compaction.
+  // Fail a follower that only checks its log against this one, or it would mistake the damage for a compaction gap.
   const bool repairs = fetch.last_epoch == kRepairEpoch;
   if (fetch.start == kNoOffset && !repairs) return {.error = wire::kCorruptMessage};
-  // The follower's copy would show consumers an ordinary gap, so it waits while another replica may have the records.
+  // Let the follower skip the damage only where no replica has the records: its copy shows consumers an ordinary gap.
   const Offset lost_end = LostEverywhereUntil(fetch);
   if (lost_end == fetch.from && repairs) return {.error = wire::kCorruptMessage, .damage_end = intact};
   if (lost_end == fetch.from) return {.error = wire::kKafkaStorageError};

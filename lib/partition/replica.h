@@ -40,7 +40,8 @@ class Replica {
 
   // ---- Lifecycle ----
   void OnOpened(Instant now, StoredLog log, Effects* out);
-  // `peers`: the brokers of the other replicas, as far as they are registered. Older updates are ignored (K-R1).
+  // `peers` are the registered brokers of the other replicas. An update with an older partition epoch is ignored
+  // (K-R1).
   void OnAssignment(Instant now, const PartitionInfo& partition, std::vector<Peer> peers, Effects* out);
   void SetMinInsyncReplicas(Instant now, int32_t min, Effects* out);
   void SetCompacted(bool compacted) { options_.compacted = compacted; }
@@ -77,23 +78,24 @@ class Replica {
   // Deletes the records below `offset` (-1: the high watermark). `token` is finished when all live replicas have the
   // new log start offset (K-L32).
   void DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out);
-  // The same for retention, without a waiting caller.
+  // As DeleteRecords, for retention, where no caller waits.
   void RaiseStart(Offset offset, Effects* out) { log_.RaiseStart(offset, out); }
   void OnStartDurable(Instant now, Offset start, Effects* out);
 
   // ---- The ISR ----
-  // Returns the change to request from the controller; it counts from now on (K-R22). Returns the same one until it
-  // gets a response or is superseded. Send one request at a time: when a response arrives, no earlier request may still
-  // be in flight.
+  // Returns the ISR change to request from the controller. Its members count for the high watermark from now on
+  // (K-R22). The same proposal is returned until it gets a response or is superseded. Send one request at a time: when
+  // a response arrives, no earlier request may still be in flight.
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is the Kafka error code for this partition.
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
-  // This replica can't serve. For the rest of this leader epoch it proposes an ISR without itself whenever another ISR
-  // member can take over. Once it has stopped leading, an eligible leader replica suffices. Needs no open log; does
-  // nothing unless the metadata name it the leader. Forget undoes it.
+  // Gives up the leadership, because this replica can't serve. For the rest of this leader epoch it proposes an ISR
+  // without itself whenever another ISR member can take over. If its leader role has already ended, an eligible leader
+  // replica (ELR) may take over too. Needs no open log, and does nothing unless the metadata names this replica the
+  // leader. Forget undoes it.
   void Resign(Instant now, Effects* out);
-  // Call it before the log is open. The proposal was made while the partition was dormant, and counts like the
-  // replica's own.
+  // Takes over an ISR proposal that was made while the partition was dormant (not yet opened), and treats it as the
+  // replica's own. Call it before the log is open.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
   // Unfenced followers that may not know that the partition is in use: their current incarnation hasn't fetched from
   // this leader, and nothing proves that they have records. Effects::isr is set when the list grows.
@@ -118,7 +120,8 @@ class Replica {
 
   // The error code for a request that only the leader serves. `leader_epoch` is the client's; -1 if it sent none.
   [[nodiscard]] wire::ErrorCode CheckLeader(int32_t leader_epoch) const;
-  // Whether the high watermark has reached the one that consumers saw before. Until then the latest offset is unknown.
+  // Whether the high watermark has reached this leader epoch's start. Until then it may be lower than consumers have
+  // seen from the previous leader, so the latest offset is unknown.
   [[nodiscard]] bool KnowsLatest() const;
 
   // ---- Following ----
@@ -149,9 +152,10 @@ class Replica {
   [[nodiscard]] Offset durable() const { return log_.durable(); }
   [[nodiscard]] const EpochList& epochs() const { return log_.epochs(); }
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
-  // A repair may still add batches to the producer state, so it is unfit for a snapshot.
+  // Whether a repair may still add batches to the producer state, which must then not be saved as a snapshot.
   [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
-  // This leader can read batches again that its producer state lacks. Its owner must open the log anew.
+  // Whether batches that are missing from this leader's producer state are readable again. If so, the owner must reopen
+  // the log.
   [[nodiscard]] bool LeadsWithOutdatedProducers() const;
   [[nodiscard]] const Producers& producers() const { return log_.producers(); }
   [[nodiscard]] Producers& producers() { return log_.producers(); }
@@ -174,21 +178,21 @@ class Replica {
   [[nodiscard]] Offset LostEverywhereUntil(const FollowerFetch& fetch) const;
   [[nodiscard]] bool LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) const;
   [[nodiscard]] wire::ErrorCode CheckEpoch(int32_t leader_epoch) const;
-  // At the end of each event that changes the log or the role.
+  // Called at the end of each event that changes the log or the role.
   void CheckInvariants() const;
 
   ReplicaOptions options_;
   Placement placement_;
   LogState log_;
-  bool failed_ = false;                     // until the log is open again
+  bool failed_ = false;                     // set by OnFailed, until the log is open again
   Instant failed_at_;                       // when failed_ was set
   std::optional<int32_t> resumable_epoch_;  // the leader epoch that a failure of the log interrupted
   Instant hand_over_at_;                    // the earliest time for the next hand-over
-  int hand_overs_ = 0;                      // recent ones; each doubles the backoff
+  int hand_overs_ = 0;                      // number of recent hand-overs; each doubles the backoff
   wire::ErrorCode closed_with_ = wire::kNone;
   LastRefusal refusal_;
-  std::optional<int32_t> resigns_from_;                    // a leader epoch
-  std::optional<IsrProposal> inherited_;                   // until it leads
+  std::optional<int32_t> resigns_from_;                    // the leader epoch in which this replica is resigning
+  std::optional<IsrProposal> inherited_;                   // handed to the next leader role
   std::variant<std::monostate, Leading, Following> role_;  // in the order of Role
 };
 

@@ -35,7 +35,7 @@ struct Settings {
 
   int32_t max_message_bytes = 1'048'588;                // max.message.bytes: a whole batch, as it was sent
   int64_t max_decompressed_message_bytes = 2147483639;  // max.decompressed.message.bytes
-  std::optional<int8_t> compression;                    // compression.type by its number in a batch; none: producer
+  std::optional<int8_t> compression;                    // compression.type as a codec number; nullopt: "producer"
   int32_t gzip_level = -1;                              // compression.gzip.level
   int32_t lz4_level = 9;                                // compression.lz4.level
   int32_t zstd_level = 3;                               // compression.zstd.level
@@ -62,7 +62,7 @@ struct Settings {
   ThrottleSettings leader_throttle;    // leader.replication.throttled.rate and .replicas
   ThrottleSettings follower_throttle;  // follower.replication.throttled.rate and .replicas
 
-  // Shared by all topics of a broker; none: the value from the broker's start.
+  // Shared by all topics of a broker. nullopt: the value that the broker was started with applies.
   std::optional<absl::Duration> producer_id_expiration;  // producer.id.expiration.ms
   std::optional<absl::Duration> compaction_interval;     // log.cleaner.backoff.ms
 
