@@ -13,10 +13,10 @@ namespace {
 // Only markers have this epoch, so that the transactions of a producer's last epoch can still be fenced.
 constexpr int16_t kEpochMax = INT16_MAX;
 constexpr int16_t kEndVersionWithEpochBump = 5;
-// Timeouts and expiry stop after so many bytes of records, and go on in the next event.
+// OnTime stops after appending this many bytes of records, and continues in the next event.
 constexpr size_t kSliceBytes = 50'000;
 constexpr absl::Duration kExpiryCheckMin = absl::Milliseconds(10);
-constexpr absl::Duration kExpiryCheckMax = absl::Minutes(10);  // the wall clock may jump
+constexpr absl::Duration kExpiryCheckMax = absl::Minutes(10);  // bounded, because the wall clock may jump
 
 bool IsPreparing(const Transaction& t) { return t.state == State::kPrepareCommit || t.state == State::kPrepareAbort; }
 bool IsComplete(const Transaction& t) { return t.state == State::kCompleteCommit || t.state == State::kCompleteAbort; }
@@ -35,7 +35,8 @@ wire::ErrorCode CheckProducer(const Transaction& t, int64_t id, int16_t epoch) {
   return epoch == current_epoch && epoch != kEpochMax ? wire::kNone : wire::kProducerFenced;
 }
 
-// Whether this producer's own request, or its timeout, led to the current epoch. It may have missed the response.
+// Whether the caller has the previous epoch, which its own request or its transaction's timeout has bumped. Such a
+// producer isn't fenced: it may just have missed the response.
 bool IsPredecessor(const Transaction& t, int64_t id, int16_t epoch) {
   const int64_t last_id = t.producer_epoch == 0 ? t.previous_producer_id : t.producer_id;
   return t.last_producer_epoch >= 0 && epoch == t.last_producer_epoch && id == last_id;
@@ -94,7 +95,7 @@ void Coordinator::Start(Now now, MetadataImagePtr image, Effects* out) {
     TrackIdleness(now, at);
     if (IsPreparing(transaction)) RequestMarkers(now, at, out);
     if (transaction.state != State::kOngoing) continue;
-    // The previous coordinator's clock may be ahead of this one.
+    // The age may be negative, because the previous coordinator's clock may be ahead of this broker's.
     const absl::Duration age = absl::Milliseconds(now.wall_ms) - absl::Milliseconds(transaction.start_ms);
     const absl::Duration left = absl::Milliseconds(transaction.timeout_ms) - std::max(age, absl::ZeroDuration());
     SetDeadline(at, now.time + std::max(left, absl::ZeroDuration()));
@@ -168,7 +169,7 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     if (!id.has_value()) return;
     if (is_full) ExpireOldest(out);
     at = entries_.try_emplace(*request.transactional_id).first;
-    // A producer whose id has expired may repeat this request.
+    // Keep the request's producer id and epoch, so that a producer whose transactional id had expired can retry.
     at->second.transaction = {.producer_id = *id,
                               .producer_epoch = 0,
                               .previous_producer_id = request.producer_id,
@@ -181,7 +182,8 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
   Transaction& transaction = at->second.transaction;
   const bool continues = request.producer_id != -1;
   const bool repeats = continues && IsPredecessor(transaction, request.producer_id, request.producer_epoch);
-  // Kafka aborts an ongoing transaction before this check, and so lets a fenced producer disturb its successor.
+  // Check for fencing first. Kafka aborts an ongoing transaction before this check, which lets a fenced producer
+  // disturb its successor.
   if (continues && !repeats && CheckProducer(transaction, request.producer_id, request.producer_epoch) != wire::kNone) {
     return RespondWithError(call, wire::kProducerFenced, out);
   }
@@ -298,14 +300,14 @@ void Coordinator::EndTransaction(Now now, Call call, Effects* out) {
   out->responses.push_back({call.token, WithProducer<wire::EndTxnResponse>(transaction)});
 }
 
-// The request is about a transaction that is already decided.
+// Handles an EndTxn for a transaction that is already decided.
 void Coordinator::EndAgain(Now now, Entries::iterator at, Call call, Effects* out) {
   Transaction& transaction = at->second.transaction;
   if (std::get<wire::EndTxnRequest>(call.request).committed != Commits(transaction)) {
     return RespondWithError(call, wire::kInvalidTxnState, out);
   }
   if (IsPreparing(transaction)) return WaitForMarkers(&at->second, std::move(call), out);
-  if (transaction.producer_epoch == kEpochMax) {  // a timeout took the last epoch
+  if (transaction.producer_epoch == kEpochMax) {  // an abort used up the last epoch, so a new producer id is needed
     const std::optional<int64_t> id = TakeProducerId(&call, out);
     if (!id.has_value()) return;
     ReplaceProducerId(*id, &transaction);

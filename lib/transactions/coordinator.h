@@ -49,14 +49,14 @@ struct Now {
 
 struct Record {
   std::string key;
-  std::optional<std::string> value;  // absent: a tombstone
+  std::optional<std::string> value;  // nullopt: a tombstone
 };
 
 struct Reply {
   uint64_t token = 0;
   Response response;
-  // Set if the client treats this response as fatal or as a commit, and no new record proves that this broker still
-  // leads.
+  // The owner must confirm that this broker still leads before it responds. Set if the client treats the response as
+  // fatal or as a commit, and no new record proves the leadership.
   bool needs_leader_check = false;
 };
 
@@ -66,7 +66,7 @@ struct Markers {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
   bool commit = false;
-  bool bumps_epoch = false;  // this transaction's batches have a lower epoch; the next may use producer_epoch
+  bool bumps_epoch = false;  // the transaction's batches have a lower epoch; the next one may use producer_epoch
   TopicPartitions partitions = {};
 };
 
@@ -107,7 +107,8 @@ class Coordinator {
   };
   struct Entry {
     Transaction transaction;
-    // Its key in deadlines_. Ongoing: the timeout. Prepare…: the end of the wait for the markers.
+    // The entry's key in deadlines_. In state Ongoing it is the transaction's timeout; in a Prepare state, the time
+    // until which calls wait for the markers.
     Instant deadline = Instant::Infinite();
     std::optional<int64_t> idle_since_ms;  // its key in idle_
     std::vector<Call> waiting;             // calls that wait for the markers
@@ -121,7 +122,7 @@ class Coordinator {
   void EndTransaction(Now now, Call call, Effects* out);
   void EndAgain(Now now, Entries::iterator at, Call call, Effects* out);
   static void WaitForMarkers(Entry* entry, Call call, Effects* out);
-  // Without a spare id, keeps the call until OnProducerId and returns nullopt.
+  // Returns the spare producer id. If there is none, parks the call until OnProducerId and returns nullopt.
   std::optional<int64_t> TakeProducerId(Call* call, Effects* out);
   static void RespondWithError(const Call& call, wire::ErrorCode error, Effects* out);
 
@@ -144,7 +145,7 @@ class Coordinator {
   const Options options_;
   MetadataImagePtr image_ = MetadataImage::Empty();
   Entries entries_;
-  // The names in these two point into entries_.
+  // The transactional ids in these two sets point into entries_.
   std::set<std::pair<Instant, absl::string_view>> deadlines_;
   std::set<std::pair<int64_t, absl::string_view>> idle_;  // the ids without a transaction, by their last update
   Instant next_expiry_ = Instant::Infinite();

@@ -17,7 +17,7 @@ constexpr std::array<absl::string_view, 8> kStateNames = {"Empty",        "Ongoi
 
 constexpr int16_t kKeyType = 0;
 constexpr int16_t kValueVersion = 1;  // the first with tagged fields
-// Kafka keeps this field in memory only, and skips tags that it doesn't know.
+// A tag that Kafka doesn't define: it keeps this field only in memory, and skips unknown tags.
 constexpr uint32_t kLastProducerEpochTag = 10'000;
 
 struct StoredKey {

@@ -36,7 +36,7 @@ using Response = std::variant<wire::InitProducerIdResponse, AddResponse, wire::E
 
 // The client that sent a request.
 struct Caller {
-  int16_t version = 0;  // of the request
+  int16_t version = 0;  // the request's API version
 };
 
 // The transactional id that a request is about. ListTransactions names none, and goes to every partition.
