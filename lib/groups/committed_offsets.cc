@@ -106,7 +106,7 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
   const wire::OffsetCommitRequest plain = AsPlainCommit(request);
   const bool is_newest = caller.version >= kTxnCommitVersionWithTopicIds;
   wire::ErrorCode refused = wire::kNone;
-  // A producer that doesn't know its consumer's membership is fenced by its transactional id alone.
+  // A producer that sends no group membership skips this check, and is fenced by its transactional id alone.
   if (plain.generation_id_or_member_epoch >= 0 || !plain.member_id.empty() || plain.group_instance_id.has_value()) {
     refused = group->CheckCommit(event, {kCommitVersionForTransactions, caller.client_id, caller.host}, plain);
   }
@@ -317,7 +317,7 @@ bool CommittedOffsets::Drop(Event* event, const Group& group, Drops drops) {
   for (auto topic = topics_.begin(); topic != topics_.end();) {
     const std::optional<TopicInfo> known = event->image->FindTopic(topic->first);
     for (auto offset = topic->second.begin(); offset != topic->second.end();) {
-      // The tombstone would delete a pending offset, too.
+      // Skip a partition with a pending offset, because the tombstone would delete that offset too.
       if (IsPending(topic->first, offset->first) || !drops(topic->first, known, offset->second)) {
         ++offset;
         continue;

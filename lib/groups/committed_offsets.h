@@ -25,13 +25,13 @@
 
 namespace quorate::groups {
 
-// The topics for which any group of a coordinator has offsets, with their ids, to detect deleted topics. A zero id is
-// unknown.
+// The topics for which any group of a coordinator has offsets, with their ids, to detect deleted topics. A zero id
+// means that the id is unknown.
 using TopicIds = std::map<std::string, TopicId, std::less<>>;
 
 class CommittedOffsets {
  public:
-  // `known` outlives the object.
+  // `known` must outlive this object.
   explicit CommittedOffsets(TopicIds* known) : known_(*known) {}
 
   // These two also discard the partition's pending offsets.
@@ -51,8 +51,8 @@ class CommittedOffsets {
                                                 const wire::OffsetFetchRequest& request) const;
   wire::OffsetDeleteResponse Delete(Event* event, const Group& group, const wire::OffsetDeleteRequest& request);
 
-  // These delete the expired offsets and all offsets, respectively. They return false if the batch is full and more
-  // remain.
+  // DropUnused deletes the expired offsets and those of deleted topics; DropAll deletes all. Both return false if the
+  // batch is full and more remain.
   bool DropUnused(Event* event, const Group& group);
   bool DropAll(Event* event, const Group& group);
 
@@ -66,7 +66,7 @@ class CommittedOffsets {
   wire::OffsetCommitResponse Write(Event* event, const Group& group, const wire::OffsetCommitRequest& request,
                                    bool by_id, wire::ErrorCode refused, int64_t producer_id, size_t new_offsets_max);
   void PutCommitted(const std::string& topic, int32_t partition, OffsetValue value);
-  // Committed or pending.
+  // Whether the partition has a committed or pending offset.
   [[nodiscard]] bool Has(absl::string_view topic, int32_t partition) const;
   [[nodiscard]] bool IsPending(absl::string_view topic, int32_t partition) const;
   template <typename Partition>
@@ -79,7 +79,7 @@ class CommittedOffsets {
   TopicIds& known_;
   size_t size_ = 0;
   std::map<std::string, std::map<int32_t, OffsetValue>, std::less<>> topics_;  // by topic and partition
-  std::map<std::pair<std::string, int32_t>, std::vector<Pending>> pending_;    // likewise; each in the order of the log
+  std::map<std::pair<std::string, int32_t>, std::vector<Pending>> pending_;    // by topic and partition; in log order
 };
 
 }  // namespace quorate::groups

@@ -37,7 +37,7 @@ namespace quorate::groups {
 // A record of __consumer_offsets, in Kafka's format (groups/records.h).
 struct Record {
   std::string key;
-  std::optional<std::string> value;  // absent: a tombstone
+  std::optional<std::string> value;  // nullopt: a tombstone
   friend bool operator==(const Record&, const Record&) = default;
 };
 
@@ -63,10 +63,10 @@ struct TransactionalProducer {
 struct Effects {
   std::vector<Record> append;  // as one batch: all or nothing
   std::vector<Reply> responses;
-  const char* limit_reached = nullptr;                           // the key of a limit for which a request was refused
-  std::vector<RebalanceStart> rebalances = {};                   // for the log
+  const char* limit_reached = nullptr;          // the configuration key of the limit that refused a request
+  std::vector<RebalanceStart> rebalances = {};  // for the operator's log
   std::optional<TransactionalProducer> producer = std::nullopt;  // `append` is in this producer's transaction
-  std::optional<MarkerRequest> marker = std::nullopt;            // to be appended
+  std::optional<MarkerRequest> marker = std::nullopt;            // a transaction marker to append
 };
 
 struct Options {
@@ -96,13 +96,13 @@ struct Now {
 
 class Coordinator {
  public:
-  // `random` makes member ids, and outlives the object.
+  // `random` generates member ids, and must outlive the coordinator.
   static std::unique_ptr<Coordinator> Make(const Options& options, Random* random);
   virtual ~Coordinator() = default;
 
   // ---- Before Start: the log's records, in order. An error names a record that can't be decoded. ----
   virtual absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) = 0;
-  // After those: the records of the transactions that are still open, in order.
+  // Call after Replay, for each record of the transactions that are still open, in order.
   virtual absl::Status ReplayPending(int64_t producer_id, absl::string_view key, absl::string_view value) = 0;
   // Gives each member a full session timeout to send a heartbeat. `image` is the one that made this broker the leader,
   // or a later one. An older one may lack topics that have offsets, and they would be treated as deleted.

@@ -29,7 +29,7 @@
 
 namespace quorate::groups {
 
-// The bytes that a record takes in a batch, at most.
+// An upper bound on the size of a record in a batch.
 constexpr size_t RecordBytes(size_t key, size_t value) { return key + value + 32; }
 
 // The inputs and outputs of a group during one event.
@@ -79,7 +79,7 @@ class Group {
   [[nodiscard]] const std::string& id() const { return id_; }
   [[nodiscard]] virtual GroupKind kind() const = 0;
 
-  // ---- Its records in the log, in their order, before Start. Keys of its own kind only (records.h). ----
+  // ---- Before Start: the group's records in log order. Only keys of this kind of group (records.h). ----
   virtual absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) = 0;
   virtual void Start(Event* event) = 0;  // appends nothing
 

@@ -69,8 +69,8 @@ bool Passes(const std::vector<std::string>& filter, const std::string& value) {
 constexpr absl::Duration kBackoff = absl::Milliseconds(5);
 // The number of offsets checked in one slice, which takes a few milliseconds.
 constexpr size_t kSlice = 20'000;
-// An empty group is kept at least this long, so that a tool sees it as Empty just after its last member left, whenever
-// the next sweep comes.
+// An empty group is kept at least this long, even if a sweep comes right away, so that a tool sees it as Empty after
+// its last member has left.
 constexpr absl::Duration kEmptyMin = absl::Minutes(1);
 
 bool IsForgotten(const Event& event, const Group& group) {
@@ -108,8 +108,8 @@ class GroupTable final : public Coordinator {
     std::unique_ptr<Group> group;
     CommittedOffsets offsets;
     Instant wake = Instant::Infinite();  // its key in wakes_
-    std::vector<uint64_t> deletions;     // tokens of DeleteGroups requests that wait for it
-    size_t counted_members = 0;          // its share of the table's totals
+    std::vector<uint64_t> deletions;     // tokens of the DeleteGroups requests that wait for this group
+    size_t counted_members = 0;          // this entry's share of total_members_
     size_t counted_offsets = 0;
     [[nodiscard]] bool IsNeeded() const;
   };
@@ -307,7 +307,7 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
   const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
   const bool joins =
       (join != nullptr && join->member_id.empty()) || (heartbeat != nullptr && heartbeat->member_epoch == 0);
-  // A static member may be returning to its place.
+  // Exempt a static member from the member limit, because it may be replacing its previous incarnation.
   const bool is_static = join != nullptr ? join->group_instance_id.has_value()
                                          : heartbeat != nullptr && heartbeat->instance_id.has_value();
   const bool may_return = is_static && known != nullptr && known->group->has_members();

@@ -22,7 +22,7 @@ namespace quorate::groups {
 
 // The first two bytes of a key. Kafka uses further values for share and streams groups.
 enum class RecordType : int16_t {
-  kOffsetOfOld = 0,  // as kOffset
+  kOffsetOfOld = 0,  // an older key version, read like kOffset
   kOffset = 1,
   kGroup = 2,
   kConsumerGroup = 3,

@@ -26,8 +26,8 @@ struct MarkerRequest {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
   bool commit = false;
-  int32_t coordinator_epoch = -1;  // of the transaction coordinator
-  bool bumps_epoch = false;        // K-T11
+  int32_t coordinator_epoch = -1;  // the transaction coordinator's epoch
+  bool bumps_epoch = false;        // the transaction's end bumps the producer epoch (K-T11)
 };
 struct MarkerResponse {
   wire::ErrorCode error_code = wire::kNone;
@@ -47,10 +47,10 @@ using Response = std::variant<wire::JoinGroupResponse, wire::SyncGroupResponse, 
 
 // The client that sent a request.
 struct Caller {
-  int16_t version = 0;  // of the request
+  int16_t version = 0;  // the request's API version
   std::string client_id;
   std::string host;                                      // "/127.0.0.1", as Kafka writes it
-  std::shared_ptr<const TopicFilter> topic_filter = {};  // for the regular expressions of its group
+  std::shared_ptr<const TopicFilter> topic_filter = {};  // limits the topics that its group's regexes match
 };
 
 // The group that a request is about, which determines the partition of __consumer_offsets. Here OffsetFetch,

@@ -114,7 +114,8 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   if (!HasCapacity(event, known)) return wire::kGroupMaxSizeReached;
   if (!Suits(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
-  // One protocol of each member has to fit into a record, and no member has more than a few protocols.
+  // Bound the group's total metadata. The record holds one protocol per member and members list only a few, so a group
+  // beyond this size could never be logged.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;
 }
@@ -328,7 +329,7 @@ wire::LeaveGroupResponse ClassicGroup::Leave(Event* event, const Caller& caller,
 wire::ErrorCode ClassicGroup::CheckCommit(Event* event, const Caller& caller,
                                           const wire::OffsetCommitRequest& request) {
   const int32_t generation = request.generation_id_or_member_epoch;
-  // Tools, and consumers that assign their partitions manually.
+  // Tools and manually assigned consumers may commit while the group has no members.
   if (generation < 0 && members_.empty()) return wire::kNone;
   if (generation < 0 && request.member_id.empty() && !request.group_instance_id.has_value()) {
     return wire::kUnknownMemberId;
@@ -355,7 +356,7 @@ wire::ErrorCode ClassicGroup::CheckDelete(absl::string_view topic) const {
 
 std::optional<int64_t> ClassicGroup::UnusedSince(absl::string_view topic, int64_t committed_ms) const {
   if (members_.empty()) {
-    // A tool may set offsets of a group whose members are away.
+    // Use the later time, because a tool may commit offsets after the last member has left.
     return rebalance_.protocol_type().empty() ? committed_ms : std::max(committed_ms, rebalance_.state_ms());
   }
   if (rebalance_.state() == ClassicState::kStable && !rebalance_.MayRead(topic)) return committed_ms;
@@ -371,7 +372,7 @@ wire::ListGroupsResponse::ListedGroup ClassicGroup::List() const {
           .group_type = "classic"};
 }
 
-// The members' metadata and assignments count only in a stable group.
+// Members' metadata and assignments are reported only if the group is stable.
 wire::DescribeGroupsResponse::DescribedGroup ClassicGroup::DescribeGroup() const {
   wire::DescribeGroupsResponse::DescribedGroup group;
   const bool stable = rebalance_.state() == ClassicState::kStable;

@@ -18,7 +18,8 @@ constexpr size_t kPendingMax = 10'000;
 // members would fill the group.
 constexpr absl::Duration kNewcomerTimeout = absl::Minutes(5);
 
-// A member that waits for a response can't send heartbeats.
+// The member's session deadline. A member that waits for a response can't send heartbeats, so it has no deadline,
+// except for a new member (kNewcomerTimeout).
 Instant SilentAt(const ClassicMember& member) {
   const bool waits = member.sync.has_value() || (member.join.has_value() && !member.newcomer);
   return waits ? Instant::Infinite() : member.alive_until;

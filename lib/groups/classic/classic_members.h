@@ -108,7 +108,7 @@ class ClassicMembers {
   StaticMembers instances_;
   std::string leader_;
   std::map<std::string, size_t, std::less<>> supporters_;  // protocol → how many members support it
-  size_t metadata_bytes_ = 0;                              // of all members and protocols
+  size_t metadata_bytes_ = 0;                              // total over all members and protocols
   size_t joins_ = 0;                                       // members that wait for the end of the join phase
   std::map<std::string, Instant> pending_;                 // issued member ids, and when they expire
 };

@@ -12,7 +12,7 @@
 namespace quorate::groups {
 namespace {
 
-// The newest version that exists.
+// The newest version of the consumer protocol's assignment format.
 constexpr int16_t kVersionMax = 3;
 
 std::string TakeText(wire::Reader* in) {

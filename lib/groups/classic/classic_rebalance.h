@@ -29,7 +29,7 @@ enum class ClassicState : uint8_t { kEmpty, kPreparing, kCompleting, kStable };
 
 class ClassicRebalance {
  public:
-  // The arguments are the group's, and outlive this.
+  // The arguments belong to the group, and must outlive this object.
   ClassicRebalance(const std::string& group_id, ClassicMembers* members, Alarm* alarm)
       : group_id_(group_id), members_(*members), alarm_(alarm) {}
 

@@ -104,7 +104,7 @@ std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscr
   const uint32_t share = board.size() / count;
   uint32_t one_more = board.size() % count;
   std::vector<uint32_t> wants(count, share);
-  std::vector<uint32_t> content;  // members at `share`, which get one more if partitions are left over
+  std::vector<uint32_t> content;  // members held to `share`; they get one more if partitions are left over
   for (uint32_t i = 0; i < count; ++i) {
     std::vector<uint32_t> kept = board.StillOwned(subscribers[i]);
     if (kept.size() > share && one_more > 0) {

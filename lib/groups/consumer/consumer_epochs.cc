@@ -102,7 +102,8 @@ void ConsumerEpochs::BeginAssigned(Event* event, int32_t epoch) {
   LogTargetEpoch(event);
 }
 
-// A group without members has nothing to assign. The target's timestamp then starts the retention of its offsets.
+// A group without members has nothing to assign, so its target epoch is logged at once. That record's timestamp starts
+// the retention period of the group's offsets.
 void ConsumerEpochs::BeginEpoch(Event* event, const char* reason) {
   event->out.rebalances.push_back({members_.group_id(), reason});
   ++epoch_.epoch;

@@ -52,7 +52,7 @@ bool HasAll(const MemberAssignmentValue& member, const Partitions& owned);
 
 class ConsumerEpochs {
  public:
-  // The arguments are the group's, and outlive this.
+  // The arguments belong to the group, and must outlive this object.
   ConsumerEpochs(ConsumerMembers* members, ConsumerTopics* topics, Alarm* alarm)
       : members_(*members), topics_(*topics), alarm_(alarm) {}
 
@@ -79,7 +79,7 @@ class ConsumerEpochs {
  private:
   void AssignIfDue(Event* event);
   [[nodiscard]] std::vector<Partitions> ComputeTargets(const MetadataImage& image) const;
-  void LogTargetEpoch(Event* event);  // the target has reached the group's epoch
+  void LogTargetEpoch(Event* event);  // records that the target has reached the group epoch
 
   ConsumerMembers& members_;
   ConsumerTopics& topics_;
@@ -88,7 +88,7 @@ class ConsumerEpochs {
   TargetEpochValue target_epoch_{.epoch = 1};
   bool logged_ = false;
   Instant next_target_;         // the earliest time for the assignor's next run
-  bool assigns_alone_ = false;  // the new targets need a batch of their own
+  bool assigns_alone_ = false;  // the new targets didn't fit, so OnTime logs them in a new batch
 };
 
 }  // namespace quorate::groups

@@ -67,7 +67,7 @@ std::string AssignmentFor(const MetadataImage& image, const std::vector<OwnedPar
   for (const OwnedPartition& partition : partitions) {
     if (named.empty() || partition.id.topic != last) {
       const std::optional<TopicInfo> topic = image.FindTopic(partition.id.topic);
-      if (!topic.has_value()) continue;  // it was just deleted
+      if (!topic.has_value()) continue;  // the topic was just deleted
       last = partition.id.topic;
       named.push_back({.topic = std::string(topic->name), .partitions = {}});
     }
@@ -134,7 +134,8 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
   const Partitions owned = IdsOf(*event->image, wants->owned);
   epochs.Advance(event, member, std::move(info), members.size() != members_before, &owned);
   members.KeepAlive(*event, member);
-  if (member->has.state != MemberState::kUnrevoked) members.SetTask(*event, member);  // to fetch the assignment
+  // The member must fetch its assignment within its rebalance timeout.
+  if (member->has.state != MemberState::kUnrevoked) members.SetTask(*event, member);
 
   wire::JoinGroupResponse response;
   response.generation_id = member->has.epoch;
@@ -261,7 +262,7 @@ std::vector<DescribeResponse::TopicPartitions> ByTopic(const MetadataImage& imag
     const PartitionId& id = id_of(partition);
     if (out.empty() || out.back().topic_id != id.topic.value()) {
       const std::optional<TopicInfo> topic = image.FindTopic(id.topic);
-      if (!topic.has_value()) continue;  // it was just deleted
+      if (!topic.has_value()) continue;  // the topic was just deleted
       out.push_back({.topic_id = id.topic.value(), .topic_name = std::string(topic->name), .partitions = {}});
     }
     out.back().partitions.push_back(id.partition);
@@ -293,7 +294,7 @@ absl::Status ConsumerGroup::Replay(absl::string_view key, std::optional<absl::st
     case RecordType::kConsumerRegularExpression:
       break;
     default:
-      return absl::OkStatus();  // an epoch, or the partition metadata that Kafka wrote before 4.1
+      return absl::OkStatus();  // an epoch record, or partition metadata from Kafka before 4.1
   }
   const absl::StatusOr<std::string> item = DecodeConsumerItem(key);
   if (!item.ok()) return item.status();
@@ -366,7 +367,7 @@ wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller,
   return request.generation_id_or_member_epoch == member->has.epoch ? wire::kNone : wire::kStaleMemberEpoch;
 }
 
-// For example, the member commits while a heartbeat response brings it the next epoch.
+// A commit may have a stale epoch because it crossed the heartbeat response that carries the next epoch.
 bool ConsumerGroup::HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
   const MemberAssignmentValue& has = members_.Find(request.member_id)->has;
   const int32_t epoch = request.generation_id_or_member_epoch;

@@ -103,7 +103,7 @@ ConsumerMembers::Refusal CheckEpoch(const ConsumerMember& member, const Consumer
                                                known, "). The member must abandon all its partitions and rejoin.")};
   };
   if (request.member_epoch > known) return fenced("greater");
-  // The response that carried the new epoch was lost.
+  // Accept the previous epoch if the member owns only assigned partitions: it missed the response with the new one.
   if (request.member_epoch == member.has.previous_epoch && owned.has_value() && HasAll(member.has, *owned)) return {};
   return fenced("smaller");
 }
@@ -117,7 +117,7 @@ ConsumerGroupHeartbeatResponse Leave(ConsumerMembers& members, ConsumerEpochs& e
     MemberAssignmentValue has = member->has;
     has.previous_epoch = std::exchange(has.epoch, epoch);
     has.state = MemberState::kStable;
-    has.revoking.clear();  // it no longer reads anything
+    has.revoking.clear();  // a stopped member has released them all
     members.SetAssignment(event, member, std::move(has));
     members.KeepAlive(*event, member);
     return response;

@@ -19,7 +19,7 @@ namespace quorate::groups {
 std::optional<wire::ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& caller,
                                                                     const wire::ConsumerGroupHeartbeatRequest& request);
 
-// For a request that RefuseHeartbeat has let through, and that has a member id.
+// Handles a request that has passed RefuseHeartbeat and has a member id.
 wire::ConsumerGroupHeartbeatResponse HandleHeartbeat(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                                      const Caller& caller,
                                                      const wire::ConsumerGroupHeartbeatRequest& request);

@@ -53,8 +53,8 @@ ConsumerMember* ConsumerMembers::Join(Event* event, const Newcomer& newcomer, Re
     if (owner == nullptr) return Admit(*event, newcomer, refusal);
     ConsumerMember* const old = &members_.at(*owner);
     const bool is_away = old->has.epoch == kEpochOfAbsence;
-    if (old->id == newcomer.id && !is_away) return old;  // the response was lost
-    // Members on the classic protocol don't announce a temporary leave.
+    if (old->id == newcomer.id && !is_away) return old;  // a retry: the response to its join was lost
+    // Members on the classic protocol don't announce a temporary leave, so they are replaced without one.
     if (is_away || old->info.classic.has_value() || newcomer.is_classic) return TakeOver(event, old, newcomer.id);
     *refusal = {wire::kUnreleasedInstanceId,
                 absl::StrCat("Static member ", newcomer.id, " with instance id ", *newcomer.instance_id,

@@ -53,7 +53,7 @@ class ConsumerMembers {
     std::string message;
   };
 
-  // The arguments are the group's, and outlive this.
+  // The arguments belong to the group, and must outlive this object.
   ConsumerMembers(const std::string& group_id, ConsumerTopics* topics, Alarm* alarm)
       : group_id_(group_id), topics_(*topics), alarm_(alarm) {}
 
@@ -77,7 +77,7 @@ class ConsumerMembers {
   bool Update(Event* event, ConsumerMember* member, MemberValue info);
   void SetTarget(Event* event, ConsumerMember* member, Partitions target);
   void SetAssignment(Event* event, ConsumerMember* member, MemberAssignmentValue next);
-  // Whether no member owns the partition, or has yet to revoke it.
+  // Whether no member owns the partition, counting members that have yet to revoke it.
   [[nodiscard]] bool IsFree(const PartitionId& id) const { return !held_.contains({id.topic, id.partition}); }
 
   // ---- Looking up ----

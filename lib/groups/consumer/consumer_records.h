@@ -27,7 +27,7 @@ namespace quorate::groups {
 // Type 3. The epoch rises whenever the group needs a new assignment.
 struct GroupEpochValue {
   int32_t epoch = 0;
-  int64_t topics_hash = 0;  // of the subscribed topics, at the start of the epoch
+  int64_t topics_hash = 0;  // hash of the subscribed topics at the start of the epoch
   friend bool operator==(const GroupEpochValue&, const GroupEpochValue&) = default;
 };
 
@@ -90,7 +90,7 @@ struct MemberAssignmentValue {
 // Type 16: the topics whose names match a regular expression.
 struct RegexValue {
   std::vector<std::string> topics;  // ascending
-  int64_t metadata_offset = 0;      // of the image in which they were looked up
+  int64_t metadata_offset = 0;      // offset of the metadata image in which the regex was resolved
   int64_t resolved_ms = 0;
   friend bool operator==(const RegexValue&, const RegexValue&) = default;
 };

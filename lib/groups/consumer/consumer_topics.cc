@@ -27,8 +27,8 @@ RE2::Options OptionsForTopics() {
   return options;
 }
 
-// A regular expression is resolved again after each metadata change. This delay keeps that to a small share of the
-// time.
+// A regular expression is resolved again after each metadata change. Waiting this long for each slice of the last
+// search keeps searches to a small share of the coordinator's time.
 constexpr absl::Duration kDelayPerSlice = absl::Seconds(1);
 
 }  // namespace
@@ -43,7 +43,7 @@ struct TopicSearch::Pattern {
   RE2 compiled;
   bool bounded = false;
   std::string first;  // no name below it matches
-  std::string last;   // and none above this, if there is a bound
+  std::string last;   // if `bounded`, no name above it matches
   int names_per_slice = 1;
 };
 
@@ -193,7 +193,7 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
   regex->logged = fits;
 }
 
-// One regular expression is resolved at once, and most groups have no more. Any others take turns in OnTime.
+// Starts resolving the first regular expression right away; most groups have only one. Any others follow in OnTime.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (checked_at_ == newest || event->now.time < next_check_) return false;

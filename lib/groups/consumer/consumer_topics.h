@@ -62,7 +62,7 @@ class TopicSearch {
 
 class ConsumerTopics {
  public:
-  // The arguments are the group's, and outlive this.
+  // The arguments belong to the group, and must outlive this object.
   ConsumerTopics(const std::string& group_id, Alarm* alarm) : group_id_(group_id), alarm_(alarm) {}
 
   // To load: Replay the regular expressions' records, Count each member, then Start.
@@ -74,15 +74,15 @@ class ConsumerTopics {
   void SetFilter(std::shared_ptr<const TopicFilter> filter) { filter_ = std::move(filter); }
   void Subscribe(Event* event, const MemberValue& info);
   void Unsubscribe(Event* event, const MemberValue& info);
-  // Whether the topics no longer have this hash. The check is rate-limited.
+  // Whether the hash of the subscribed topics differs from `hash`. Rate-limited: returns false between checks.
   bool TopicsChanged(Event* event, int64_t hash);
-  void ContinueSearches(Event* event);  // for a few milliseconds
+  void ContinueSearches(Event* event);  // runs one slice, which takes a few milliseconds
   [[nodiscard]] bool IsSearching() const;
 
   [[nodiscard]] bool Wants(const MemberValue& info, absl::string_view topic) const;
   [[nodiscard]] bool IsSubscribed(absl::string_view topic) const;
   [[nodiscard]] bool KnowsTopics() const;  // whether every regular expression is resolved
-  [[nodiscard]] std::vector<TopicInfo> SubscribedTopics(const MetadataImage& image) const;  // by id
+  [[nodiscard]] std::vector<TopicInfo> SubscribedTopics(const MetadataImage& image) const;  // sorted by id
   [[nodiscard]] int64_t HashTopics(const MetadataImage& image) const;
   // The topics that match a regular expression. A member must be using it.
   [[nodiscard]] const std::vector<std::string>& Matches(const std::string& text) const {
@@ -93,7 +93,7 @@ class ConsumerTopics {
   struct Regex {
     RegexValue value;
     bool known = false;   // whether `value` is resolved
-    bool logged = false;  // a very long list of topics isn't logged
+    bool logged = false;  // whether the log has `value`; a very long list of topics isn't logged
     int32_t members = 0;  // how many members use it
     bool is_old = false;  // it must be resolved again
     std::unique_ptr<TopicSearch> search;
