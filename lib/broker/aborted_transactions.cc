@@ -42,7 +42,7 @@ std::map<Offset, BufferSlice> MarkersByOffset(const partition::Replica& replica,
   return markers;
 }
 
-// A transaction that ends in a hole is only presumed aborted.
+// A hole is a damaged range that the producer state skipped. A transaction that ends in one is only presumed aborted.
 bool IsInHole(const partition::Replica& replica, Offset offset) {
   return std::ranges::any_of(replica.producers().holes(), [offset](const partition::Producers::Hole& hole) {
     return hole.begin <= offset && offset < hole.end;
@@ -66,7 +66,7 @@ AbortedInResponse::AbortedInResponse(const std::vector<BufferSlice>& slices) {
     end_ = Offset(header.next_offset());
     if (!header.is_transactional()) continue;
     batches_.push_back(ToInfo(header, walk));
-    // kEmptied for a batch that still has its record means that the read failed.
+    // ToInfo reports an unreadable marker as kEmptied. If the batch still has its record, the read failed.
     if (batches_.back().marker == partition::Marker::kEmptied && header.records_count > 0) is_readable_ = false;
   }
   if (bytes != SizeOf(slices)) is_readable_ = false;
@@ -146,7 +146,7 @@ void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRang
                         std::vector<BufferSlice>* batches) {
   std::map<Offset, BufferSlice> merged = MarkersByOffset(replica, range);
   std::erase_if(merged, [&](const auto& marker) { return IsInHole(replica, marker.first); });
-  std::map<int64_t, Offset> dropped_from;  // by producer
+  std::map<int64_t, Offset> dropped_from;  // producer id → the first offset to drop
   for (const partition::Producers::Aborted& aborted : replica.producers().AbortedIn(range.end, range.end)) {
     if (replica.compacted() && !IsInHole(replica, aborted.last)) dropped_from[aborted.producer_id] = aborted.first;
   }

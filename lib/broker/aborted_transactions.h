@@ -36,7 +36,7 @@ class AbortedInResponse {
  private:
   void Add(const partition::Producers& producers, Offset from);
 
-  std::vector<partition::BatchInfo> batches_;  // the transactional ones
+  std::vector<partition::BatchInfo> batches_;  // the response's transactional batches
   Offset begin_ = kNoOffset;
   Offset end_ = kNoOffset;
   bool is_readable_ = true;
@@ -45,12 +45,13 @@ class AbortedInResponse {
 
 [[nodiscard]] int32_t LeaderEpochAt(const partition::Replica& replica, Offset offset);
 
-// The markers of the aborted transactions that end in `range`. They stand in for a range that is lost on all replicas.
-// Without them, a follower would end each of these transactions with its producer's next marker.
+// Builds the markers of the aborted transactions that end in `range`. The leader sends them in place of a range that
+// all replicas have lost. Without them, a follower would end each of these transactions with its producer's next
+// marker, which may be a commit.
 std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range);
-// Replicas compact independently, so a leader's `batches` for the repair of `range` could leave aborted records without
-// their marker. This adds the abort markers that the leader has removed, and drops the aborted records whose marker
-// this replica may have removed.
+// Adjusts the `batches` that a leader sent for the repair of `range`. Replicas compact independently, so the repaired
+// log could otherwise hold aborted records without their marker. Adds the abort markers that the leader has removed,
+// and drops the aborted records whose marker this replica may have removed.
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches);
 

@@ -26,7 +26,7 @@ class PartitionSieve {
         level_(image.quorate_version()),
         is_used_(is_used) {}
 
-  // Null: there is no such partition, or not on this node.
+  // Returns null if the partition doesn't exist, or has no replica on this node.
   const metadata::PartitionState* FindOurs(const PartitionId& id) {
     if (id.topic != found_) {
       found_ = id.topic;
@@ -59,9 +59,9 @@ class PartitionSieve {
   const int16_t level_;
   const AffectedPartitions::IsUsed& is_used_;
   TopicId found_;
-  const metadata::TopicState* topic_ = nullptr;  // of found_
+  const metadata::TopicState* topic_ = nullptr;  // the state of topic `found_`, or null
   std::optional<metadata::Slot> requested_;
-  bool used_ = false;  // of requested_
+  bool used_ = false;  // the cached result of is_used_ for topic `requested_`
 };
 
 }  // namespace
@@ -71,7 +71,7 @@ void AffectedPartitions::Add(const MetadataImagePtr& before, const MetadataImage
   const MutexLock lock(mutex_);
   newest_ = now;
   if (delta.everything) {
-    // Slots of the previous image don't apply to this one.
+    // The sweep's position is a slot of the previous image, which means nothing in this one. Start over.
     sweep_ = {.everything = true};
     again_ = {};
     ++round_;

@@ -45,7 +45,7 @@ class AffectedPartitions {
 
   AffectedPartitions(NodeId self, IsUsed is_used) : self_(self), is_used_(std::move(is_used)) {}
 
-  // `now` follows `before`, and `delta` is the difference. Costs a copy of the delta's lists.
+  // Queues the change from `before` to `now` for scanning. Only copies the lists in `delta`.
   void Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta);
   // Makes about `checks` checks, and appends the affected partitions to `found`.
   void Take(size_t checks, std::vector<PartitionId>* found);
@@ -67,7 +67,7 @@ class AffectedPartitions {
   // A scan of all partitions that this node replicates.
   struct Sweep {
     bool everything = false;
-    absl::btree_set<NodeId> brokers = {};  // or only the partitions shared with these brokers
+    absl::btree_set<NodeId> brokers = {};  // unless `everything`, only partitions shared with these brokers
     bool has_begun = false;
     metadata::Slot next = 0;
     [[nodiscard]] bool is_due() const { return everything || !brokers.empty(); }

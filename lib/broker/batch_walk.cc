@@ -24,7 +24,8 @@ absl::Status ReadSlice(const BufferSlice& slice, uint64_t at, size_t length, std
   return slice.file->ReadAt(slice.position + at, length, out);
 }
 
-// Replaces the slices by one in memory, in which every batch is portable. Leaves them unchanged if they can't be read.
+// Replaces the slices with a single in-memory slice whose batches every client can decompress. Leaves them unchanged if
+// they can't be read.
 void RecompressSlices(std::vector<BufferSlice>* slices) {
   auto all = std::make_shared<std::string>();
   BatchWalk walk(*slices);
@@ -37,7 +38,7 @@ void RecompressSlices(std::vector<BufferSlice>* slices) {
   if (!walk.failed() && !all->empty()) *slices = {BufferSlice{all, *all}};
 }
 
-// A visitor can't report a failed read, and would take the batch for an empty one.
+// WalkLog reads file slices up front, because a visitor can't report a failed read and would treat the batch as empty.
 absl::Status ReadIntoMemory(std::vector<BufferSlice>* slices) {
   for (BufferSlice& slice : *slices) {
     if (slice.file == nullptr) continue;

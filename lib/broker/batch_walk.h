@@ -24,7 +24,7 @@ class BatchWalk {
  public:
   explicit BatchWalk(const std::vector<BufferSlice>& slices) : slices_(slices) {}
 
-  // The next batch's header; false at the end, or when the rest is no whole batch.
+  // Reads the next batch's header. Returns false at the end, or if only a partial batch is left.
   bool Next(wire::BatchHeader* header);
   // Whether Next has returned false because it couldn't read a file.
   [[nodiscard]] bool failed() const { return failed_; }
@@ -38,8 +38,8 @@ class BatchWalk {
  private:
   const std::vector<BufferSlice>& slices_;
   size_t slice_ = 0;
-  uint64_t next_ = 0;    // in that slice
-  size_t in_slice_ = 0;  // of the last batch
+  uint64_t next_ = 0;    // the next batch's position in slices_[slice_]
+  size_t in_slice_ = 0;  // the index of the slice that holds the batch returned last
   uint64_t position_ = 0;
   uint64_t size_ = 0;
   bool is_linked_lz4_ = false;
@@ -47,14 +47,14 @@ class BatchWalk {
 };
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header);
-// The same, including the marker of a control batch. One that can't be read from its file counts as kEmptied, so
-// WalkLog passes batches in memory.
+// Also reads the marker of a control batch. A marker that can't be read from its file counts as kEmptied; WalkLog
+// avoids that by reading its batches into memory first.
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
 
 // Keeps the whole batches that begin below `limit`, up to the first whose header can't be read.
 void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);
-// The same for a consumer. Logs of release 0.2.0 may hold LZ4 frames that Kafka's Java client refuses; those are
-// compressed anew, so the result may be a little larger or smaller.
+// Like TruncateAt, and also recompresses LZ4 frames that Kafka's Java client refuses, which logs of release 0.2.0 may
+// hold. So the result may be a little larger or smaller.
 void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices);
 
 // Calls `visit` for each batch that ends above `from` and begins below `to`, until it returns false. Then it calls

@@ -37,11 +37,11 @@ namespace quorate::broker {
 
 class PeerContact {
  public:
-  // This broker reaches neither the brokers that it probes nor the controller.
+  // Isolated: this broker reaches neither the controller nor the brokers that it probes.
   void SetIsolated(bool isolated) { isolated_.store(isolated, std::memory_order_relaxed); }
   [[nodiscard]] bool isolated() const { return isolated_.load(std::memory_order_relaxed); }
 
-  // This broker's disk hangs, so probes get no timely response. Returns whether that is news.
+  // While this broker's disk hangs, it delays its responses to probes. Returns whether the value changed.
   bool SetDiskHangs(bool hangs) { return disk_hangs_.exchange(hangs, std::memory_order_relaxed) != hangs; }
   [[nodiscard]] bool disk_hangs() const { return disk_hangs_.load(std::memory_order_relaxed); }
 
@@ -96,7 +96,7 @@ struct BrokerContext {
   std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
-  std::atomic<bool> knows_lossy_elections{false};                            // by the level of quorate.version
+  std::atomic<bool> knows_lossy_elections{false};                            // set once quorate.version supports ELR
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
 

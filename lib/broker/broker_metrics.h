@@ -45,7 +45,7 @@ class BrokerMetrics {
   struct Refusals {
     EventCounter count;
     std::atomic<uint64_t> logged{0};
-    std::atomic<int64_t> log_again_at{INT64_MIN};  // an Instant's nanoseconds
+    std::atomic<int64_t> log_again_at{INT64_MIN};  // in nanoseconds, as Instant::nanos
   };
 
   std::array<Refusals, 256> refusals_;  // by the low byte of the error code

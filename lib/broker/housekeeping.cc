@@ -8,7 +8,7 @@
 namespace quorate::broker {
 namespace {
 
-constexpr absl::Duration kIntervalMin = absl::Milliseconds(10);  // of log.cleaner.backoff.ms=0
+constexpr absl::Duration kIntervalMin = absl::Milliseconds(10);  // avoids a busy loop if log.cleaner.backoff.ms=0
 constexpr absl::Duration kCheckMax = absl::Seconds(15);  // a newly shortened interval takes effect within this time
 
 }  // namespace
@@ -36,7 +36,7 @@ void Housekeeping::CheckAll() {
 
 void Housekeeping::CheckSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions) {
   TopicId topic;
-  std::optional<partition::Settings> settings;  // of `topic`
+  std::optional<partition::Settings> settings;  // cached for `topic`
   for (int i = 0; i < kPartitionsPerSlice; ++i) {
     if (stopped_) return;
     if (partitions->empty()) return After(context_->options.retention_check_interval, &Housekeeping::CheckAll);
@@ -58,8 +58,8 @@ void Housekeeping::Check(const journal::KnownPartition& known, const partition::
   const std::shared_ptr<Partition> partition = table_->FindIfOpen({TopicId(known.key.topic), known.key.partition});
   if (partition != nullptr) ForgetProducers(partition.get(), settings);
   if (settings.delete_old) Retain(known.key, settings);
-  // The partition hasn't been opened, but records from before the start may be due by now. Compaction finds its open
-  // transactions in the segments.
+  // An unopened partition may hold records from before the restart that are due for compaction by now. It has no
+  // producer state, so compaction finds the open transactions in the segments.
   if (settings.compact && partition == nullptr) Compact(known.key, settings, known.high_watermark);
 }
 
@@ -79,7 +79,7 @@ void Housekeeping::Retain(const journal::PartitionKey& key, const partition::Set
     const PartitionId id{TopicId(key.topic), key.partition};
     const std::shared_ptr<Partition> partition = start.ok() ? self->table_->FindIfOpen(id) : nullptr;
     if (partition == nullptr) return;
-    // A replica that is just being opened may have read the old start.
+    // A replica that is being opened may have read the old log start offset, so pass it the new one.
     partition->Do([start = *start](partition::Replica& replica, partition::Effects* out) {
       if (replica.open()) replica.RaiseStart(start, out);
     });
@@ -115,7 +115,7 @@ void Housekeeping::CheckCompacted() {
 void Housekeeping::CompactAll() {
   const MetadataImagePtr image = table_->image();
   TopicId topic;
-  std::optional<partition::Settings> settings;  // of `topic`
+  std::optional<partition::Settings> settings;  // cached for `topic`
   for (const PartitionTable::Compacted& one : table_->CompactedPartitions()) {
     if (std::exchange(topic, one.partition->id().topic) != one.partition->id().topic)
       settings = table_->SettingsIn(*image, topic);

@@ -53,7 +53,7 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   std::atomic<bool> stopped_{false};
   std::atomic<int64_t> compactions_{0};  // queued or running in the journal
   std::atomic<bool> keeps_lease_{false};
-  Instant compacted_at_;  // of the task that compacts
+  Instant compacted_at_;  // the time of the last compaction pass; only those passes use it
 };
 
 }  // namespace quorate::broker

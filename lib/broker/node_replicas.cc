@@ -33,8 +33,8 @@ namespace quorate::broker {
 namespace {
 
 // Confirms with the quorum that this broker still leads a partition. A leader that was paused or cut off may have been
-// deposed without knowing it. Clients give up or reset their position on some errors, so those need this proof first.
-// A lease wouldn't do: a new leader is elected without waiting for one to end.
+// deposed without knowing it. Some errors make clients give up or reset their position, so the broker confirms before
+// it returns them. A lease isn't enough, because elections don't wait for the old leader's lease to expire.
 //
 // Thread-safe.
 class LeaderCheck {
@@ -47,7 +47,7 @@ class LeaderCheck {
   void Confirm(const PartitionId& id, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&> done) const;
 
  private:
-  const std::weak_ptr<PartitionTable> table_;  // the table's partitions own this object
+  const std::weak_ptr<PartitionTable> table_;  // weak, because the table's partitions own this object
   const MetadataLease::Barrier barrier_;
   const std::shared_ptr<PeerContact> contact_;
 };
@@ -130,7 +130,8 @@ class NodeGroups final : public GroupCoordinators {
   const std::shared_ptr<CoordinatorShards<OfGroups>> shards_;
 };
 
-// The probes that a broker with a hung disk answers too late, one for each sender.
+// Delays the responses to probes while this broker's disk hangs, so that the senders suspect it. Holds at most one
+// probe for each sender.
 //
 // Thread-safe.
 class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
@@ -164,7 +165,8 @@ class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
     Respond respond = nullptr;
   };
 
-  // A probe that stayed after the disk has recovered would make a healthy broker look silent.
+  // Polls the disk and responds as soon as it recovers. Holding the probe longer would make a healthy broker look
+  // silent.
   void ReleaseWhenDue(const std::shared_ptr<BrokerContext>& context, NodeId sender, uint64_t number, Instant deadline) {
     const Instant now = context->clock->Now();
     if (now >= deadline || !context->contact->disk_hangs()) return Release(sender, number);
@@ -224,7 +226,7 @@ class NodeReplicas final : public Replicas {
   void Stop(absl::AnyInvocable<void()> done) override;
 
  private:
-  // The executor is destroyed with the last Partition.
+  // The context owns the executor, so the executor lives as long as any Partition.
   struct Context : BrokerContext {
     explicit Context(std::unique_ptr<Executor> executor) : lent(std::move(executor)) {}
     LentExecutor lent;
@@ -249,7 +251,7 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<Housekeeping> housekeeping_;
   const std::shared_ptr<HeldProbes> held_probes_ = std::make_shared<HeldProbes>();
   std::shared_ptr<Fetchers> fetchers_;           // null without a channel to other brokers
-  std::shared_ptr<Wakeups> wakeups_;             // likewise
+  std::shared_ptr<Wakeups> wakeups_;             // null without a channel to other brokers
   std::shared_ptr<IsrProposals> isr_proposals_;  // null without a channel to the controller
 };
 

@@ -26,7 +26,7 @@ constexpr int kOpenRetriesMax = 5;
 constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
 
-// A deposed leader lacks the batches that its successor took, and would check their producers against outdated state.
+// These errors need ConfirmError: a deposed leader lacks its successor's batches, so its producer state may be stale.
 bool FollowsFromProducerState(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kInvalidTxnState || error == wire::kPolicyViolation;
@@ -62,7 +62,7 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
   return {};
 }
 
-// The replica has at least one damaged range.
+// Requires that the replica has at least one damaged range.
 std::string DescribeDamage(absl::string_view topic, int32_t partition, const partition::Replica& replica) {
   const std::vector<partition::OffsetRange>& ranges = replica.damaged();
   return absl::StrCat(
@@ -99,7 +99,7 @@ void Partition::Prepare(const PartitionInfo& partition, std::vector<partition::P
   if (proposed.has_value()) replica_.InheritProposal(*std::move(proposed));
   replica_.SetKnowsLossyElections(context_->knows_lossy_elections);
   replica_.OnAssignment(context_->clock->Now(), partition, std::move(peers), &effects_);
-  effects_.clear();  // its role begins when the log is open
+  effects_.clear();  // The replica takes up its role only once the log is open.
 }
 
 bool Partition::MustWait() const {
@@ -142,7 +142,7 @@ void Partition::ResumeFetching() {
 void Partition::CarryOut() {
   StopIfBroken();
   log_start_.store(replica_.start().value(), std::memory_order_relaxed);
-  // Callbacks come back through the strand, so nothing is added here meanwhile.
+  // Callbacks re-enter through the strand, so effects_ doesn't change during these loops.
   for (const partition::LogChange& change : effects_.log) CarryOutChange(change);
   StoreNow();
   for (const partition::Finished& finished : effects_.finished) {
@@ -286,7 +286,7 @@ void Partition::AppendNow(NewBatch batch, partition::Write write, Finish finish,
   if (write.refused == wire::kKafkaStorageError) replica_.HandOver(context_->clock->Now(), out);
   replica_.SetIsolated(context_->contact->isolated());
   const partition::Admission admission = replica_.Append(context_->clock->Now(), batch.info, write, out);
-  // A coordinator needs its results in order.
+  // A coordinator's appends skip ConfirmError, which is asynchronous and would reorder their results.
   if (FollowsFromProducerState(admission.error) && !write.coordinator_of_epoch.has_value()) {
     ConfirmError(admission.error,
                  [finish = std::move(finish)](wire::ErrorCode error) mutable { std::move(finish)(error, kNoOffset); });
@@ -420,7 +420,7 @@ void Partition::ReadLog() {
 
 void Partition::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
   if (closed_) return;
-  // Retention may have deleted the segment that was being read.
+  // Retry: retention may have deleted the segment that was being read.
   if (absl::IsInvalidArgument(log.status()) && ++open_retries_ <= kOpenRetriesMax) return ReadLog();
   open_retries_ = 0;
   if (!log.ok()) return Fail(log.status());

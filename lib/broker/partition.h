@@ -72,7 +72,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
       MustWait() ? Postpone(Action(std::move(action))) : Run(std::move(action));
     });
   }
-  // Runs `action` now, even if the log isn't open: for updates that the state machine keeps until then.
+  // Runs `action` without waiting for the log to open. Use it for updates that the state machine accepts in any state.
   template <typename F>
   void Notify(F action) {
     Enter([this, action = std::move(action)]() mutable { Run(std::move(action)); });
@@ -99,7 +99,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Writes a batch as this partition's leader. `finish` runs once, with the error and the base offset, when the write
   // is acknowledged as `write` requires. This class chooses the write's token.
   void Append(NewBatch batch, partition::Write write, Finish finish);
-  // The same inside an action.
+  // Like Append, for use inside an action.
   void AppendNow(NewBatch batch, partition::Write write, Finish finish, Effects* out);
   // Inside an action: stores whole batches from a leader's response, which the state machine has accepted, up to `end`.
   // They are written once the action's other effects are carried out.
@@ -108,8 +108,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void Repair(const partition::FetchPosition& requested, partition::OffsetRange range,
               std::vector<BufferSlice> batches);
 
-  // Inside an action: `done` gets `error` once the quorum has confirmed this leader, or else NOT_LEADER_OR_FOLLOWER.
-  // For errors that follow from the log and that clients don't retry. `done` runs on any thread.
+  // Inside an action: `done` gets `error` if the quorum confirms this leader, and NOT_LEADER_OR_FOLLOWER otherwise. Use
+  // it for errors that clients don't retry and that a deposed leader's stale log could cause. `done` runs on any
+  // thread.
   void ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done);
 
   // Inside an action: each registers a callback and returns its token. `finish` runs when the state machine reports the
@@ -169,16 +170,16 @@ class Partition : public std::enable_shared_from_this<Partition> {
   Effects effects_;
   std::vector<BufferSlice> to_store_;
   Offset to_store_end_;
-  Offset stored_end_;  // of the batches that the journal was given
-  int failures_ = 0;   // since the last append that succeeded
+  Offset stored_end_;  // the end offset of the batches passed to the journal
+  int failures_ = 0;   // log failures since the last successful append
   int open_retries_ = 0;
-  Instant report_failure_at_;  // the earliest time for the next log line
-  Instant report_damage_at_;   // likewise
+  Instant report_failure_at_;  // the earliest time for the next replica_failed line
+  Instant report_damage_at_;   // the earliest time for the next replica_damaged line
   State state_ = State::kUnopened;
   bool closed_ = false;
   uint64_t generation_ = 0;  // the log's generation; the journal's callbacks for an earlier one are ignored
   std::vector<Action> waiting_to_open_;
-  uint64_t last_token_ = 0;  // of the waits below
+  uint64_t last_token_ = 0;  // the newest token issued for finishes_ or wakes_
   absl::flat_hash_map<uint64_t, Finish> finishes_;
   absl::flat_hash_map<uint64_t, Task> wakes_;
   Instant timer_at_ = Instant::Infinite();

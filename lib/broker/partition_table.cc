@@ -259,7 +259,7 @@ bool PartitionTable::ClaimStray(const journal::PartitionKey& key) {
   return is_stray;
 }
 
-// Two topics of one name share their directories' names, so a new one waits until the stored one is set aside.
+// Topics with the same name use the same directory names, so a new topic waits until the stored one is set aside.
 bool PartitionTable::MustWaitForStrays(const PartitionId& id, absl::string_view name) {
   const auto stored = stored_names_.find(name);
   const bool waits =
@@ -301,16 +301,17 @@ bool PartitionTable::IsUsed(const TopicId& topic) const {
          (removed != removed_.end() && removed->topic == topic);
 }
 
-// A stored log with other replicas is opened at once: it may lack records, or have some that they lack.
+// A stored log with other replicas is opened at once, because it may be behind or ahead of them.
 bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& info) const {
   if (!MayBeDormant(level_, info.replicas.size(), info.recovery) || removed_.contains(id)) return false;
   return info.replicas.size() == 1 || !stored_topics_.contains(id.topic) ||
          !context_->journal->Has({id.topic.value(), id.partition});
 }
 
-// A starting broker replays old metadata. A leader epoch through which a partition was dormant left no trace in its
-// log, so the replica would lead that epoch again (K-R6), and acknowledge writes by an ISR that has grown since.
-// A sole replica may have moved to another broker since.
+// A starting broker replays old metadata, so it must not lead until the image shows its new registration. An epoch
+// during which the partition was dormant leaves no trace in the log. The replica would lead that epoch again (K-R6),
+// and acknowledge writes based on an outdated, smaller ISR. A sole replica waits too if it may have been reassigned
+// since.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
   const bool waits = !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self &&
@@ -367,7 +368,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
       check_all_partitions_ = true;
       to_update_.insert(to_update_.end(), removed_.begin(), removed_.end());
     }
-    // Another topic may have the name already, so lookups must not find the old one any more.
+    // Drop deleted topics from names_ at once: a new topic may have the name already.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
       if (stored_topics_.contains(gone.id)) seen_deleted_.insert(gone.id);
       to_update_.insert(to_update_.end(), removed_.lower_bound({gone.id, 0}),
@@ -384,7 +385,8 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
   if (!former_names.empty()) context_->executor->Post([names = std::move(former_names)] {});
 }
 
-// A starting broker may replay a topic's creation and its deletion in one step. No image lists those partitions.
+// Queues the stored partitions of `transient` topics for removal. A starting broker may replay a topic's creation and
+// its deletion in one step, so no image lists those partitions.
 void PartitionTable::RemoveStoredOf(const std::vector<TopicId>& transient) {
   std::set<TopicId> stored;
   for (const TopicId& topic : transient) {
@@ -461,7 +463,7 @@ bool PartitionTable::UpdateSome() {
   return true;
 }
 
-// Partitions found earlier are updated first, so the list stays short and a new leader waits for little else.
+// Scans for more partitions only when to_update_ is short, so that a new leader doesn't queue behind a long list.
 void PartitionTable::TakeAffected() {
   bool check_all_partitions = false;
   {
@@ -503,12 +505,13 @@ void PartitionTable::Update(const PartitionId& id) {
         const std::optional<TopicInfo> topic = image_->FindTopic(id.topic);
         if (!QUORATE_INVARIANT(topic.has_value(), "topic=", id.topic.ToString(), " partition=", id.partition)) return;
         partition = FindIn(TopicOf(*topic), id.partition).partition;
-        if (partition == nullptr) return;  // it waits for strays
+        if (partition == nullptr) return;  // FindIn waits until strays are set aside.
       }
       peers = PeersOf(*info);
     }
   }
-  // The high watermark must stand still for eligible replicas, so a raised min.insync.replicas arrives first.
+  // Apply a raised min.insync.replicas before the assignment: the ELR is safe only if the high watermark stands still
+  // while the ISR is below that minimum.
   if (is_ours && !info->elr.empty()) UpdateSettings(id.topic);
   if (is_ours) return partition->Assign(*info, std::move(peers));
   if (partition != nullptr) {
@@ -519,12 +522,12 @@ void PartitionTable::Update(const PartitionId& id) {
   info = image_->FindPartition(id.topic, id.partition);
   const journal::PartitionKey key{id.topic.value(), id.partition};
   if (!context_->journal->Has(key)) return;
-  if (info.has_value()) {  // if the replica is assigned again, another update follows
+  if (info.has_value()) {  // Reassigned, not deleted. If the replica is assigned back, another update follows.
     removed_.insert(id);
     if (context_->hooks.on_removed) context_->hooks.on_removed(id);
     return;
   }
-  // A deletion is final, since ids aren't reused.
+  // The topic was deleted. Topic ids aren't reused, so the log can go at once.
   removed_.erase(id);
   context_->journal->Remove(key, [](const absl::Status& /*status*/) {});
 }

@@ -39,11 +39,12 @@
 
 namespace quorate::broker {
 
-// The ISRs of dormant partitions that this broker leads (docs/internals/data-path.md). Their logs are empty, so each
-// active replica is in sync, and is proposed without a fetch. A broker that comes back opens none of them.
+// Proposes the ISRs of dormant partitions that this broker leads (docs/internals/data-path.md). Their logs are empty,
+// so every active replica is in sync and is proposed without having fetched. So a returning broker rejoins these ISRs
+// without opening any partition.
 //
-// A partition may wake while its proposal is in flight, and from then on the proposed members have to count (K-R22). So
-// each proposal is kept until newer metadata supersedes it, and the replica inherits it.
+// A partition may wake while its proposal is in flight, and its high watermark must then wait for the proposed members
+// (K-R22). So each proposal is kept until newer metadata supersedes it, and the replica inherits it.
 //
 // Not thread-safe: the partition table guards it with the lock under which it creates Partitions.
 class DormantIsrs {
@@ -56,16 +57,17 @@ class DormantIsrs {
 
   explicit DormantIsrs(NodeId self) : self_(self) {}
 
-  // The partition's ISR may lack an active broker.
+  // Queues a partition whose ISR may lack an active broker.
   void Add(const PartitionId& id) { due_.push_back(id); }
   [[nodiscard]] bool has_due() const { return !due_.empty(); }
   // Checks up to `checks` partitions, and returns their proposals. Each is returned once, unless Repeat requests it
   // again.
   std::vector<Entry> Take(const MetadataImage& image, size_t checks,
                           absl::FunctionRef<bool(const PartitionId&)> is_awake);
-  // The proposal wasn't accepted. `is_void`: it never will be, so another one may be made.
+  // Queues the partition again after a failed proposal. `is_void`: that proposal can't be applied any more, so a new
+  // one may replace it.
   void Repeat(const PartitionId& id, bool is_void);
-  // The partition wakes, and its replica takes over any proposal that may still be in flight.
+  // Call it when the partition wakes. Returns any proposal that may still be in flight, for the replica to take over.
   std::optional<Proposal> HandOver(const PartitionId& id);
 
  private:
@@ -80,7 +82,7 @@ class DormantIsrs {
   const NodeId self_;
   std::deque<PartitionId> due_;
   absl::btree_map<PartitionId, Pending> pending_;
-  std::deque<PartitionId> order_;  // keys of pending_, the oldest first; some are already erased there
+  std::deque<PartitionId> order_;  // keys of pending_, oldest first; may include keys that pending_ has dropped
 };
 
 // The first level of quorate.version at which all brokers store records.
@@ -88,7 +90,7 @@ inline constexpr int16_t kRecordsLevel = 1;
 
 // Work over all partitions yields after this many, so that the executor's timers run, too.
 inline constexpr int kPartitionsPerSlice = 100;
-// Checking whether a partition is affected costs a hundredth of an update.
+// A slice makes more checks than updates, because a check costs about a hundredth of an update.
 inline constexpr size_t kChecksPerSlice = 2000;
 
 // The settings of a topic that requests need.
@@ -139,10 +141,11 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // The newest image, if it shows this broker unfenced under its present registration; else null.
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
 
-  // Whether the journal has the partition, and this table neither uses it nor has seen its topic deleted. If so, it
-  // isn't opened before the next ReleaseStrays, even if it is assigned again: its log is about to be set aside.
+  // Returns true for a stray: the journal has the partition, but this table neither uses it nor has seen its topic
+  // deleted. The log is about to be set aside, so the partition stays closed until ReleaseStrays, even if it is
+  // assigned again.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
-  // Ends the claims. Once all strays are set aside, topics that have the name of one can be opened, too.
+  // Ends the claims. If `are_set_aside`, new topics that share a stray's name can be opened, too.
   void ReleaseStrays(bool are_set_aside);
 
   // Whether the journal still has the log of a replica that a reassignment has removed (lifecycle/strays.h).
@@ -168,8 +171,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
     TopicId id;
     std::string name;
     std::shared_ptr<const TopicRules> rules;
-    std::vector<std::shared_ptr<Partition>> partitions;  // by partition; null: not needed yet
-    size_t open_count = 0;                               // those that aren't null
+    std::vector<std::shared_ptr<Partition>> partitions;  // by partition index; null: not needed yet
+    size_t open_count = 0;                               // the non-null entries of `partitions`
   };
 
   // ---- With mutex_ held ----
@@ -199,31 +202,31 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   const std::shared_ptr<BrokerContext> context_;
   const SettingsOf settings_;
   std::atomic<bool> takes_records_{false};
-  absl::flat_hash_set<TopicId> stored_topics_;  // in the journal at the start; never changes
+  absl::flat_hash_set<TopicId> stored_topics_;  // the topics that the journal had at startup; never changes
 
   mutable Mutex mutex_;
   MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();
   absl::btree_map<TopicId, std::shared_ptr<Topic>> topics_
       QUORATE_GUARDED_BY(mutex_);  // ordered, for deterministic simulations
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_ QUORATE_GUARDED_BY(mutex_);
-  int16_t level_ QUORATE_GUARDED_BY(mutex_) = 0;  // of quorate.version, in image_
+  int16_t level_ QUORATE_GUARDED_BY(mutex_) = 0;  // the quorate.version level of image_
   DormantIsrs dormant_isrs_ QUORATE_GUARDED_BY(mutex_);
   AffectedPartitions affected_;                                   // changes not scanned yet; has its own lock
-  bool check_all_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // their topics may be gone
+  bool check_all_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // update every open partition; its topic may be gone
   bool check_all_settings_ QUORATE_GUARDED_BY(mutex_) = false;
   std::deque<PartitionId> to_update_ QUORATE_GUARDED_BY(mutex_);
-  std::deque<TopicId> to_set_ QUORATE_GUARDED_BY(mutex_);  // settings
+  std::deque<TopicId> to_set_ QUORATE_GUARDED_BY(mutex_);  // topics whose settings must be read again
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool registered_ QUORATE_GUARDED_BY(mutex_) = false;      // image_ has had a registration of this incarnation
   bool waited_to_lead_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for that registration
-  absl::btree_set<PartitionId> removed_ QUORATE_GUARDED_BY(mutex_);  // as HasRemoved; none of them has a Partition
+  absl::btree_set<PartitionId> removed_ QUORATE_GUARDED_BY(mutex_);  // see HasRemoved; none has a Partition
   // Until strays are set aside: stored_topics_ by name, and the stored topics whose deletion this broker saw.
   absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_ QUORATE_GUARDED_BY(mutex_);
   absl::flat_hash_set<TopicId> seen_deleted_ QUORATE_GUARDED_BY(mutex_);
   absl::btree_set<PartitionId> claimed_strays_ QUORATE_GUARDED_BY(mutex_);
-  bool waited_for_strays_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for that
+  bool waited_for_strays_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for ReleaseStrays
 };
 
 }  // namespace quorate::broker

@@ -17,7 +17,8 @@ constexpr uint64_t kSnapshotIntervalBytes = 1 << 20;
 // A large snapshot is saved less often, so that snapshots add at most an eighth to the bytes written.
 constexpr uint64_t kLogBytesPerSnapshotByte = 8;
 
-// If a hole has been repaired since, the snapshot misses batches that are readable again, and can't be used.
+// A hole is a damaged range that the snapshot skipped. If one has been repaired since, the snapshot misses batches that
+// are readable again, and can't be used.
 bool HolesAreStillDamaged(const partition::Producers& producers, const journal::PartitionState& state) {
   return std::ranges::all_of(producers.holes(), [&](const partition::Producers::Hole& hole) {
     Offset from = std::max(hole.begin, state.start);
@@ -78,7 +79,7 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
         [this](journal::OffsetRange damaged) { OnDamage(damaged); });
   }
 
-  // The replica deals with the damage once it is open.
+  // Skips the damaged range. The replica deals with the damage once it is open.
   void OnDamage(journal::OffsetRange damaged) {
     log_.producers.OnHole(std::max({damaged.begin, next_, log_.start}), std::min(damaged.end, log_.end));
     unseen_.clear();
@@ -104,8 +105,8 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
     std::move(done_)(std::move(log_));
   }
 
-  // Retention or compaction may have removed a transaction and its marker since the snapshot. It would stay open for
-  // ever, so one that has no batch left in the log is ended here.
+  // Ends the snapshot's open transactions that have no batch left in the log. Retention or compaction may have removed
+  // such a transaction together with its marker, and it would stay open for ever.
   void EndVanishedTransactions() {
     Offset from = snapshot_offset_;
     for (const auto& [id, producer] : unseen_) from = std::min(from, producer.transaction);
@@ -140,7 +141,7 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
   partition::StoredLog log_;
   Offset next_;  // the producer state covers all batches below it
   Offset snapshot_offset_ = kNoOffset;
-  bool has_gap_ = false;  // after the snapshot
+  bool has_gap_ = false;  // some offsets after the snapshot have no readable batch
   // The producers that have an open transaction in the snapshot, and no batch found so far.
   std::map<int64_t, partition::Producers::Description> unseen_;
 };

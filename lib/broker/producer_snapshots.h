@@ -24,8 +24,9 @@ class ProducerSnapshots {
 
   void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
-  // Saves the state unless the newest snapshot has it. Call it before the log may lose the batches that the state comes
-  // from: when the log start offset rises, or when the replica closes and retention continues without it.
+  // Saves the state if it has changed since the newest snapshot. Call it before the log can lose the batches needed to
+  // rebuild the state: when the log start offset advances, or when the replica closes and retention continues without
+  // it.
   void Flush(const partition::Replica& replica);
 
  private:
@@ -33,8 +34,8 @@ class ProducerSnapshots {
 
   journal::Journal* const journal_;
   const journal::PartitionKey key_;
-  uint64_t unsaved_bytes_ = 0;  // of the batches after the newest snapshot
-  size_t snapshot_bytes_ = 0;   // of the newest snapshot
+  uint64_t unsaved_bytes_ = 0;  // bytes appended since the newest snapshot
+  size_t snapshot_bytes_ = 0;   // the size of the newest snapshot
 };
 
 // Reads the journal's state of a log, its newest snapshot, and the batches after that. `done` runs once.

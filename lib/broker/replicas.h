@@ -92,8 +92,8 @@ class ProducerIdSource {
 struct ReplicasOptions {
   NodeId self = kNoNode;
   bool rack_aware_reads = false;                                 // replica.selector.class
-  std::shared_ptr<ResponseBudget> response_budget = {};          // of consumers' fetches; null: none
-  absl::Duration request_timeout = absl::Seconds(30);            // of requests to the controller and to other brokers
+  std::shared_ptr<ResponseBudget> response_budget = {};          // limits consumers' fetch responses; null: no limit
+  absl::Duration request_timeout = absl::Seconds(30);            // for requests to the controller and other brokers
   absl::Duration replica_lag_time_max = absl::Seconds(30);       // replica.lag.time.max.ms
   partition::SilenceBounds silence = {};                         // quorate.broker.silence.{min,max}.ms
   absl::Duration fetch_wait_max = absl::Milliseconds(500);       // replica.fetch.wait.max.ms
@@ -112,7 +112,7 @@ struct ReplicasOptions {
   absl::Duration stray_delete_delay = absl::InfiniteDuration();      // quorate.stray.delete.delay.ms; infinite: never
 };
 
-// The dependencies of Replicas. Pointers outlive it.
+// The dependencies of Replicas. The raw pointers must stay valid until the Replicas object is destroyed.
 struct ReplicasDependencies {
   Clock* clock = nullptr;
   Random* random = nullptr;
@@ -144,7 +144,7 @@ using ResponseCallback = absl::AnyInvocable<void(Response) &&>;
 class Replicas {
  public:
   static std::unique_ptr<Replicas> Make(ReplicasOptions options, ReplicasDependencies dependencies);
-  virtual ~Replicas() = default;  // after `done` of Stop
+  virtual ~Replicas() = default;  // Destroy it only after Stop has called `done`.
 
   // ---- Requests from clients and other brokers. `version` is the request's; some responses depend on it. ----
 
@@ -161,18 +161,19 @@ class Replicas {
                                     ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) = 0;
   virtual void DeleteRecords(const CallContext& context, int16_t version, wire::DeleteRecordsRequest request,
                              ResponseCallback<wire::DeleteRecordsResponse> respond) = 0;
-  // Without a transactional id: ids for idempotent producers. With one, the request goes to its coordinator.
+  // Without a transactional id, returns an id for an idempotent producer. Otherwise the transaction coordinator
+  // responds.
   virtual void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
                               ResponseCallback<wire::InitProducerIdResponse> respond) = 0;
   // The consumer groups; null if this node coordinates none. They end with Stop.
   [[nodiscard]] virtual GroupCoordinators* groups() { return nullptr; }
-  // Likewise the transactions.
+  // The transaction coordinators, or null. They also end with Stop.
   [[nodiscard]] virtual TransactionCoordinators* transactions() { return nullptr; }
 
   // ---- Notifications from the node. ----
 
-  // In log order, by one thread at a time. Its cost depends on the size of the change; partitions are updated
-  // elsewhere.
+  // Call it in log order, from one thread at a time. Its cost depends on the size of the change; the partitions are
+  // updated in the background.
   virtual void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) = 0;
   // Topics' settings have changed, and are read again.
   virtual void OnSettingsChanged() = 0;

@@ -1,7 +1,7 @@
 // File: broker/coordinator/coordinator_kinds.h
 //
 // The two kinds of coordinators that a CoordinatorShard runs: their types, their topic, and the responses that a client
-// gets while there is no coordinator. Each of those makes the client take the right next step.
+// gets while there is no coordinator.
 //
 // Pure functions and plain values; any thread.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_KINDS_H_
@@ -34,13 +34,13 @@ struct OfGroups {
   static constexpr absl::string_view kLogComponent = "groups";
   static constexpr absl::string_view kLostEvent = "group_records_lost";
   static constexpr absl::string_view kLostEffect = "groups may resume from an earlier commit, or from none";
-  // Whether the coordinator has urgent work without requests.
+  // Whether to load the coordinator without waiting for a request, because it has urgent work of its own.
   static constexpr bool kAlwaysLoaded = false;
 
   // The parts of a request that Refuse needs, without the subscriptions and assignments, which may be large.
   static Request OutlineOf(const Request& request);
-  // Like groups::Refuse. While the groups are loading, members get Kafka's substitutes for
-  // COORDINATOR_LOAD_IN_PROGRESS, which some clients don't expect there.
+  // Like groups::Refuse. As in Kafka, SyncGroup and Heartbeat never get COORDINATOR_LOAD_IN_PROGRESS, because some
+  // clients don't expect it there.
   static Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
   // Whether the request only writes. Such a request is refused at once while too few replicas are in sync.
   static bool OnlyWrites(const Request& request);
@@ -67,7 +67,7 @@ struct OfTransactions {
   static constexpr absl::string_view kLogComponent = "transactions";
   static constexpr absl::string_view kLostEvent = "transaction_records_lost";
   static constexpr absl::string_view kLostEffect = "transactions may hang, or end on some of their partitions only";
-  static constexpr bool kAlwaysLoaded = true;  // open transactions hold readers back
+  static constexpr bool kAlwaysLoaded = true;  // open transactions block consumers, so they must time out
 
   static Request OutlineOf(const Request& request) { return request; }
   static Response Refuse(const Request& request, int16_t version, wire::ErrorCode error) {

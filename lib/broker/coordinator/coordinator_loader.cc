@@ -29,9 +29,9 @@ struct CoordinatorLoad {
   Loaded<Coordinator> loaded;
   absl::Status status;
   std::shared_ptr<const std::atomic<bool>> cancelled;
-  // The newest record of each key, by producer.
+  // The records of open transactions: producer id → key → newest record.
   std::map<int64_t, std::map<std::string, HeldRecord, std::less<>>> open;
-  std::map<int64_t, int16_t> epochs;  // of the open transactions
+  std::map<int64_t, int16_t> epochs;  // producer id → producer epoch of its open transaction
 
   void ReplayRecord(int64_t offset, std::optional<absl::string_view> key, std::optional<absl::string_view> value);
   absl::Status ReplayBatch(const wire::BatchHeader& header, const BatchWalk& walk);
@@ -44,7 +44,7 @@ struct CoordinatorLoad {
 template <typename Coordinator>
 void CoordinatorLoad<Coordinator>::ReplayRecord(int64_t offset, std::optional<absl::string_view> key,
                                                 std::optional<absl::string_view> value) {
-  // An offset committed here overrides an earlier one, even if that one's transaction ends later.
+  // This record supersedes older records of its key in open transactions, even if those commit later.
   for (auto transaction = open.begin(); key.has_value() && transaction != open.end(); ++transaction) {
     const auto older = transaction->second.find(*key);
     if (older != transaction->second.end() && older->second.offset < offset) transaction->second.erase(older);
@@ -127,7 +127,7 @@ void LoadCoordinator(journal::Journal* journal, journal::PartitionKey key, Offse
   if (skips_damage) {
     on_skip = [load](journal::OffsetRange range) {
       load->loaded.skipped.push_back(range);
-      load->open.clear();  // their markers may be lost, and a later one must not commit them
+      load->open.clear();  // The range may hold their abort markers; a later marker must not commit them.
     };
   }
   WalkLog(

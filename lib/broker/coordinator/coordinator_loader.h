@@ -25,16 +25,16 @@ namespace quorate::broker {
 
 template <typename Coordinator>
 struct Loaded {
-  std::unique_ptr<Coordinator> coordinator;  // before its Start
+  std::unique_ptr<Coordinator> coordinator;  // not started yet
   int64_t records = 0;
-  int64_t unreadable = 0;    // skipped, so that one bad record doesn't cost all clients their coordinator
-  std::string first_reason;  // why the first one was unreadable
-  std::vector<journal::OffsetRange> skipped;  // damaged
+  int64_t unreadable = 0;                     // records skipped, so that a bad record doesn't make the whole load fail
+  std::string first_reason;                   // why the first such record was unreadable
+  std::vector<journal::OffsetRange> skipped;  // the damaged ranges that the load skipped
 };
 
 // `coordinator` is empty. `done` runs once, on a thread of the journal, with an error when the log can't be read or
 // `cancelled` was set meanwhile. Damage is such an error, unless `skips_damage`.
-// It exists for the two kinds of coordinators.
+// Instantiated for the group coordinator and the transaction coordinator.
 template <typename Coordinator>
 void LoadCoordinator(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset end,
                      std::unique_ptr<Coordinator> coordinator, std::shared_ptr<const std::atomic<bool>> cancelled,

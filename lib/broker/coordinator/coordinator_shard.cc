@@ -23,13 +23,13 @@ using partition::ReadLimit;
 using partition::Replica;
 
 constexpr size_t kHeldMax = 10'000;
-constexpr size_t kRequestsMax = 100'000;  // members that wait for others
+constexpr size_t kRequestsMax = 100'000;  // active requests, such as JoinGroups that wait for other members
 constexpr size_t kUncommittedBytesMax = 32 << 20;
 constexpr absl::Duration kLoadingWait = absl::Seconds(1);  // then requests get COORDINATOR_LOAD_IN_PROGRESS
 constexpr absl::Duration kDropBackoff = absl::Seconds(1);
 constexpr absl::Duration kTimerStep = absl::Milliseconds(1);
 constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
-// The smallest batch limit, whatever max.message.bytes says. It suffices to delete a group.
+// The batch size limit never falls below this, whatever max.message.bytes says, so that a group can always be deleted.
 constexpr size_t kGroupBatchBytesMin = 4096;
 
 NewBatch OwnedBatch(std::string built) {
@@ -248,7 +248,8 @@ void CoordinatorShard<OfGroups>::CarryOutEffects(groups::Effects effects, const 
   }
   if (effects.marker.has_value()) Append(MakeMarkerBatch(*effects.marker, context_->broker->WallMs()), std::nullopt);
   for (groups::Reply& reply : effects.responses) {
-    // A deposed coordinator doesn't know the member id that its successor gave this instance.
+    // Confirm the leadership before fencing a static member: a deposed coordinator doesn't know the member id that its
+    // successor assigned.
     const bool needs_leader_check = OfGroups::FencesInstance(reply.response);
     if (reply.after_log) {
       SendAfterLog(reply.token, std::move(reply.response), needs_leader_check);
@@ -291,7 +292,7 @@ void CoordinatorShard<OfTransactions>::CarryOutEffects(transactions::Effects eff
 template <typename Kind>
 void CoordinatorShard<Kind>::Send(uint64_t token, Response response, bool needs_leader_check) {
   auto node = active_.extract(token);
-  if (!QUORATE_INVARIANT(!node.empty(), "token=", token, " last=", last_token_)) return;  // each is answered once
+  if (!QUORATE_INVARIANT(!node.empty(), "token=", token, " last=", last_token_)) return;  // one response per request
   ActiveRequest& active = node.mapped();
   const auto& confirm_leader = context_->broker->hooks.confirm_leader;
   if (!needs_leader_check || confirm_leader == nullptr) return std::move(active.respond)(std::move(response));
@@ -335,8 +336,8 @@ void CoordinatorShard<Kind>::BeginLoading() {
   CheckLog();
 }
 
-// The partition may learn of its leadership later than we do. And its records above the high watermark aren't committed
-// yet, so loading waits until the high watermark reaches the log end.
+// Waits until the log can be loaded. The Partition may learn that it leads later than this shard does. Also, records
+// above the high watermark aren't committed yet, so the high watermark must first reach the log end.
 template <typename Kind>
 void CoordinatorShard<Kind>::CheckLog() {
   auto again = InThisGeneration([](CoordinatorShard& shard) { shard.CheckLog(); });
@@ -351,13 +352,14 @@ void CoordinatorShard<Kind>::CheckLog() {
     if (leads && replica.high_watermark() >= replica.end()) {
       return read(replica.start(), replica.end(), replica.assignment().replicas.size() == 1);
     }
-    // A change of its role ends this wait, too.
+    // The wait also ends when the replica's role changes.
     const Offset after = leads ? replica.end() - 1 : Offset(INT64_MAX);
     partition->WaitForData(ReadLimit::kHighWatermark, after, std::move(again));
   });
 }
 
-// Another replica may still have the commits in a damaged range. A sole replica has nothing to wait for.
+// Only a sole replica skips damaged ranges. Otherwise the load fails, because another replica may still have the
+// records.
 template <typename Kind>
 void CoordinatorShard<Kind>::ReadLog(Offset start, Offset end, bool is_sole) {
   cancelled_ = std::make_shared<std::atomic<bool>>(false);
@@ -401,7 +403,7 @@ void CoordinatorShard<Kind>::OnLoaded(absl::StatusOr<Loaded<typename Kind::Coord
 
 template <typename Kind>
 void CoordinatorShard<Kind>::Append(NewBatch batch, const Verification& verification) {
-  // With acks=0 the result is the batch's offset. The high watermark later shows that it is committed.
+  // With acks=0 the callback gets the base offset at once. Watch then follows the high watermark to see the commit.
   partition::Write write;
   write.acks = 0;
   write.wall_ms = context_->broker->WallMs();
@@ -529,7 +531,7 @@ void CoordinatorShard<Kind>::OnTime() {
   while (!due_.empty() && due_.front().deadline <= now) {
     const uint64_t token = due_.front().token;
     due_.pop_front();
-    // The record is in the log, and may still be committed.
+    // The commit timed out. The record stays in the log and may still commit, so the error is a retriable one.
     RefuseActive(token, wire::kCoordinatorNotAvailable);
   }
   if (Kind::kAlwaysLoaded && state_ == State::kIdle && now >= backoff_until_) BeginLoading();

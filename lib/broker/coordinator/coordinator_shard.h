@@ -47,13 +47,13 @@ namespace quorate::broker {
 // Not thread-safe.
 class CoordinatorBatches {
  public:
-  // The next batch. It counts as appended from now on.
+  // Records the next batch. It counts as appended from now on.
   void Add(const NewBatch& batch);
-  // The oldest batch without offsets got the base offset `base`.
+  // The partition assigned `base` to the oldest batch that had no offsets yet.
   void Placed(Offset base);
   void CommitUpTo(Offset watermark);
 
-  // The high watermark that commits the next batch; none if no placed batch is waiting.
+  // The high watermark that commits the oldest uncommitted batch; nullopt if no such batch has offsets yet.
   [[nodiscard]] std::optional<Offset> needed() const;
   [[nodiscard]] uint64_t appended() const { return committed_ + open_.size(); }
   [[nodiscard]] uint64_t committed() const { return committed_; }
@@ -63,7 +63,7 @@ class CoordinatorBatches {
   struct Open {
     int32_t records = 0;
     size_t bytes = 0;
-    Offset end;  // once it is placed
+    Offset end;  // kNoOffset until Placed
   };
 
   std::deque<Open> open_;  // not committed yet
@@ -95,7 +95,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
 
   // This broker leads the partition since `leader_epoch`. Epochs that were already reported are ignored.
   void Lead(int32_t leader_epoch);
-  // Loads the log unless that is done, so that the first request needn't wait and old offsets expire.
+  // Loads the log if it isn't loaded yet, so that the first request needn't wait and old offsets expire.
   void Load();
   // This broker no longer leads the partition. Pending and later requests fail with `error`.
   void Resign(wire::ErrorCode error);
@@ -107,7 +107,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
  private:
   enum class State : uint8_t { kIdle, kLoading, kActive, kResigned };
 
-  // A request that the coordinator hasn't got yet.
+  // A request that hasn't been passed to the coordinator yet.
   struct HeldRequest {
     Caller caller;
     Request request;
@@ -169,7 +169,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   void CarryOut(const Verification& verification = std::nullopt);
   // Specialized for each Kind.
   void CarryOutEffects(typename Kind::Effects effects, const Verification& verification);
-  // These two wait until all batches so far are committed.
+  // SendAfterLog and RunAfterLog wait until all batches appended so far are committed.
   void SendAfterLog(uint64_t token, Response response, bool needs_leader_check);
   void RunAfterLog(Task task);
   void Send(uint64_t token, Response response, bool needs_leader_check);
@@ -178,7 +178,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   void RefuseHeld(wire::ErrorCode error);
   // Drops the coordinator, and fails the requests that wait for it.
   void Drop(wire::ErrorCode error);
-  // The same after a failure, with a backoff before the next load.
+  // Like Drop, but also logs `why`, fails the held requests, and backs off before the next load.
   void Fail(wire::ErrorCode error, absl::string_view why);
   void OnTime();
   void ArmTimer();
@@ -197,18 +197,18 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   uint64_t generation_ = 0;
   Instant backoff_until_;
   Instant log_limit_at_;
-  std::shared_ptr<Partition> partition_;                     // while loading or active
-  std::shared_ptr<const TopicRules> rules_;                  // likewise
-  std::shared_ptr<std::atomic<bool>> cancelled_;             // ends the loading and the markers of this generation
-  std::unique_ptr<typename Kind::Coordinator> coordinator_;  // while active
+  std::shared_ptr<Partition> partition_;                     // set while loading or active
+  std::shared_ptr<const TopicRules> rules_;                  // set while loading or active
+  std::shared_ptr<std::atomic<bool>> cancelled_;             // cancels this generation's load and marker writes
+  std::unique_ptr<typename Kind::Coordinator> coordinator_;  // set while active
   typename Kind::Effects effects_;
-  std::vector<HeldRequest> held_;  // until the log is loaded
+  std::vector<HeldRequest> held_;  // requests that wait for the log to load
   uint64_t last_token_ = 0;
   std::map<uint64_t, ActiveRequest> active_;  // by token
-  CoordinatorBatches batches_;                // of the current coordinator
+  CoordinatorBatches batches_;                // the batches that the current coordinator has appended
   bool watching_ = false;
-  std::deque<Due> due_;                              // in the order of their batches, and of their deadlines
-  std::deque<std::pair<uint64_t, Task>> due_tasks_;  // by batch
+  std::deque<Due> due_;                              // ordered by batch, and so also by deadline
+  std::deque<std::pair<uint64_t, Task>> due_tasks_;  // each task waits for its batch to commit
   Instant timer_at_ = Instant::Infinite();
 };
 

@@ -39,8 +39,8 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
   void Start() { LoadAllLater(); }
   // Call after the partition table has received the delta.
   void OnMetadata(const MetadataDelta& delta);
-  // Sets this broker's registration. Until the broker is unfenced, the image may lack topics that groups have offsets
-  // of.
+  // Sets this broker's registration. No shard starts before the broker is unfenced: until then the image may lack
+  // topics for which groups have committed offsets.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Pending and later requests fail with NOT_COORDINATOR.
   void Stop();
@@ -65,7 +65,7 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
   mutable Mutex mutex_;
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool complete_ QUORATE_GUARDED_BY(mutex_) = false;  // IsComplete has held for some image
-  TopicId topic_ QUORATE_GUARDED_BY(mutex_);          // none: there is no such topic
+  TopicId topic_ QUORATE_GUARDED_BY(mutex_);          // the default id while the topic doesn't exist
   Shards shards_ QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };

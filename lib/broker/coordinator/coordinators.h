@@ -21,9 +21,10 @@ namespace quorate::broker {
 //
 //   replicas->groups()->Handle(partition, caller, std::move(request), [](groups::Response response) { … });
 //
-// A response may take as long as the other members need to join, and is given exactly once. If this broker isn't the
-// coordinator or ceases to be it, the response is COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR, or
-// COORDINATOR_LOAD_IN_PROGRESS while the groups are loading, wherever the request's version expects the error.
+// Each request gets exactly one response, which may take as long as the other members need to join. If this broker
+// isn't the coordinator, or stops being it, the error is COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR. While the groups
+// are loading, it is COORDINATOR_LOAD_IN_PROGRESS. The error goes into the field where the request's version expects
+// it.
 //
 // Thread-safe, with `respond` as in broker/replicas.h.
 
@@ -40,8 +41,9 @@ class GroupCoordinators {
 
 // ---- Transaction coordinators ---------------------------------------------------------------------------------------
 //
-// A broker's part in transactions (docs/internals/transactions.md). It coordinates the transactional ids of those
-// partitions of __transaction_state that it leads, and takes markers and transactional offsets for its other ones.
+// A broker's part in transactions (docs/internals/transactions.md). The broker coordinates the transactional ids of the
+// __transaction_state partitions that it leads. It also writes markers and transactional offset commits to the other
+// partitions that it leads.
 //
 // If this broker can't act as an id's coordinator, the response is NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE or
 // COORDINATOR_LOAD_IN_PROGRESS. Below level 4 of quorate.version it is UNSUPPORTED_VERSION.
@@ -53,16 +55,17 @@ inline constexpr absl::string_view kTransactionsTopic = "__transaction_state";
 class TransactionCoordinators {
  public:
   virtual ~TransactionCoordinators() = default;
-  // ListTransactions goes to all coordinators of this broker, and any other request to that of its id.
+  // ListTransactions goes to all coordinators on this broker. Other requests go to their transactional id's
+  // coordinator.
   virtual void Handle(transactions::Caller caller, transactions::Request request,
                       ResponseCallback<transactions::Response> respond) = 0;
-  // As the group's coordinator.
+  // Handles TxnOffsetCommit as the group's coordinator.
   virtual void CommitOffsets(groups::Caller caller, wire::TxnOffsetCommitRequest request,
                              ResponseCallback<wire::TxnOffsetCommitResponse> respond) = 0;
-  // As the partitions' leader.
+  // Handles WriteTxnMarkers as the partitions' leader.
   virtual void WriteMarkers(const wire::WriteTxnMarkersRequest& request,
                             ResponseCallback<wire::WriteTxnMarkersResponse> respond) = 0;
-  // As any replica of the partitions.
+  // Handles DescribeProducers. Any replica of a partition can respond.
   virtual void DescribeProducers(const wire::DescribeProducersRequest& request,
                                  ResponseCallback<wire::DescribeProducersResponse> respond) = 0;
 };

@@ -74,7 +74,7 @@ void NodeTransactions::List(const wire::ListTransactionsRequest& request,
   const auto pending =
       PendingResponse<Parts>::Make([merged = std::move(merged), respond = std::move(respond)](Parts parts) mutable {
         for (wire::ListTransactionsResponse& part : parts) {
-          // Another broker leads that partition by now, and lists its transactions.
+          // Ignore NOT_COORDINATOR: another broker leads that partition by now, and lists its transactions.
           if (part.error_code != wire::kNone && part.error_code != wire::kNotCoordinator)
             merged.error_code = part.error_code;
           std::ranges::move(part.transaction_states, std::back_inserter(merged.transaction_states));
@@ -94,7 +94,8 @@ void NodeTransactions::List(const wire::ListTransactionsRequest& request,
   pending->Done();
 }
 
-// Every commit is verified. That also checks its epoch before the group coordinator acts on it.
+// Verifies every commit with the transaction coordinator, which also checks the producer epoch before the group
+// coordinator acts on the commit.
 void NodeTransactions::CommitOffsets(groups::Caller caller, wire::TxnOffsetCommitRequest request,
                                      ResponseCallback<wire::TxnOffsetCommitResponse> respond) {
   const std::optional<TopicInfo> topic = table_->image()->FindTopic(kGroupsTopic);
@@ -139,7 +140,7 @@ void NodeTransactions::WriteMarkers(const wire::WriteTxnMarkersRequest& request,
 void NodeTransactions::DescribeProducers(const wire::DescribeProducersRequest& request,
                                          ResponseCallback<wire::DescribeProducersResponse> respond) {
   const auto pending = PendingResponse<wire::DescribeProducersResponse>::Make(std::move(respond));
-  pending->response.topics.reserve(request.topics.size());  // slots don't move
+  pending->response.topics.reserve(request.topics.size());  // keeps the `slot` pointers valid
   for (const auto& topic : request.topics) {
     auto& slots = pending->response.topics.emplace_back();
     slots.name = topic.name;
@@ -172,8 +173,8 @@ void NodeTransactions::DescribeProducers(const wire::DescribeProducersRequest& r
 
 namespace {
 
-// A leader that has gone silent is replaced within about this time. Each further round doubles it, because a repeated
-// marker is a further append, and a slow disk would never complete one in time.
+// The first round's timeout is about the time it takes to replace a silent leader. Each further round doubles it: every
+// retry appends another marker, so with a fixed timeout a slow disk might never finish in time.
 constexpr absl::Duration kFirstMarkerTimeout = absl::Seconds(2);
 constexpr int kMarkerTimeoutDoublingsMax = 4;
 constexpr absl::Duration kMarkersLateAfter = absl::Minutes(1);
@@ -183,7 +184,7 @@ constexpr absl::Duration kMarkersLateAfter = absl::Minutes(1);
 // The calls of one round run concurrently, and the last one to end begins the next round.
 struct MarkerWriter::Job {
   Mutex mutex;
-  transactions::Markers markers QUORATE_GUARDED_BY(mutex);  // with the partitions that are left
+  transactions::Markers markers QUORATE_GUARDED_BY(mutex);  // lists only the partitions still to write
   size_t calls QUORATE_GUARDED_BY(mutex) = 0;
   wire::ErrorCode last_error QUORATE_GUARDED_BY(mutex) = wire::kNone;
   int rounds = 0;
@@ -294,7 +295,7 @@ void MarkerWriter::EndCall(const std::shared_ptr<Job>& job, const wire::WriteTxn
 void MarkerWriter::Write(const wire::WriteTxnMarkersRequest& request,
                          ResponseCallback<wire::WriteTxnMarkersResponse> respond) {
   const auto pending = PendingResponse<wire::WriteTxnMarkersResponse>::Make(std::move(respond));
-  pending->response.markers.reserve(request.markers.size());  // slots don't move
+  pending->response.markers.reserve(request.markers.size());  // keeps the `slot` pointers valid
   for (const auto& wanted : request.markers) {
     const groups::MarkerRequest marker{wanted.producer_id, wanted.producer_epoch, wanted.transaction_result,
                                        wanted.coordinator_epoch,

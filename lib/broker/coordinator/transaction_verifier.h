@@ -25,7 +25,7 @@
 
 namespace quorate::broker {
 
-// The transaction that a producer says it writes in.
+// The transaction that a producer claims its batch belongs to.
 struct TransactionClaim {
   std::string transactional_id;
   int64_t producer_id = -1;
@@ -36,7 +36,7 @@ struct TransactionClaim {
 
 class TransactionVerifier : public std::enable_shared_from_this<TransactionVerifier> {
  public:
-  // The error is one that a Produce may return: NOT_ENOUGH_REPLICAS stands for every retriable error.
+  // The error is valid in a Produce response: every retriable error becomes NOT_ENOUGH_REPLICAS.
   using Done = absl::AnyInvocable<void(wire::ErrorCode, partition::Verification) &&>;
 
   // `channel` may be null, and must live until the partitions are closed.

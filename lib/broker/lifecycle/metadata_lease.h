@@ -1,8 +1,8 @@
 // File: broker/lifecycle/metadata_lease.h
 //
-// Proof that this broker's metadata are current. Retention, compaction, the expiry of producers and the removal of
-// strays need it: a broker that starts from an old snapshot, is cut off or wakes from a pause would otherwise delete
-// by settings that have long been changed.
+// Proof that this broker's metadata are current. Retention, compaction, producer expiry and stray removal require the
+// lease. Without it, a broker that starts from an old snapshot, is cut off or wakes from a pause could delete data
+// according to outdated settings.
 //
 // The lease begins when a read barrier is sent to the quorum. It holds for a few seconds, once the image has reached
 // the barrier and shows this broker unfenced under its present registration.
@@ -33,7 +33,7 @@ class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
   MetadataLease(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table, Barrier barrier)
       : context_(std::move(context)), table_(std::move(table)), barrier_(std::move(barrier)) {}
 
-  // The newest image. Null: the lease doesn't hold.
+  // Returns the newest image, or null if the lease doesn't hold.
   [[nodiscard]] MetadataImagePtr CurrentImage() const { return ImageWithin(kDuration); }
   // Runs `task` on the executor once the lease has been renewed, however long that takes. Stop drops it. Each caller
   // has one task waiting at most.

@@ -44,18 +44,18 @@ class Strays : public std::enable_shared_from_this<Strays> {
   const std::shared_ptr<MetadataLease> lease_;
   std::atomic<bool> started_{false};
 
-  // One step runs at a time, and each step starts the next.
+  // These fields need no lock: one step runs at a time, and each step starts the next.
   int failures_ = 0;
-  std::map<std::string, Instant> found_at_;  // by path
+  std::map<std::string, Instant> found_at_;  // when a sweep first saw each stray's path
   bool some_wait_ = false;                   // some strays wait for their deletion, as of the last sweep
 };
 
 // ---- Removed replicas -----------------------------------------------------------------------------------------------
 //
-// Deletes the logs of replicas that a reassignment has removed from this broker. The controller may have counted on a
-// replica whose disk was lost a moment before, so a log stays for longer than a broker's default session, and then
-// until current metadata show all of the partition's replicas in sync. After a lossy election it may hold the last copy
-// of some records. Then it stays, and the next start sets it aside as a stray.
+// Deletes the logs of replicas that a reassignment has removed from this broker. The controller may have relied on
+// another replica whose disk had just been lost. So a log is kept for longer than the default broker session, and then
+// until current metadata show all of the partition's replicas in sync. After an election that may have lost records,
+// the log may be their last copy. Such a log is kept, and the next start sets it aside as a stray.
 //
 // Threads: the executor.
 

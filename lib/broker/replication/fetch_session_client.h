@@ -36,7 +36,7 @@ class FetchSessionClient {
   using Position = partition::FetchPosition;
 
   struct Limits {
-    int32_t wait_ms = 0;  // while the leader has less than min_bytes; 0 when opening a session
+    int32_t wait_ms = 0;  // how long the leader may wait for min_bytes; not used when opening a session
     int32_t min_bytes = 1;
     int32_t max_bytes = 0;
     int32_t partition_max_bytes = 0;
@@ -47,7 +47,7 @@ class FetchSessionClient {
   };
   enum class Verdict : uint8_t {
     kGood,
-    kOvertaken,  // a later request has superseded it, so it is empty
+    kOvertaken,  // a later request has superseded this one; ignore the response
     kForgotten,  // the leader doesn't know the session: the next request is a full fetch
     kRefused,    // the whole request failed, with the response's error
   };
@@ -57,7 +57,8 @@ class FetchSessionClient {
   void Remove(const PartitionId& id);
   // After Set: requests at most this many bytes of the partition, if that is less than the common limit.
   void LimitBytes(const PartitionId& id, int64_t bytes);
-  // The next request names every partition. A leader counts a position only when it is named.
+  // Makes the next request list every partition, because the leader records a fetch position only when a request lists
+  // it.
   void NameAllAgain();
 
   [[nodiscard]] bool empty() const { return partitions_.empty(); }
@@ -70,7 +71,7 @@ class FetchSessionClient {
 
   NumberedRequest Next(const Limits& limits);
   Verdict OnResponse(uint64_t number, wire::ErrorCode error, int32_t session_id);
-  // The request or its response was lost, so the leader may have reported changes that we missed.
+  // The request or its response was lost. The response may have reported changes, so the next request is a full fetch.
   void OnLost(uint64_t number);
 
   // The position that request `number` fetched from; none if the partition's position has changed since.
@@ -89,10 +90,10 @@ class FetchSessionClient {
   void Name(const PartitionId& id, Entry& entry, int32_t max_bytes, wire::FetchRequest* request) const;
 
   absl::btree_map<PartitionId, Entry> partitions_;
-  absl::btree_set<PartitionId> changed_;    // of partitions_: to name in the next request
+  absl::btree_set<PartitionId> changed_;    // the partitions to list in the next request
   absl::btree_set<PartitionId> forgotten_;  // removed here, but still in the leader's session
   uint64_t last_number_ = 0;
-  uint64_t opened_by_ = 0;  // the last full fetch
+  uint64_t opened_by_ = 0;  // the request number of the last full fetch
   bool opening_ = false;    // that request is in flight
   bool refused_ = false;    // the leader's session cache was full
   int32_t id_ = 0;

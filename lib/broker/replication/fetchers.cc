@@ -29,8 +29,8 @@ namespace {
 using partition::Effects;
 using partition::Replica;
 
-// The limit on requests parked at one leader. Each further one gathers changes for eight times as long before it is
-// sent.
+// The limit on requests parked at one leader. While one is parked, the next request waits kGatherMin to collect
+// changes. Each further parked request makes that wait eight times as long.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 
@@ -62,8 +62,8 @@ bool HasBytes(const wire::Records& records) {
 
 struct FetchedBatches {
   std::vector<partition::BatchInfo> infos;
-  std::vector<BufferSlice> bytes;  // of each
-  bool damaged = false;            // a CRC is wrong: nothing from there on is in the lists
+  std::vector<BufferSlice> bytes;  // one slice for each entry of `infos`
+  bool damaged = false;            // a batch is corrupt; the lists end before it
 
   // The bytes of the first `count` batches, with adjacent ones merged into one slice.
   [[nodiscard]] std::vector<BufferSlice> First(size_t count) const;
@@ -78,7 +78,7 @@ partition::BatchInfo InfoOf(const wire::BatchHeader& header, const BufferSlice& 
   return ToInfo(header, walk);
 }
 
-// No checksum covers the base offset, and the replica would continue from any value.
+// Checks that the offsets are plausible. The CRC doesn't cover the base offset, and the replica would accept any value.
 bool HasOffsets(const wire::BatchHeader& header) {
   constexpr int64_t kOffsetMax = INT64_MAX - INT32_MAX - 1;  // so that the next offset doesn't overflow
   return header.base_offset >= 0 && header.base_offset <= kOffsetMax && header.last_offset_delta >= 0;
@@ -225,7 +225,7 @@ void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
     if (epoch == kNoBrokerEpoch) return;
     const bool is_new = std::exchange(epoch_, epoch) != epoch;
     for (const auto& [id, leader] : leaders_) {
-      // A position that was reported under the former registration doesn't admit a follower to the ISR.
+      // Resend all positions: the leader adds a follower to the ISR only after a fetch with its current broker epoch.
       if (is_new) leader->session.NameAllAgain();
       leaders.push_back(id);
     }
@@ -299,7 +299,8 @@ void Fetchers::SetWriting(Follower& follower, bool writing) {
 
 void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& replica) {
   const Instant now = context_->clock->Now();
-  // An idle replica in a failed directory is at its leader's end, so a fetch would bring it back into the ISR.
+  // Don't fetch for a replica in an offline directory. If the partition is idle, the replica is at the leader's log
+  // end, and a fetch would bring it back into the ISR.
   const bool is_offline =
       !replica.assignment().InIsr(context_->options.self) && context_->journal->IsOffline(follower.partition->key());
   const std::optional<Position> next = is_offline ? std::nullopt : replica.NextFetch(now);
@@ -345,7 +346,7 @@ void Fetchers::ResumeAt(Instant when, const std::shared_ptr<Partition>& partitio
 // ---- The throttle ----
 
 bool Fetchers::AwaitsTurn(Follower& follower, const PartitionId& id, const Replica& replica) {
-  // The high watermark, and so the producers, wait for a follower that is about to join the ISR.
+  // Don't throttle a follower that is about to join the ISR: the high watermark, and so the producers, wait for it.
   const bool is_in_sync = replica.assignment().InIsr(context_->options.self) ||
                           (follower.leader_watermark != kNoOffset && replica.end() >= follower.leader_watermark);
   if (is_in_sync || follower.partition->follower_rate() == partition::kUnthrottled) {
@@ -521,7 +522,7 @@ void Fetchers::OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wi
     if (verdict == Verdict::kGood) leader.failures = 0;
     if (verdict == Verdict::kRefused || verdict == Verdict::kForgotten) {
       leader.not_before = context_->clock->Now() + context_->BackoffAfter(leader.failures);
-      if (++leader.failures > 1) problem = absl::OkStatus();  // one line for each outage
+      if (++leader.failures > 1) problem = absl::OkStatus();  // Log only the first failure of an outage.
     }
   }
   if (!problem.ok()) {
@@ -543,8 +544,8 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      // Records that the replica can't accept, and a truncation that it refuses, recur like an error, and back off like
-      // one.
+      // Count every non-empty response that leaves the fetch offset unchanged. Rejected records and refused truncations
+      // repeat just as errors do, so they back off in the same way.
       const bool is_quiet =
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;

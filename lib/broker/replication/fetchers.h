@@ -18,8 +18,8 @@
 // replica.fetch.backoff.ms (K-R36), because after an election the other brokers often need only a moment to learn of
 // it. An unreachable leader is retried with the same backoff, and at once when the metadata gives it a new leadership.
 //
-// A throttled replica outside the ISR needs a turn for each fetch. It waits in one queue for all leaders, and is in no
-// session meanwhile, so the other partitions aren't slowed down.
+// A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. It waits in a
+// queue that all leaders share. Meanwhile it leaves its fetch session, so that the other partitions aren't slowed down.
 //
 // Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_REPLICATION_FETCHERS_H_
@@ -65,8 +65,8 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     Offset responded_from = kNoOffset;  // the fetch offset of the last response
     int errors = 0;                     // responses in a row that left the replica at that offset
     Instant backoff_until;
-    Turn turn = Turn::kNone;              // under the throttle
-    Offset leader_watermark = kNoOffset;  // in the last response
+    Turn turn = Turn::kNone;              // the throttle's permission to fetch
+    Offset leader_watermark = kNoOffset;  // the high watermark in the last response
   };
   struct Leader {
     FetchSessionClient session;
@@ -74,10 +74,10 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     int writing = 0;       // followers whose `writing` is set
     bool sending = false;  // a thread is calling the channel
     Instant last_sent;
-    Instant not_before;  // after failures
-    int failures = 0;    // in a row
+    Instant not_before;  // the end of the backoff after a failed request
+    int failures = 0;    // consecutive failed requests
     Instant timer_at = Instant::Infinite();
-    absl::btree_map<PartitionId, Position> lost;  // out of range: they need the leader's start and end offsets
+    absl::btree_map<PartitionId, Position> lost;  // out-of-range partitions, waiting for a LeaderRangeLookup
     bool requesting_offsets = false;
   };
   // One partition's part of a response.

@@ -49,7 +49,7 @@ void AddChange(const PartitionId& id, const partition::IsrProposal& proposal, Al
 struct IsrProposals::Round {
   struct Entry {
     std::shared_ptr<Partition> partition;
-    bool leads = false;  // and has followers
+    bool leads = false;  // the replica leads and has followers, or has a proposal
     std::optional<Proposal> proposal;
   };
   std::vector<Entry> entries;
@@ -210,7 +210,7 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
     std::erase_if(round->entries, [&](const Round::Entry& entry) {
       mutex_.AssertHeld();
       const PartitionId& id = entry.partition->id();
-      // If it is due again, it may have begun to lead meanwhile.
+      // Forget a replica that doesn't lead, unless it is due again: then it may have become the leader since the poll.
       if (!entry.leads && !due_.contains(id)) leaders_.erase(id);
       return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
     });
@@ -300,12 +300,12 @@ void IsrProposals::OnFailure(const Round& round, const absl::Status& why) {
     if (!round.dormant.empty() && OutcomeOf(why) == Outcome::kUnknown) {
       dormant_uncertain_until_ = round.sent_at + 2 * request_timeout_;
     }
-    // Until we are registered again, every proposal would get the same error.
+    // Stop proposing until this broker has registered again: every proposal would get the same error.
     if (KafkaErrorOf(why) == wire::kStaleBrokerEpoch && epoch_ == round.epoch) epoch_ = kNoBrokerEpoch;
     not_before_ = now + BackoffAfter(failures_);
     is_first = ++failures_ == 1;
   }
-  if (!is_first) return;  // one line for each outage
+  if (!is_first) return;  // Log only the first failure of an outage.
   context_->log_sink->Write(LogLevel::kWarning, "broker",
                             absl::StrCat("event=alter_partition_failed broker=", context_->options.self.value(),
                                          " partitions=", round.size(), " cause=\"", ShownStatus(why), "\""));

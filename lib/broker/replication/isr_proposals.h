@@ -15,8 +15,9 @@
 //   STALE_BROKER_EPOCH, for the whole request     wait for our new registration
 //   lost, or no controller                        retry after a backoff, which a new controller cuts short
 //
-// A request whose response was lost may still be in flight. Until that is impossible, a refusal of the same proposal is
-// withheld from the leader, which would stop waiting for a follower that the first request may yet add.
+// A request whose response was lost may still reach the controller. Until it no longer can, the leader isn't told that
+// a retry of the proposal was refused. Otherwise it would stop waiting for a follower that the first request may yet
+// add to the ISR.
 //
 // The remaining space in a request goes to dormant partitions (partition_table.h), by the same rules.
 //
@@ -64,11 +65,11 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
  private:
   struct Leader {
     std::shared_ptr<Partition> partition;
-    // The last proposal that got a response. It isn't repeated before `again_at`.
+    // The epochs of the last proposal that got a response. That proposal isn't repeated before `again_at`.
     int32_t leader_epoch = -1;
     int32_t partition_epoch = -1;
     Instant again_at;
-    int refusals = 0;         // in a row
+    int refusals = 0;         // consecutive refusals
     Instant uncertain_until;  // a request whose response was lost may be in flight until then
   };
   // The leaders that are polled for one request.
@@ -107,11 +108,11 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool busy_ QUORATE_GUARDED_BY(mutex_) = false;  // a round is in progress
   Instant not_before_ QUORATE_GUARDED_BY(mutex_);
-  int failures_ QUORATE_GUARDED_BY(mutex_) = 0;  // in a row
+  int failures_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive failed requests
   Instant dormant_not_before_ QUORATE_GUARDED_BY(mutex_);
   int dormant_refusals_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive requests with refusals
   Instant dormant_uncertain_until_
-      QUORATE_GUARDED_BY(mutex_);  // as in Leader, and for every leader, since any may have inherited its proposal
+      QUORATE_GUARDED_BY(mutex_);  // like Leader::uncertain_until; covers all leaders, which inherit proposals
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

@@ -66,7 +66,7 @@ class ReplicaChannel {
   using Done = absl::AnyInvocable<void(absl::StatusOr<Received<Response>>) &&>;
 
   virtual ~ReplicaChannel() = default;
-  // In the newest version that both sides know; 13 or above, because partitions are named by topic id.
+  // Uses the newest version that both sides know. That must be 13 or above, because partitions are named by topic id.
   virtual void Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                      Done<wire::FetchResponse> done) = 0;
   virtual void ListOffsets(NodeId leader, std::shared_ptr<const wire::ListOffsetsRequest> request,
@@ -76,14 +76,14 @@ class ReplicaChannel {
                      Done<wire::ListOffsetsResponse> done) {
     ListOffsets(broker, std::move(request), timeout, std::move(done));
   }
-  // A partition's leader verifies a transaction, in version 4 or above. The coordinator may keep the request until the
-  // previous transaction's markers are written, so those must not wait behind it.
+  // Sent by a partition's leader to verify a transaction, in version 4 or above. The coordinator may hold the request
+  // until the previous transaction's markers are written, so WriteTxnMarkers must not queue behind it.
   virtual void AddPartitionsToTxn(NodeId /*coordinator*/,
                                   std::shared_ptr<const wire::AddPartitionsToTxnRequest> /*request*/,
                                   absl::Duration /*timeout*/, Done<wire::AddPartitionsToTxnResponse> done) {
     std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "this channel carries no transactions"));
   }
-  // In version 2 or above.
+  // Uses version 2 or above.
   virtual void WriteTxnMarkers(NodeId /*leader*/, std::shared_ptr<const wire::WriteTxnMarkersRequest> /*request*/,
                                absl::Duration /*timeout*/, Done<wire::WriteTxnMarkersResponse> done) {
     std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "this channel carries no transactions"));
@@ -106,16 +106,17 @@ class ReplicaChannel {
 class ConsumerChannel {
  public:
   virtual ~ConsumerChannel() = default;
-  // May be parked at the leader as the request allows, without holding up other calls. kOverloaded: too many are
+  // The leader may park the request; other calls don't wait behind it. Fails with kOverloaded if too many requests are
   // parked. Topics are named by id.
   virtual void Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                     ReplicaChannel::Done<wire::FetchResponse> done) = 0;
-  // Both are about one group, in version 9 (topics by name) or 10 (topics by id).
+  // Commit and Committed each concern one group, and use version 9 (topics by name) or 10 (topics by id).
   virtual void Commit(NodeId coordinator, std::shared_ptr<const wire::OffsetCommitRequest> request,
                       absl::Duration timeout, ReplicaChannel::Done<wire::OffsetCommitResponse> done) = 0;
   virtual void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request,
                          absl::Duration timeout, ReplicaChannel::Done<wire::OffsetFetchResponse> done) = 0;
-  // A member of a classic group. The first two are parked until the other members arrive, like a Read.
+  // The requests of a classic group's member. JoinGroup and SyncGroup are parked, like Read, until the other members
+  // arrive.
   virtual void JoinGroup(NodeId coordinator, std::shared_ptr<const wire::JoinGroupRequest> request,
                          absl::Duration timeout, ReplicaChannel::Done<wire::JoinGroupResponse> done) = 0;
   virtual void SyncGroup(NodeId coordinator, std::shared_ptr<const wire::SyncGroupRequest> request,
@@ -124,7 +125,7 @@ class ConsumerChannel {
                          absl::Duration timeout, ReplicaChannel::Done<wire::HeartbeatResponse> done) = 0;
   virtual void LeaveGroup(NodeId coordinator, std::shared_ptr<const wire::LeaveGroupRequest> request,
                           absl::Duration timeout, ReplicaChannel::Done<wire::LeaveGroupResponse> done) = 0;
-  // A transactional producer in this process, in version 5 or above.
+  // The requests of an in-process transactional producer, in version 5 or above.
   virtual void InitProducerId(NodeId coordinator, std::shared_ptr<const wire::InitProducerIdRequest> request,
                               absl::Duration timeout, ReplicaChannel::Done<wire::InitProducerIdResponse> done) = 0;
   virtual void EndTxn(NodeId coordinator, std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,

@@ -19,7 +19,7 @@ namespace quorate::broker {
 
 class Throttle {
  public:
-  // An idle budget saves up for this long, and one transfer should take no longer.
+  // An idle throttle accumulates at most this much time's worth of bytes. A single transfer should be no larger.
   static constexpr absl::Duration kBurst = absl::Milliseconds(100);
   // A waiter checks again after this time at the latest, because the rate may have changed.
   static constexpr absl::Duration kWaitMax = absl::Seconds(1);

@@ -8,7 +8,8 @@ namespace quorate::broker {
 namespace {
 
 constexpr size_t kWakeupsPerRequest = 1000;
-// A follower needs this long to open each partition. With thousands pending, repeating the call only slows it down.
+// A follower needs about this long to open a partition. The backoff grows by it for each pending call, because early
+// repeats only slow the follower down.
 constexpr absl::Duration kTimeToWake = absl::Microseconds(100);
 constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
 

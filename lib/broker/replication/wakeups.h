@@ -4,10 +4,9 @@
 // partition opens its replica, which then fetches by itself. So the call is an ordinary ListOffsets, the cheapest
 // request.
 //
-// The response proves nothing: the follower may not know the topic yet, or know an older one of that name. Only its
-// fetch is proof. So a call is repeated until the leader has seen a fetch: after 2 ms at first, doubling up to
-// replica.fetch.backoff.ms, and later if many are pending. Each broker has one request in flight, for up to a thousand
-// partitions.
+// The response proves nothing: the follower may not know the topic yet, or may know an older topic of that name. So the
+// leader repeats the call until it sees a fetch. The backoff starts at 2 ms and doubles up to replica.fetch.backoff.ms;
+// it is longer if many calls are pending. One request per broker is in flight, for up to a thousand partitions.
 //
 // Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_REPLICATION_WAKEUPS_H_
@@ -34,7 +33,7 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
 
   // The replica may have followers to wake. On the partition's strand.
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
-  // Nothing is sent before this call: until this broker may lead, the others may run a release that stores no records.
+  // Nothing is sent before Start: until this broker may lead, other brokers may run a release that stores no records.
   void Start();
   void Stop();
 

@@ -52,7 +52,8 @@ BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   return {batch, *batch};
 }
 
-// A range of a file keeps the file open until it is sent. Ranges that the budget has no descriptor for are read now.
+// A file slice keeps its file open until it is sent. If the budget has no file descriptor left for a slice, this reads
+// the slice into memory instead.
 absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* slices) {
   for (BufferSlice& slice : *slices) {
     if (budget == nullptr || slice.file == nullptr) continue;
@@ -70,8 +71,8 @@ absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* sl
 
 // Chooses the replica from which a consumer reads, as Kafka's RackAwareReplicaSelector does (KIP-392).
 
-// The in-sync follower in `client_rack` with the longest log, among those that hold `from`. kNoNode: `replica` serves
-// the consumer itself, because it doesn't lead, is in that rack, or has no such follower.
+// Returns the in-sync follower in `client_rack` with the longest log, among those that hold `from`. Returns kNoNode if
+// `replica` serves the consumer itself: it doesn't lead, is in that rack, or has no such follower.
 NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& replica, absl::string_view client_rack,
                          Offset from) {
   const auto serves_rack = [&](NodeId id) {
@@ -100,7 +101,8 @@ void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested,
 }
 
 bool FetchPartition::HasHigherOffsets() const {
-  // A follower that the throttle holds back stays below these offsets. Without a session it would fetch again at once.
+  // Report no change to a throttled follower that gets no records. It stays below these offsets, so without a session
+  // it would fetch again at once.
   if (throttle_rate_ != partition::kUnthrottled && bytes_ == 0) return false;
   return result_.high_watermark > last_sent_watermark_ || result_.log_start_offset > last_sent_start_;
 }
@@ -114,7 +116,7 @@ bool FetchPartition::HasChanges() const {
 wire::FetchResponse::PartitionData FetchPartition::TakeResult() {
   last_sent_watermark_ = result_.high_watermark;
   last_sent_start_ = result_.log_start_offset;
-  return std::move(result_);  // the numbers stay, for HasChanges
+  return std::move(result_);  // The move leaves the offsets in place, and HasChanges still reads them.
 }
 
 void FetchPartition::ClearResult() {
@@ -183,8 +185,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (requested_.high_watermark != INT64_MAX) fetch.high_watermark = Offset(requested_.high_watermark);
     if (named_) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
-    // A refused position wasn't counted, so keep it pending: if the next request supersedes this one, the follower
-    // never sees the error.
+    // The replica didn't count a refused position, so report it again with the next read. The follower may never see
+    // the error and resend the position, because its next request can supersede this one.
     named_ = named_ && plan.error != wire::kNone;
     if (meets_damage()) {
       fetch.from = gap_end;
@@ -197,7 +199,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (meets_damage())
       plan = replica.PlanRead({gap_end, requested_.current_leader_epoch, -1, params.stable_only, params.may_follow});
   }
-  // The consumer may have read further from a newer leader, and would reset its position.
+  // Confirm the leadership first. The consumer may have read further from a newer leader, and OFFSET_OUT_OF_RANGE would
+  // make it reset its position.
   if (plan.error == wire::kOffsetOutOfRange && params.follower == kNoNode && from > replica.end()) {
     return place_->partition->ConfirmError(plan.error, [self = shared_from_this(), owner](wire::ErrorCode error) {
       self->result_ = Failure(self->requested_.partition, error);
@@ -277,7 +280,7 @@ bool FetchPartition::PassThrottle(const OwnerPtr& owner, const partition::Replic
   if (rate == partition::kUnthrottled || id == kNoNode || replica.assignment().InIsr(id)) return true;
   const BrokerContext& context = owner->context();
   const Instant now = context.clock->Now();
-  // The high watermark, and so the producers, wait for a follower that is about to join the ISR.
+  // Don't throttle a follower that is about to join the ISR: the high watermark, and so the producers, wait for it.
   const partition::Follower* follower = replica.FindFollower(id);
   if (follower != nullptr && !follower->stalled && now >= follower->rejoin_at &&
       follower->IsCaughtUp(replica.end(), now, context.options.replica_lag_time_max)) {
@@ -290,7 +293,7 @@ bool FetchPartition::PassThrottle(const OwnerPtr& owner, const partition::Replic
     return true;
   }
   if (!owner->params().waits || throttle_wake_at_ > now) return false;
-  // All waiting partitions wake, and only a few get their turn, so short waits would be busy work.
+  // Wait at least half a burst: all throttled partitions wake but only a few pass, so shorter waits would waste CPU.
   throttle_wake_at_ = now + std::max(wait, Throttle::kBurst / 2);
   context.executor->PostAt(throttle_wake_at_, [weak_owner = std::weak_ptr<Owner>(owner), weak = weak_from_this()] {
     const OwnerPtr session = weak_owner.lock();
@@ -315,8 +318,8 @@ void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset
     return;
   }
   bytes_ = size;
-  // Kafka fills the budget with a part of the next batch, and counts that part. Whole batches alone might never reach a
-  // min_bytes that is near the limit.
+  // If records are left behind, count the whole budget against min_bytes, as Kafka does by sending a partial batch.
+  // Whole batches alone might never reach a min_bytes that is near the limit.
   is_full_ = params.accumulates && size > 0 && EndOfSlices(slices) < limit;
   available_ = is_full_ ? std::max(size, budget.bytes) : size;
   result_.records = std::move(slices);
@@ -355,7 +358,8 @@ void FetchPartition::TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget,
   place_->partition->Do([self = shared_from_this(), owner, budget, limit, slices = std::move(slices), aborted](
                             partition::Replica& replica, partition::Effects* out) mutable {
     const Offset from = self->read_from_;
-    // The replica forgets an aborted transaction when its records leave the log.
+    // Plan the read again if the replica has changed meanwhile. For example, it forgets an aborted transaction when the
+    // log start offset passes it.
     if (!replica.open() || replica.start() > from ||
         std::min(replica.last_stable(), replica.UndecidedFrom(from)) < limit) {
       return self->ReadHere(owner, budget, replica, out);

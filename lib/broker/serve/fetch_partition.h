@@ -24,7 +24,7 @@ struct FetchParams {
   NodeId follower = kNoNode;
   BrokerEpoch follower_epoch = kNoBrokerEpoch;
   bool stable_only = false;
-  bool may_follow = false;  // K-F20
+  bool may_follow = false;  // a follower may serve this consumer (K-F20)
   bool waits = false;
   bool accumulates = false;  // the request may go on waiting after it has found records
   std::string client_rack;
@@ -38,14 +38,14 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
    public:
     virtual ~Owner() = default;
     [[nodiscard]] virtual const BrokerContext& context() const = 0;
-    [[nodiscard]] virtual const FetchParams& params() const = 0;  // don't change while an entry is read
+    [[nodiscard]] virtual const FetchParams& params() const = 0;  // constant while a read is in flight
     virtual void OnEntryRead() = 0;
     virtual void OnEntryWakes(const std::shared_ptr<FetchPartition>& entry) = 0;
   };
   using OwnerPtr = std::shared_ptr<Owner>;
   struct Budget {
     uint64_t bytes = 0;
-    bool first = false;  // a batch is returned even if it is larger (K-F2)
+    bool first = false;  // the response has no records yet, so even a larger batch is returned (K-F2)
   };
 
   // `by_id`: the client names the topic by id.
@@ -56,9 +56,9 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void Update(const wire::FetchRequest::FetchPartition& requested, bool from_follower);
   // Looks up the Partition. False: this node has none, and the result has the error.
   bool Resolve(PartitionTable& table);
-  // After Resolve: fills the result. If the parameters say so, it waits at the partition for further records.
+  // Call it after Resolve. Fills the result, and registers a wake-up for further records if FetchParams::waits is set.
   void Read(OwnerPtr owner, Budget budget);
-  // Instead of Resolve and Read.
+  // Sets the result to `error`. Call it instead of Resolve and Read.
   void Refuse(wire::ErrorCode error);
   void StopWaiting();
   // Drops the Partition, which may be closed, so that the next read looks it up again.
@@ -76,7 +76,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   // The bytes that count against min_bytes: those of the records, or the whole budget if records were left behind.
   [[nodiscard]] uint64_t available() const { return available_; }
-  // Records were left behind, so waiting adds nothing. Known only if the request accumulates.
+  // The read stopped before the last available record, so waiting adds nothing. Known only if FetchParams::accumulates.
   [[nodiscard]] bool is_full() const { return is_full_; }
   // The partition has records, but the response had no space for them.
   [[nodiscard]] bool has_more() const { return has_more_; }
@@ -98,7 +98,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
 
   // ---- On the partition's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
-  // False: the follower has to wait, and is woken. Otherwise `budget` may have shrunk.
+  // Returns false if the throttle makes the follower wait; a timer wakes it later. Otherwise it may reduce `budget`.
   bool PassThrottle(const OwnerPtr& owner, const partition::Replica& replica, Budget& budget);
   void ChargeThrottle(const BrokerContext& context) const;
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
@@ -108,14 +108,14 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // Used for records that come from the disk, or whose aborted transactions the replica may have forgotten. Any thread.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
-  // True: the read met a damaged range, which the replica now knows, so it can be planned again.
+  // Returns true if the read hit a damaged range. The replica is told of it, so the caller can plan the read again.
   bool ReportReadError(const absl::Status& error);
 
   const std::string topic_;
   const TopicId topic_id_;
   const bool by_id_;
   wire::FetchRequest::FetchPartition requested_;
-  bool named_ = false;  // the request named it, so a follower's offset is an acknowledgement
+  bool named_ = false;  // a request listed this partition, and the replica hasn't yet counted its fetch offset
   int64_t last_sent_watermark_ = -1;
   int64_t last_sent_start_ = -1;
 
@@ -125,13 +125,13 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   bool is_full_ = false;
   bool has_more_ = false;
 
-  int64_t throttle_rate_ = partition::kUnthrottled;  // of the current read
+  int64_t throttle_rate_ = partition::kUnthrottled;  // the rate that applies to the current read
   Instant throttle_wake_at_;
 
   Offset nothing_below_ = kNoOffset;  // there is no batch from the fetch offset up to here
   Offset read_from_;                  // the fetch offset, or the end of the damaged range that holds it
-  Offset gap_end_ = kNoOffset;    // for the next plan only: the last read found no batch up to here, and then damage
-  std::shared_ptr<Place> place_;  // null: the partition is still to be looked up
+  Offset gap_end_ = kNoOffset;        // the last read found no batch before damage at this offset; used once
+  std::shared_ptr<Place> place_;      // null: the partition is still to be looked up
 };
 
 }  // namespace quorate::broker

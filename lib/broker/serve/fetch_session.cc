@@ -38,7 +38,7 @@ void FetchSession::Handle(Call request) {
   Enter([this, request = std::move(request)]() mutable {
     if (closed_) return RespondWithNothing(std::move(request));
     if (next_.size() >= kRequestsWaitingMax) {
-      // The session would miss this change, so it ends, and the client begins another.
+      // Dropping this request loses its partition changes, so end the session. The client opens a new one.
       if (on_end_) on_end_();
       Close();
       return RespondWithNothing(std::move(request));
@@ -123,7 +123,7 @@ void FetchSession::Turn() {
   while (request_.has_value() && reading_ == nullptr) {
     const EntryPtr entry = TakeFromQueue();
     if (entry == nullptr) return Decide();
-    // A partition that keeps growing would otherwise be read again for ever.
+    // Respond instead of rereading: a partition that keeps growing would otherwise be read for ever.
     if (entry->bytes() > 0 && IsComplete()) {
       Queue(entry);
       return SendResponse();
@@ -152,7 +152,8 @@ bool FetchSession::IsComplete() const {
   const wire::FetchRequest& request = request_->request;
   const auto enough = static_cast<uint64_t>(std::max(std::min(request.min_bytes, request.max_bytes), 0));
   if (urgent_ || unknown_ + full_ >= entries_.size() || available_ >= enough) return true;
-  // Records in a parked request can't be evicted, so they go to the connection when memory is short.
+  // Respond early when memory is short. The response budget can reclaim records from a connection, but not from a
+  // parked request.
   if (response_bytes_ > 0 && response_budget() != nullptr && response_budget()->IsUnderPressure()) return true;
   return context_->clock->Now() >= request_->deadline;
 }
@@ -193,7 +194,7 @@ FetchSession::Call FetchSession::EndRequest() {
     if (entry != reading_ && entry->has_more() && request_->session_id != 0) Queue(entry);
   }
   for (const EntryPtr& entry : read_) {
-    // Close ends a request while a read is in flight, whose result still belongs to the partition's strand.
+    // Close can end a request during a read. Skip that entry: its result still belongs to the partition's strand.
     if (entry == reading_) continue;
     const bool has_changes = entry->HasChanges();
     entry->in_response = false;
@@ -300,8 +301,8 @@ void FetchSession::OnRead(const EntryPtr& entry) {
   if (entry->is_full()) ++full_;
   if (response_budget() != nullptr) charge_.Set(response_bytes_);
   if ((entry->is_full() && throttled_) || entry->result().preferred_read_replica >= 0) urgent_ = true;
-  // A follower's consumers wait for the high watermark (KIP-392). Offsets below the follower's own don't count as a
-  // change; without a session, it would otherwise fetch again at once.
+  // Send a follower a higher high watermark at once, because its consumers wait for it (KIP-392). Lower offsets than
+  // the follower's own don't count, or a follower without a session would fetch in a busy loop.
   const bool has_changes = params_.follower != kNoNode && entry->HasHigherOffsets();
   if (has_changes || entry->result().error_code != wire::kNone || entry->result().diverging_epoch.end_offset >= 0)
     urgent_ = true;
@@ -314,7 +315,8 @@ void FetchSession::OnEntryRead() {
     if (!QUORATE_INVARIANT(entry != nullptr, "request=", number_)) return;
     if (closed_) return entry->StopWaiting();
     OnRead(entry);
-    // Begin each request, even if the next one ends it at once, because a session gets each change only once.
+    // Begin each request, even if the next one ends it at once, because the client sends each partition change only
+    // once.
     for (Call& request : std::exchange(next_, {})) Begin(std::move(request));
     Turn();
   });
@@ -333,7 +335,7 @@ namespace {
 
 constexpr int16_t kFetchVersionWithSessions = 7;
 constexpr absl::Duration kIdleMin = absl::Minutes(2);  // before a session may be evicted as idle
-constexpr absl::Duration kWaitMax = absl::Minutes(5);  // the client may be gone
+constexpr absl::Duration kWaitMax = absl::Minutes(5);  // caps max_wait_ms, since the client may be gone
 constexpr size_t kSessionPartitionsMax = 100'000;      // in one session
 // A frame holds 2 GiB, and the first batch and the partitions' headers come on top of this limit.
 constexpr int32_t kFetchBytesMax = 1 << 30;
@@ -429,8 +431,8 @@ int32_t FetchSessionCache::Begin(const std::string& principal, bool by_id, NodeI
   return id;
 }
 
-// A follower names each position once. A delayed request of a session that it has given up would take the leader back
-// to an older position, which no later request corrects.
+// A follower has at most one session. It sends each position only once, so a delayed request in an abandoned session
+// would move the leader back to an older position that no later request corrects.
 void FetchSessionCache::EvictSessionOf(NodeId follower) {
   const auto found = std::find_if(sessions_.begin(), sessions_.end(),
                                   [follower](const auto& entry) { return entry.second.follower == follower; });

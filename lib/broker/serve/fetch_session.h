@@ -8,7 +8,8 @@
 // rest goes with the next one. A partition that was served moves to the end of the queue, so each gets its turn (K-F1).
 //
 // A request that finds too little is parked. It completes when there is enough, at its deadline, or when the same
-// client sends its next request. In that case the response is empty, since the new request was made without it.
+// client sends its next request. In the last case the response is empty, because the new request's positions don't
+// account for it.
 //
 // Threads: a strand. Partitions are read one after the other, because they share the response's byte limit.
 #ifndef QUORATE_BROKER_SERVE_FETCH_SESSION_H_
@@ -46,13 +47,13 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
     wire::FetchRequest request;
     std::string listener;
     std::shared_ptr<const TopicFilter> readable;
-    Instant deadline;          // of the wait
+    Instant deadline;          // when a parked request must complete
     int32_t session_id = 0;    // for the response; 0: the session ends with this request
     bool incremental = false;  // request and response hold only changes
     ResponseCallback<wire::FetchResponse> respond;
   };
 
-  // `on_end`: the last partition was removed from the session, or too many of its requests are waiting.
+  // `on_end` runs when the session's last partition is removed, or when too many of its requests are waiting.
   FetchSession(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
                std::function<void()> on_end);
 
@@ -118,7 +119,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
 
   // ---- On the strand ----
   absl::btree_map<Key, EntryPtr> entries_;  // ordered, for deterministic simulations
-  std::vector<EntryPtr> queue_;             // those before `queue_begin_` are spent
+  std::vector<EntryPtr> queue_;             // entries before `queue_begin_` have been taken
   size_t queue_begin_ = 0;
   std::optional<Call> request_;    // the current request
   std::vector<Call> next_;         // requests that wait for the read in flight
@@ -127,16 +128,16 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   uint64_t available_ = 0;         // the sum of FetchPartition::available over `read_`
   size_t full_ = 0;                // how many partitions in `read_` can add nothing more
   bool throttled_ = false;         // the response budget granted the current read less than the request allows
-  ResponseBudget::Charge charge_;  // for `response_bytes_` and the current read
+  ResponseBudget::Charge charge_;  // reserves `response_bytes_` and the current read's limit
   size_t unknown_ = 0;             // how many partitions in `read_` don't exist
   bool urgent_ = false;            // the response must go out at once
   EntryPtr reading_;               // the partition being read, or null
   bool closed_ = false;
-  uint64_t acls_version_ = 0;                 // of the last request
-  uint64_t number_ = 0;                       // of the current request
+  uint64_t acls_version_ = 0;                 // the ACL version that the last request saw
+  uint64_t number_ = 0;                       // the current request's sequence number
   std::shared_ptr<FetchSession> keep_alive_;  // set while a request is parked
   Executor::TimerId timer_ = Executor::kNoTimer;
-  FetchParams params_;  // of the current request; they change only while no entry is busy
+  FetchParams params_;  // the current request's parameters; constant while `reading_` is set
 };
 
 // ---- Fetch session cache --------------------------------------------------------------------------------------------
@@ -164,7 +165,7 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
     bool by_id = false;         // its partitions are named by topic id
     NodeId follower = kNoNode;  // followers' sessions are evicted last
     Instant last_used;
-    std::string principal;  // no other one can use or close the session
+    std::string principal;  // only this principal can use or close the session
   };
 
   // ---- With mutex_ held ----

@@ -15,7 +15,7 @@
 
 namespace quorate::broker {
 
-// For each partition whose error is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH. `listener` received the request.
+// Adds a hint to each partition with NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH. `listener` received the request.
 void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::ProduceResponse* response);
 void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::FetchResponse* response);
 

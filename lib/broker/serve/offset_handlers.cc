@@ -137,8 +137,8 @@ void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offse
       on_skip);
 }
 
-// The first record from `start` on, and below `limit`, whose time is `time` or later (K-O2); without a time, the first
-// of those that have the largest one (K-O3). `done` runs once, on a thread of the journal. Damage is an error,
+// Finds the first record in [`start`, `limit`) whose timestamp is `time` or later (K-O2). Without a `time`, finds the
+// first record with the largest timestamp (K-O3). `done` runs once, on a thread of the journal. Damage is an error,
 // unless `skips_damage`.
 void SearchOffset(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
                   std::optional<int64_t> time, bool skips_damage, Done done) {
@@ -229,7 +229,8 @@ bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlo
   }
 }
 
-// Partitions that are named more than once get a single error (K-B6). The value says whether it was added already.
+// A partition that a request names more than once gets a single error (K-B6). The value is true once the response has
+// it.
 using Twice = std::map<std::pair<std::string, int32_t>, bool>;
 
 Twice FindTwice(const wire::ListOffsetsRequest& request) {
@@ -259,7 +260,7 @@ void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
     const wire::ListOffsetsRequest::ListOffsetsTopic& topic = request.topics[t];
     wire::ListOffsetsResponse::ListOffsetsTopicResponse& out = pending->response.topics[t];
     out.name = topic.name;
-    out.partitions.reserve(topic.partitions.size());  // slots don't move
+    out.partitions.reserve(topic.partitions.size());  // keeps the `slot` pointers valid
     for (const wire::ListOffsetsRequest::ListOffsetsPartition& requested : topic.partitions) {
       const auto named_twice = twice.find({topic.name, requested.partition_index});
       if (named_twice != twice.end() && std::exchange(named_twice->second, true)) continue;
@@ -280,7 +281,7 @@ void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
             if (FillFromState(query, replica, slot, &limit)) return pending->Done();
             const std::optional<int64_t> time =
                 query.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(query.timestamp);
-            const bool is_sole = replica.assignment().replicas.size() == 1;  // its consumers skip damage, too
+            const bool is_sole = replica.assignment().replicas.size() == 1;  // skip damage, as Fetch does
             SearchOffset(journal, key, replica.start(), limit, time, is_sole,
                          [pending, slot](absl::StatusOr<FoundOffset> found) {
                            if (found.ok()) {

@@ -19,7 +19,7 @@
 namespace quorate::broker {
 namespace {
 
-// Longer than a producer's batches in flight take to arrive.
+// A refusal is remembered for longer than the producer's other in-flight batches take to arrive.
 constexpr absl::Duration kRefusalMemory = absl::Seconds(5);
 constexpr size_t kRefusalsMax = 10'000;
 
@@ -73,7 +73,8 @@ bool ReportsLogStart(wire::ErrorCode error) {
   }
 }
 
-// A replica on a broker of the previous release stores no records, and would lose them as a leader.
+// The error below kRecordsLevel: some brokers may still run a release that stores no records, and would lose them as
+// leaders.
 wire::BatchError TooEarly(const MetadataImage& image) {
   const absl::Status early = metadata::RequireQuorateVersion(image, kRecordsLevel, "Taking records");
   return {wire::kUnsupportedVersion, std::string(early.message()), {}};
@@ -106,7 +107,7 @@ void ReportRefusal(const BrokerContext& context, const PartitionTable& table,
   if (batches == 0) return;
   const MetadataImagePtr image = table.image();
   const std::optional<TopicInfo> by_id = image->FindTopic(TopicId(topic.topic_id));
-  // These errors are how a client learns of new metadata.
+  // These errors only tell a client to refresh its metadata, so they aren't warnings.
   const bool is_routine = slot.error_code == wire::kNotLeaderOrFollower || slot.error_code == wire::kUnknownTopicId ||
                           slot.error_code == wire::kUnknownTopicOrPartition;
   context.log_sink->Write(
@@ -155,7 +156,7 @@ struct ProduceHandler::Part {
   Pending* pending = nullptr;
   Slot* slot = nullptr;
   PartitionTable::LookupResult found;
-  uint64_t records = 0;  // of a valid batch
+  uint64_t records = 0;  // the batch's record count; 0 if it is invalid
   uint64_t bytes = 0;
 
   void Finish(wire::ErrorCode error, Offset base);
@@ -275,7 +276,7 @@ void ProduceHandler::Take(Call call) {
   response.responses.resize(call.request.topic_data.size());
   size_t count = 0;
   for (const ProduceRequest::TopicProduceData& topic : call.request.topic_data) count += topic.partition_data.size();
-  pending->parts.resize(count);  // so that pointers to them stay valid
+  pending->parts.resize(count);  // Sized once, so that pointers to the parts stay valid.
   Part* part = pending->parts.data();
   for (size_t t = 0; t < call.request.topic_data.size(); ++t) {
     ProduceRequest::TopicProduceData& topic = call.request.topic_data[t];
@@ -337,7 +338,7 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
     part->records = static_cast<uint64_t>(accepted.header.records_count);
     part->bytes = to_store.size;
   } else {
-    // The client sees this error only if this broker leads (K-P8).
+    // The refused write still goes to the partition, because NOT_LEADER_OR_FOLLOWER takes precedence (K-P8).
     Refuse(std::move(error), slot);
   }
   pending->expected.fetch_add(1, std::memory_order_relaxed);

@@ -46,14 +46,14 @@ class RefusedBatches {
  private:
   using Key = std::tuple<size_t, int64_t, int16_t>;  // partition, producer id, producer epoch
   struct Refusal {
-    int32_t sequence = 0;  // of the earliest refused batch
+    int32_t sequence = 0;  // the base sequence of the earliest refused batch
     Instant until;
   };
 
   std::atomic<bool> active_{false};  // written with the lock held
   Mutex mutex_;
   absl::flat_hash_map<Key, Refusal> refusals_ QUORATE_GUARDED_BY(mutex_);
-  Instant until_ QUORATE_GUARDED_BY(mutex_);           // the last refusal expires
+  Instant until_ QUORATE_GUARDED_BY(mutex_);           // when the newest refusal expires
   Instant overflow_until_ QUORATE_GUARDED_BY(mutex_);  // until then every batch counts as having a refused predecessor
 };
 

@@ -26,7 +26,7 @@ void ProducerIdPool::SetBrokerEpoch(BrokerEpoch epoch) {
   {
     const MutexLock lock(mutex_);
     epoch_ = epoch;
-    if (waiting_.empty()) return;  // no block is taken for producers that may never come
+    if (waiting_.empty()) return;  // Don't take a block before a producer asks for an id.
   }
   RequestBlock();
 }
