@@ -89,7 +89,8 @@ bool IsLoopbackHost(const std::string& host) {
          (absl::StartsWith(host, "127.") && config::IsIpv4Literal(host));
 }
 
-// SCRAM's users belong to the cluster and not to a listener, so only ACLs tell clients from nodes, as in Kafka.
+// Without an authorizer, every SCRAM user can act as a node. As in Kafka, SCRAM users belong to the cluster and not to
+// a listener, so only ACLs tell clients from nodes.
 void WarnOfScramPeers(const NodeOptions& options, LogSink& sink) {
   if (options.security.authorizer.enabled) return;
   const auto is_scram = [](SaslMechanism mechanism) { return mechanism != SaslMechanism::kPlain; };

@@ -43,7 +43,7 @@ class AccessControl {
  private:
   const std::shared_ptr<security::Authorizer> authorizer_;
   const std::shared_ptr<security::Quotas> quotas_;
-  const std::set<std::string> listeners_of_nodes_;  // no connection rate applies to them
+  const std::set<std::string> listeners_of_nodes_;  // controller and inter-broker listeners without a rate limit
 };
 
 // ---- Logins ---------------------------------------------------------------------------------------------------------

@@ -105,8 +105,9 @@ void BrokerRole::LeaveBecause(absl::Status cause) {
       [this, cause = std::move(cause)](const absl::Status& /*result*/) mutable { parts_.halt(std::move(cause)); });
 }
 
-// Before level 1 some brokers may run a release that stores no records. Their replicas fetch nothing, and each live one
-// counts as in sync. From level 1 on a replica must have the records.
+// Chooses which part maintains the ISRs. Below quorate.version 1, some brokers may run a release that stores no
+// records, so IsrKeeper counts every live replica as in sync. From level 1 on, the data plane requires a replica to
+// have the records.
 void BrokerRole::TellWhoKeepsIsrs() {
   const bool has_records = parts_.image->Load()->quorate_version() >= 1;
   isr_keeper_->SetBrokerEpoch(has_records ? kNoBrokerEpoch : leading_epoch_);

@@ -27,7 +27,7 @@ namespace quorate::node {
 
 class BrokerRole {
  public:
-  // The pointers are the node's, and outlive the executor's last task.
+  // The node owns the objects behind these pointers. They must stay valid until the executor's last task has run.
   struct Parts {
     ClusterId cluster_id;
     std::vector<BrokerEndpoint> endpoints;
@@ -64,7 +64,7 @@ class BrokerRole {
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;
   std::shared_ptr<BrokerProbes> probes_;
-  int16_t noted_version_ = 0;  // strand only
+  int16_t noted_version_ = 0;  // the quorate.version level seen last; strand only
   // Executor only: the registration under which this broker may lead, and the reason why it shuts down.
   BrokerEpoch leading_epoch_ = kNoBrokerEpoch;
   absl::Status leaves_because_;

@@ -56,8 +56,8 @@ absl::Status FailGroupRequest(kafka::Exchange* exchange, wire::ErrorCode error) 
 
 }  // namespace
 
-// Completes a request of any KafkaApi but Metadata. Like a handler, it leaves the exchange alone if it returns an
-// error.
+// Responds to a request of any KafkaApi except Metadata with `error`. Like a handler, it leaves the exchange untouched
+// if it returns an error status.
 absl::Status RespondWithError(kafka::Exchange* exchange, wire::ErrorCode error) {
 #define QUORATE_FAIL_WITH(Function, Api) \
   case wire::ApiKey::k##Api:             \
@@ -113,7 +113,7 @@ constexpr char kIsolatedText[] = "the test has isolated the node";
 
 absl::Status IsolatedError() { return MakeError(Reason::kUnreachable, Outcome::kNotApplied, kIsolatedText); }
 
-// The node that sent a request, for itself or for its in-process clients. kNoNode: a Kafka client.
+// The node that sent a request, for itself or for its in-process clients; kNoNode for an external Kafka client.
 NodeId SenderOf(const kafka::Call& call) {
   absl::string_view client = call.context.client_id;
   absl::ConsumePrefix(&client, "consumer-in-");
@@ -154,7 +154,7 @@ class FaultyRpcClient final : public RpcClient {
   void Call(const Endpoint& to, absl::string_view method, std::string payload, absl::Duration timeout,
             absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done) override {
     if (!faults_->IsIsolated(self_)) return inner_->Call(to, method, std::move(payload), timeout, std::move(done));
-    // `done` must not run inside the call.
+    // Post the refusal, because RpcClient promises that `done` doesn't run inside the call.
     const MutexLock lock(mutex_);
     if (refusals_ == nullptr) refusals_ = ThreadExecutorFactory()->MakeSerial("quorate-faults");
     refusals_->Post([done = std::move(done)]() mutable { std::move(done)(IsolatedError()); });

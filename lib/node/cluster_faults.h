@@ -1,7 +1,7 @@
 // File: node/cluster_faults.h
 //
 // The faults that a TestCluster injects, and the wrappers that apply them: around each node's Kafka handlers, and
-// around its network. Other nodes have no such object, and so no wrappers.
+// around its network. Nodes outside a TestCluster have no such wrappers.
 //
 // A node that is isolated keeps its ports open, so that the others don't take it for dead. Its quorum messages are
 // dropped, its RPCs fail, and its Kafka connections break at their next request or response, in both directions.
@@ -24,7 +24,7 @@
 
 namespace quorate::node {
 
-// The client id of the cluster's own requests, which meet no injected errors or delays.
+// The client id of TestCluster's own requests, which are exempt from injected errors and delays.
 inline constexpr char kTestClusterClientId[] = "quorate-test-cluster";
 
 class ClusterFaults {
@@ -35,7 +35,7 @@ class ClusterFaults {
   void AddFailure(const RequestFailure& failure);
   int PendingFailures();
   void ClearFailures();
-  // Also sends the responses that wait.
+  // Also sends the node's responses that are currently delayed.
   void SetDelay(NodeId node, absl::Duration delay);
   void SetIsolated(NodeId node, bool isolated);
   bool IsIsolated(NodeId node);
@@ -67,7 +67,7 @@ class ClusterFaults {
   uint64_t last_delayed_ QUORATE_GUARDED_BY(mutex_) = 0;
   Mutex listeners_mutex_;  // separate, because a listener that stops waits for its handlers
   std::multimap<NodeId, NodeListener*> listeners_ QUORATE_GUARDED_BY(listeners_mutex_);
-  std::unique_ptr<Executor> timers_ QUORATE_GUARDED_BY(mutex_);  // null until the first delay; it ends first
+  std::unique_ptr<Executor> timers_ QUORATE_GUARDED_BY(mutex_);  // null until the first delay; destroyed first
 };
 
 }  // namespace quorate::node

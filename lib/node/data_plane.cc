@@ -56,7 +56,7 @@ groups::Options GroupOptionsOf(const BrokerOptions& broker, const config::Values
   return options;
 }
 
-// Each step of a stop may take the stop's time limit divided by this.
+// Stop has this many steps, and each gets an equal share of the time limit.
 constexpr int kSteps = 3;
 
 // Calls `begin` with a completion callback, and waits at most `limit` for that callback.
@@ -154,7 +154,7 @@ absl::Status DataPlane::OpenJournal() {
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
-  // A new journal proves nothing: its disk may have been formatted with the id of one that held records.
+  // A new journal gives no epoch: its disk may have been formatted with the directory id of a disk that held records.
   proven_epoch_ = BrokerEpoch(journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
   return absl::OkStatus();
 }
@@ -192,13 +192,13 @@ void DataPlane::MakeReplicas() {
   producer_ids_ = std::make_unique<ProducerIds>(given_.requests, given_.clock);
   broker::ReplicasOptions replicas;
   replicas.self = options.id;
-  // The table of keys allows only one class.
+  // Validation allows only the rack-aware selector, so any non-empty value enables it.
   const auto selector = properties_.find("replica.selector.class");
   replicas.rack_aware_reads = selector != properties_.end() && !selector->second.empty();
   replicas.response_budget = response_budget_;
   replicas.replica_lag_time_max = options.broker.replica_lag_time_max;
   replicas.silence = SilenceBoundsOf(options);
-  // A leader responds at once to a fetch with no minimum or no wait, so an idle follower would spin.
+  // Enforce a minimum wait and size. Otherwise the leader responds at once, and an idle follower spins.
   replicas.fetch_wait_max = std::max(options.broker.replica_fetch_wait_max, absl::Milliseconds(10));
   replicas.fetch_backoff = options.broker.replica_fetch_backoff;
   replicas.fetch_min_bytes = std::max<int32_t>(options.broker.replica_fetch_bytes_min, 1);
@@ -297,7 +297,7 @@ void DataPlane::MakeServer() {
                   .supported_features = given_.features,
                   .image = [requests = given_.requests] { return requests->Image(); }};
   server.request_bytes_max = static_cast<size_t>(options.broker.request_bytes_max);
-  // A client needs a moment for its first request, and a follower's fetch waits in silence.
+  // Allow at least a second: a client needs time to send its first request, and a parked fetch causes no traffic.
   server.idle_max = std::max(options.broker.connection_idle_max, absl::Seconds(1));
   if (options.connections_max > 0) server.connections_max = options.connections_max;
   server.listener_connections_max = options.listener_connections_max;
@@ -315,7 +315,8 @@ void DataPlane::MakeServer() {
   server_ = kafka::Server::Make(threads_.get(), MakeTable(), std::move(server));
 }
 
-// Without an authorizer, the users of a secured listener are equal, so only the nodes' own listeners count.
+// Whether the caller may be another node. Without an authorizer, all users of a secured listener look alike, so only
+// the controller and inter-broker listeners qualify.
 bool DataPlane::MayBeNode(const CallContext& context) const {
   if (const std::shared_ptr<security::Authorizer>& authorizer = given_.access->authorizer(); authorizer != nullptr) {
     return authorizer->AccessOf(context, "Connect").Allows(AclOperation::kClusterAction, security::Resource::Cluster());
@@ -333,15 +334,15 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
                        .path = path,
                        .free_bytes = known(given_.files->FreeBytes(path)),
                        .total_bytes = known(given_.files->TotalBytes(path))};
-  // The journal doesn't notice the failure of a disk that nobody uses.
+  // Read from the disk, because the journal doesn't notice when an idle disk fails.
   const absl::StatusOr<std::optional<DirectoryIdentity>> read = ReadDirectoryIdentity(given_.files, path);
   if (ErrnoOf(read.status()) == EIO) disk.status = read.status();
-  // An application's own metadata directory may lie in memory.
+  // Only a directory with a journal must exist on disk. An application may keep the metadata log in memory.
   const bool has_journal = std::ranges::count(directories_, path, &LogDirs::Directory::path) > 0;
   if (has_journal && read.ok() && !read->has_value()) {
     disk.status = MakeError(Reason::kStorage, Outcome::kNotApplied, "it is missing, or its disk isn't mounted");
   }
-  // The free space would be that of the file system below the mount point.
+  // Report no sizes for a failed disk: they could be those of the file system below its mount point.
   if (!disk.status.ok()) disk.free_bytes = disk.total_bytes = -1;
   return disk;
 }
@@ -349,8 +350,8 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
 std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
   std::vector<http::DiskFacts> disks;
   const std::string& metadata = given_.options->metadata_dir();
-  // Directories() is costly, because it lists all partitions. With one directory it is needless: a failure halts the
-  // node.
+  // Directories() is costly, because it lists all partitions. Skip it for a single directory, whose failure halts the
+  // node anyway.
   std::vector<journal::DirectoryState> states;
   if (directories_.size() > 1) states = journal_->Directories();
   for (const LogDirs::Directory& directory : directories_) {
@@ -400,7 +401,8 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
     for (const journal::KnownPartition& known : state.partitions) {
       listed.insert({TopicId(known.key.topic), known.key.partition});
       if (!state.status.ok()) continue;  // as in Kafka, a directory that is offline lists nothing
-      // The offsets from a replica's first damage on count as its lag, by which health finds a damaged leader.
+      // Report the offsets from a replica's first damage on as its lag. The health check finds damaged leaders that
+      // way.
       const int64_t lag = known.damaged ? std::max<int64_t>(known.end - known.undamaged_end, 0) : 0;
       directory.partitions.push_back({known.topic, known.key.partition, static_cast<int64_t>(known.bytes), lag});
     }
@@ -415,7 +417,7 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
   }
   const auto online = std::find_if(all.begin(), all.end(), [](const kafka::LogDir& one) { return one.status.ok(); });
   if (online == all.end()) return all;
-  // The journal learns of a partition only with its first record.
+  // Add the assigned partitions that the journal doesn't know yet; it learns of a partition only with its first record.
   const MetadataImagePtr image = given_.requests->Image();
   image->ForEachReplicaOf(given_.options->id, [&](const PartitionId& id, const PartitionInfo&) {
     const std::optional<TopicInfo> topic = image->FindTopic(id.topic);
@@ -473,7 +475,7 @@ void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);
   if (self == nullptr || self->epoch.value() != epoch_) return;
-  // The level is unknown when a directory turns out to be unavailable at the start.
+  // A directory that was offline at startup is checked only now, because quorate.version wasn't known then.
   if (failed_directories_ > 0 && image.quorate_version() < metadata::kQuorateVersionOfflineReplicas) {
     return Fail(MakeError(Reason::kStorage, Outcome::kNotApplied,
                           absl::StrCat("one of log.dirs is offline, which needs level ",
@@ -489,7 +491,7 @@ void DataPlane::Listen() {
 }
 
 void DataPlane::OnInService() {
-  given_.access->OnCaughtUp();  // it has applied its own registration
+  given_.access->OnCaughtUp();  // This broker has applied its own registration, so its ACLs are current.
   Listen();
   if (server_ != nullptr) server_->Open();
 }

@@ -9,7 +9,7 @@
 //   On…           metadata, registration, leadership, as they come
 //   Stop          once the controller has moved the leaderships away
 //
-// Threads: Open and Serve come first, one after the other; the destructor last. All else from any thread.
+// Threads: Open and then Serve must finish before any other call. The other methods may be called from any thread.
 #ifndef QUORATE_NODE_DATA_PLANE_H_
 #define QUORATE_NODE_DATA_PLANE_H_
 
@@ -42,7 +42,7 @@
 
 namespace quorate::node {
 
-// Pointers outlive the object.
+// The raw pointers must stay valid until the DataPlane is destroyed.
 struct DataPlaneDependencies {
   const NodeOptions* options = nullptr;
   ClusterId cluster_id;
@@ -56,7 +56,7 @@ struct DataPlaneDependencies {
   AccessControl* access = nullptr;
   broker::ControllerChannel* controller = nullptr;
   bool has_sockets = false;     // there is a port that can speak Kafka's protocol
-  RpcClient* client = nullptr;  // how followers reach their leaders otherwise
+  RpcClient* client = nullptr;  // followers use it to reach their leaders if there are no sockets
   std::vector<FeatureRange> features;
   AccountsByListener accounts;
   kafka::OwnConfigs own_configs;
@@ -71,21 +71,21 @@ class DataPlane {
  public:
   // Blocks while the journal is read.
   static absl::StatusOr<std::unique_ptr<DataPlane>> Open(DataPlaneDependencies dependencies);
-  ~DataPlane();  // after Stop, or when nothing was served
+  ~DataPlane();  // Call Stop first, unless nothing was served.
 
-  // Kafka's protocol on this port, if its network can carry it.
+  // Serves Kafka's protocol on this port: over sockets if its network supports that, and otherwise over RPCs.
   absl::Status Serve(NodeListener* listener, const std::string& name, bool is_controller);
 
   // The directories that hold the records: log.dirs.
   [[nodiscard]] std::vector<DirectoryId> directory_ids() const;
-  // The last registration of this broker, if its directory has everything that it acknowledged since (K-R6).
+  // The epoch of this broker's last registration, if the journal proves that no acknowledged record was lost (K-R6).
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
   // For a broker only. The caller stops it before this object is destroyed.
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnRegistered(BrokerEpoch epoch);
-  // The controller refuses to register this broker, because its former process counts as alive.
+  // The controller refuses to register this broker, because it still considers the previous incarnation alive.
   void OnFormerLifeInTheWay() {
     if (watch_ != nullptr) watch_->OnFormerLifeInTheWay();
   }
@@ -103,14 +103,14 @@ class DataPlane {
   [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const;
   void CollectMetrics(MetricsBuilder* out) const;
 
-  // Null: this node is no broker.
+  // Null if this node isn't a broker.
   [[nodiscard]] broker::Replicas* replicas() { return replicas_.get(); }
-  // To other brokers. Null: likewise.
+  // The channel to other brokers; null if this node isn't a broker.
   [[nodiscard]] broker::ReplicaChannel* channel() {
     if (replica_client_ != nullptr) return replica_client_.get();
     return rpc_channel_.get();
   }
-  // The same for consumers in this process.
+  // The channel of in-process consumers to other brokers; null if this node isn't a broker.
   [[nodiscard]] broker::ConsumerChannel* consumers();
   [[nodiscard]] const std::shared_ptr<broker::PeerContact>& contact() const { return contact_; }
   [[nodiscard]] absl::Duration JournalWriteAge() const;
@@ -136,12 +136,12 @@ class DataPlane {
   const DataPlaneDependencies given_;
   const config::Values properties_;
   const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
-  std::vector<LogDirs::Directory> directories_;            // of the records
-  std::vector<journal::UnlistedPartition> unlisted_;       // for OnMetadata only, until it has caught up
-  bool refuses_directories_ = false;                       // likewise
+  std::vector<LogDirs::Directory> directories_;            // the directories that hold records
+  std::vector<journal::UnlistedPartition> unlisted_;       // OnMetadata checks these until it has caught up
+  bool refuses_directories_ = false;                       // that check failed; used by OnMetadata only
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
-  std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // of this broker's registration
-  std::vector<std::unique_ptr<File>> locks_;            // of log.dirs
+  std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // the epoch of this broker's registration
+  std::vector<std::unique_ptr<File>> locks_;            // the lock files of log.dirs
   std::shared_ptr<broker::DamageRelay> damage_;
   const std::shared_ptr<broker::PeerContact> contact_ = std::make_shared<broker::PeerContact>();
   const std::shared_ptr<broker::BrokerMetrics> metrics_ = given_.metrics;
@@ -151,12 +151,12 @@ class DataPlane {
   std::unique_ptr<journal::Journal> journal_;
   std::unique_ptr<net::IoThreads> threads_;               // null: no port speaks Kafka's protocol
   std::shared_ptr<BrokerWatch> watch_;                    // null without sockets
-  std::unique_ptr<kafka::ReplicaClient> replica_client_;  // likewise
+  std::unique_ptr<kafka::ReplicaClient> replica_client_;  // null without sockets
   std::unique_ptr<RpcReplicaChannel> rpc_channel_;        // used instead without sockets
   std::unique_ptr<ProducerIds> producer_ids_;
   std::unique_ptr<broker::Replicas> replicas_;
   std::shared_ptr<kafka::Server> server_;
-  std::atomic<bool> listening_{false};                // on the brokers' ports
+  std::atomic<bool> listening_{false};                // the broker listeners accept connections
   std::shared_ptr<const kafka::ApiTable> rpc_table_;  // replaces the server on ports that carry no streams
   std::atomic<bool> failed_{false};
   std::mutex stop_;  // held during Stop

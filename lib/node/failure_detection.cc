@@ -14,8 +14,8 @@ namespace quorate::node {
 
 namespace {
 
-// The active controller may be the one that died. A report that broke off is repeated at once, with its age, and then
-// waits for the next controller.
+// The dead broker may have been the active controller. So a report whose connection broke is repeated at once, with its
+// age, and the repeat waits for the next controller.
 constexpr int kReportRepeatsMax = 2;
 // After other failures, the broker's port is probed again before the next report.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
@@ -101,13 +101,13 @@ void BrokerWatch::Report(controller::BrokerGoneRequest request, Instant refused_
 
 namespace {
 
-// Each broker is probed by as many others, so two witnesses remain when two of them fail with it.
+// Each broker is also probed by this many others, so two can still report it when two of them fail with it.
 constexpr size_t kProbeTargetsMax = 4;
 // The timeout is short, because the controller that gets the report may hang, too.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
 constexpr absl::Duration kShortLagTimeMax = absl::Seconds(5);
-// By the second check, the reports of the first have had one interval to get their responses.
+// Wait for a second check, so that the controller has had one interval to respond to the first check's reports.
 constexpr int kLonelyChecksUntilIsolated = 2;
 
 }  // namespace
@@ -146,7 +146,7 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
     if (broker.id != parts_.self && broker.active()) others.push_back(image.FindBroker(broker.id));
     return true;
   });
-  if (others.size() < 2) return {};  // there is no second witness
+  if (others.size() < 2) return {};  // The controller needs reports from two brokers.
   std::sort(others.begin(), others.end(), [this](const BrokerInfo* a, const BrokerInfo* b) {
     return std::pair(a->id < parts_.self, a->id) < std::pair(b->id < parts_.self, b->id);
   });
@@ -154,15 +154,16 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   return others;
 }
 
-// A broker whose own probes still arrive is alive, and applies Kafka's lag timeout to the followers that can't reach
-// it. With a short timeout that rule prevails. A broker that hangs or is cut off is reported in any case.
+// Whether to leave a silent broker unreported. If its own probes still arrive, it is alive, and drops followers that
+// can't reach it after replica.lag.time.max.ms. If that timeout is short, Kafka's rule takes precedence. A broker that
+// hangs or is cut off sends no probes, so it is always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();
 }
 
-// Returns false if this broker's disk hangs. Leaders notice that only on partitions with records in flight, and never
-// notice a broker that has stopped applying the metadata.
+// Returns false if this broker's disk hangs. The broker checks that itself, because leaders notice it only on
+// partitions with records in flight, and never notice a broker that has stopped applying the metadata.
 bool BrokerProbes::CheckOwnDisk(bool has_witnesses) {
   const bool hangs = has_witnesses && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
@@ -175,7 +176,7 @@ bool BrokerProbes::CheckOwnDisk(bool has_witnesses) {
 void BrokerProbes::Check(Instant due) {
   const MetadataImagePtr image = parts_.requests->Image();
   std::vector<const BrokerInfo*> chosen = ChooseTargets(*image);
-  if (!CheckOwnDisk(!chosen.empty())) chosen.clear();  // before the lock, because it enters the quorum's strand
+  if (!CheckOwnDisk(!chosen.empty())) chosen.clear();  // not under the lock: it enters the quorum's strand
   std::unique_lock<std::mutex> lock(mutex_);
   scheduled_ = false;
   if (stopped_ || epoch_ == kNoBrokerEpoch) return parts_.contact->SetIsolated(false);

@@ -33,18 +33,18 @@ namespace quorate::node {
 // of them. BrokerProbes handles a broker that is silent but doesn't refuse connections.
 //
 // If the controller doesn't fence the broker, this class probes again after a third of a session, for as long as the
-// broker is unfenced and unreachable. A report without a response, perhaps because the dead broker was the active
-// controller itself, is repeated within moments.
+// broker is unfenced and unreachable. A report that gets no response is repeated within moments, because the dead
+// broker may have been the active controller itself.
 //
-// After a power cut no broker is left to notice which ones stay down, and a restarted broker isn't admitted until that
-// is known (F-B06). So a broker that is refused because of its previous incarnation probes the others, and reports in
-// that incarnation's name.
+// After all brokers lose power, none reports the dead ones, and a restarted broker can't register until they are known
+// (F-B06). So a broker that is refused because of its previous incarnation probes the others, and sends its reports
+// with that incarnation's epoch.
 //
 // Thread-safe.
 
 class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
  public:
-  // Pointers outlive the last response.
+  // `clock` and `requests` must stay valid until the last response arrives.
   static std::shared_ptr<BrokerWatch> Make(NodeId self, absl::Duration session_timeout, Clock* clock,
                                            requests::Requests* requests);
 
@@ -53,7 +53,8 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   // The epoch of this broker's registration.
   void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
-  // This broker can't register, because its previous process still counts as alive, as may others that died with it.
+  // Probes all active brokers. Call it when this broker can't register because its previous incarnation still counts as
+  // alive: other brokers may have died with it.
   void OnFormerLifeInTheWay();
   // Called when the broker's port refuses connections.
   void OnGone(NodeId broker);
@@ -68,7 +69,7 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   Clock* const clock_;
   requests::Requests* const requests_;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};
-  std::mutex mutex_;  // guards the one below
+  std::mutex mutex_;  // guards client_
   kafka::ReplicaClient* client_ = nullptr;
 };
 
@@ -90,7 +91,8 @@ partition::SilenceBounds SilenceBoundsOf(const NodeOptions& options);
 
 class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
  public:
-  // Pointers outlive the executor's last task; the clock also outlives the last response.
+  // The raw pointers must stay valid until the executor's last task has run, and `clock` until the last response
+  // arrives.
   struct Parts {
     NodeId self = kNoNode;
     partition::SilenceBounds bounds;
@@ -101,7 +103,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
     requests::Requests* requests = nullptr;
     std::shared_ptr<broker::PeerContact> contact;
     std::shared_ptr<LogSink> log_sink;
-    std::function<absl::Duration()> write_age;  // of the oldest write to the journal or the metadata log
+    std::function<absl::Duration()> write_age;  // the age of the oldest pending journal or metadata log write
   };
   explicit BrokerProbes(Parts parts);
 
@@ -112,7 +114,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
  private:
   struct Target {
     BrokerEpoch epoch = kNoBrokerEpoch;
-    absl::Duration silence;  // since the last timely response, counted in checks
+    absl::Duration silence;  // Time since the last timely response; each check adds to it.
     partition::AdaptiveTimeout timeout;
     bool probing = false;
     bool reporting = false;
@@ -122,7 +124,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
 
   [[nodiscard]] std::vector<const BrokerInfo*> ChooseTargets(const MetadataImage& image) const;
   [[nodiscard]] bool IsLeftToLagTimeout(NodeId broker, Instant now) const;
-  bool CheckOwnDisk(bool has_witnesses);  // false: it hangs
+  bool CheckOwnDisk(bool has_witnesses);  // returns false if this broker's disk hangs
   void ScheduleCheck(Instant now);        // with mutex_ held
   void Check(Instant due);
   void SendProbe(const BrokerInfo& broker);
@@ -135,8 +137,8 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   BrokerEpoch epoch_ = kNoBrokerEpoch;
   bool scheduled_ = false;
   bool stopped_ = false;
-  int lonely_checks_ = 0;  // in a row: all targets were silent, and the controller responded to no report
-  partition::AdaptiveTimeout own_timeout_;  // follows this node's own pauses
+  int lonely_checks_ = 0;                   // consecutive checks in which neither a target nor the controller responded
+  partition::AdaptiveTimeout own_timeout_;  // grows when this node itself is paused
   std::map<NodeId, Target> targets_;
 };
 

@@ -43,7 +43,7 @@ absl::StatusOr<DirectorySurvey> SurveyDirectories(const NodeOptions& options, Fi
       survey.is_used = survey.is_used || used.value_or(false);
     }
   }
-  // A node that has run formats nothing, and its start decides about a directory that fails.
+  // On a node that has run before, ignore unreadable directories: nothing is formatted, and startup deals with them.
   if (!unreadable.ok() && !survey.is_used) return unreadable;
   return survey;
 }

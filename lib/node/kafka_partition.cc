@@ -41,7 +41,8 @@ class KafkaTransactionFiles {
   std::map<std::string, std::string> Encode(const journal::CopiedLog& log, ExportedPartition* result) const {
     std::map<std::string, std::string> files;
     for (const partition::Producers::Aborted& aborted : producers_.AbortedIn(log.start, log.end)) {
-      // Kafka ends its search at an entry whose last stable offset is beyond the fetch, so a lower one is safe.
+      // An unknown last stable offset is written as 0. That is safe: Kafka stops searching the index only at an entry
+      // whose last stable offset is beyond the fetch.
       const auto stable = last_stable_.find(aborted.last);
       wire::Writer entry;
       entry.Int(int16_t{0});  // the version
@@ -58,19 +59,19 @@ class KafkaTransactionFiles {
   }
 
  private:
-  // No client has the copy's producer ids, so the snapshot needs no sequences, and no producer without a transaction.
+  // No client has the copy's producer ids, so the snapshot omits sequences, and producers without an open transaction.
   std::string EncodeSnapshot(ExportedPartition* result) const {
     wire::Writer body;
-    body.Int(int32_t{0});  // the count
+    body.Int(int32_t{0});  // the number of producers, patched below
     for (const partition::Producers::Description& producer : producers_.Describe()) {
       if (producer.transaction == kNoOffset) continue;
       body.Int(producer.id);
       body.Int(producer.epoch);
-      body.Int(int32_t{-1});  // the last batch's sequence,
-      body.Int(int64_t{-1});  // offset
-      body.Int(int32_t{0});   // and offset delta
+      body.Int(int32_t{-1});  // the last batch's sequence
+      body.Int(int64_t{-1});  // its offset
+      body.Int(int32_t{0});   // its offset delta
       body.Int(producer.timestamp_ms);
-      body.Int(int32_t{-1});  // Kafka's coordinators count their epochs anew.
+      body.Int(int32_t{-1});  // the coordinator epoch; Kafka's coordinators start their own count
       body.Int(producer.transaction.value());
       ++result->open_transactions;
     }
@@ -82,7 +83,7 @@ class KafkaTransactionFiles {
   }
 
   partition::Producers producers_{SIZE_MAX};
-  std::map<Offset, Offset> last_stable_;  // after each abort marker
+  std::map<Offset, Offset> last_stable_;  // abort marker's offset → last stable offset after it
 };
 
 absl::Status ReplaceKafkaFile(FileSystem* files, const std::string& path, absl::string_view bytes) {
@@ -145,7 +146,7 @@ absl::Status SetKafkaLogStart(FileSystem* files, const std::string& directory, O
   return status.ok() ? files->SyncDirectory(parent) : status;
 }
 
-// The files about transactions are durable before any record is, so Kafka never finds records without them.
+// Syncs the transaction files before it renames any segment into place, so Kafka never finds records without them.
 absl::Status PlaceKafkaFiles(FileSystem* files, const std::string& directory, const journal::CopiedLog& log,
                              std::map<std::string, std::string> small_files) {
   const auto suffixes = {journal::kIndexSuffix, journal::kTimeIndexSuffix, journal::kLogSuffix};
@@ -178,7 +179,7 @@ absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, c
       journal::CopyLog({job.files, from, job.directory, [&](const wire::Batch& batch) { transactions.Observe(batch); },
                         job.on_progress});
   absl::Status status = log.status();
-  // A compacted log may begin with a gap.
+  // The copy may start above partition.start, because a compacted log may begin with a gap.
   if (status.ok() && (log->start < partition.start || log->end != partition.end)) {
     status = journal::InvalidError(absl::StrCat(from, " has the offsets ", log->start.value(), " to ", log->end.value(),
                                                 " instead of ", partition.start.value(), " to ", partition.end.value(),

@@ -1,8 +1,8 @@
 // File: node/kafka_partition.h
 //
-// Copies a partition's log into its directory on a stopped Kafka broker, and adds the files from which Kafka knows
-// transactions: a .txnindex for each segment with an abort marker, and a producer snapshot with the open transactions.
-// Without them, Kafka would serve the records of both kinds as committed.
+// Copies a partition's log into its directory on a stopped Kafka broker. It also writes Kafka's transaction state: a
+// .txnindex for each segment with an abort marker, and a producer snapshot with the open transactions. Without them,
+// Kafka would serve the records of aborted and open transactions as committed.
 //
 // Blocking; any thread.
 #ifndef QUORATE_NODE_KAFKA_PARTITION_H_
@@ -16,7 +16,8 @@
 
 namespace quorate::node {
 
-// `from` is the settled directory of `partition`. `job` has a file system, and the absolute path of the destination.
+// `from` is the directory of `partition`; the journal must have written all its batches there. `job` must have a file
+// system, and the absolute path of the destination.
 absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, const journal::KnownPartition& partition,
                                                       const PartitionExport& job);
 

@@ -20,7 +20,7 @@ namespace quorate::node {
 
 class LeaderMover {
  public:
-  // The numbers are FindCoordinator's.
+  // The values are the key types of FindCoordinator.
   enum class KeyType : int8_t { kGroup = 0, kTransaction = 1 };
 
   LeaderMover(std::unique_ptr<net::IoThread> thread, const Endpoint& broker, const ClientSecurity& security);
@@ -28,7 +28,7 @@ class LeaderMover {
 
   // Takes the next step towards `leader` leading the partition, whose present state is `info`.
   absl::Status Advance(const TopicPartition& partition, const PartitionInfo& info, NodeId leader);
-  // Has the coordinators' topic created if it is missing.
+  // Sends FindCoordinator, which makes the broker create the coordinators' topic if it is missing.
   absl::Status FindCoordinator(KeyType type, const std::string& key);
 
  private:

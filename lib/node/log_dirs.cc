@@ -38,7 +38,7 @@ absl::Status WithDiskRemedy(const absl::Status& error) {
       ": repair that disk or its permissions, or take the directory out of log.dirs, which gives up its replicas");
 }
 
-// A path that is no directory has no names.
+// Lists a directory. Returns an empty list if `path` isn't a directory.
 absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::string& path) {
   const absl::StatusOr<bool> is_directory = files->IsDirectory(path);
   if (!is_directory.ok()) return is_directory.status();
@@ -83,7 +83,7 @@ absl::StatusOr<DirectoryId> CheckLogDir(FileSystem* files, const std::string& pa
   return identity.directory_id;
 }
 
-// Either sign is enough: the journal's files may have been lost, or meta.properties written anew.
+// Either a catalog file or the journal mark in meta.properties is enough, because the other may have been lost.
 absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -181,7 +181,7 @@ absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, Fi
     return node::RefuseDirectory(Reason::kInvalidArgument, "several of log.dirs have a metadata log (",
                                  absl::StrJoin(*used, ", "), "): name this node's in metadata.log.dir");
   }
-  // A member of a larger quorum gets the log from the others.
+  // An empty directory is fine unless this node is the sole voter: otherwise it gets the log from the other members.
   const std::vector<Voter> voters = (*identity)->initial_voters.value_or(options.static_voters);
   if (voters.size() != 1 || voters.front().key.id != options.id) return named;
   return node::RefuseDirectory(Reason::kInvalidArgument, "metadata.log.dir (", named, ") is empty, and ", used->front(),
@@ -208,7 +208,7 @@ absl::Status OpenJournals(const std::vector<journal::JournalOptions>& journals, 
   absl::StatusOr<std::unique_ptr<journal::RoutingJournal>> opened =
       journal::RoutingJournal::Open(journals, std::move(routing));
   if (!opened.ok()) return opened.status();
-  // The broker registers their ids, too, so that a start without them proves nothing either.
+  // The broker also registers the ids of offline directories. So a later start without one doesn't count as clean.
   for (const journal::UnavailableDirectory& directory : (*opened)->unavailable()) {
     std::erase_if(records->directories, [&](const LogDirs::Directory& other) { return other.path == directory.path; });
     records->directories.push_back({directory.path, directory.id});
@@ -228,7 +228,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
   RecordsDirectory records;
   records.directories = std::move(dirs->directories);
   records.locks = std::move(dirs->locks);
-  const size_t count = records.directories.size();  // they share the memory and the descriptors
+  const size_t count = records.directories.size();  // The directories share the memory and descriptor budgets.
 
   journal::JournalOptions journal;
   journal.quorate_version = 0;

@@ -29,11 +29,11 @@ struct LogDirs {
   };
   struct Unavailable {
     std::string path;
-    absl::Status cause;  // with a remedy
+    absl::Status cause;  // its message includes a remedy
   };
   std::vector<Directory> directories;        // never empty
   std::vector<Unavailable> unavailable;      // missing, unformatted, or on a disk that fails
-  std::vector<std::unique_ptr<File>> locks;  // of all but the metadata directory
+  std::vector<std::unique_ptr<File>> locks;  // one per directory, except the metadata directory
 };
 
 // Each available directory must be formatted for `cluster` and this node. An error names the directory and the remedy.
@@ -48,8 +48,8 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
 
 struct RecordsDirectory {
   std::vector<LogDirs::Directory> directories;
-  size_t offline = 0;                        // how many of them were unavailable
-  std::vector<std::unique_ptr<File>> locks;  // of log.dirs; they must outlive the journal
+  size_t offline = 0;                        // how many of `directories` were unavailable
+  std::vector<std::unique_ptr<File>> locks;  // the lock files of log.dirs; they must outlive the journal
   std::unique_ptr<journal::Journal> journal;
   std::vector<journal::UnlistedPartition> unlisted;
 };
@@ -64,15 +64,15 @@ struct RecordsEnvironment {
   std::function<void(absl::Status)> on_offline = {};
   std::function<void(journal::PartitionKey)> on_damage = {};
   LatencyHistogram* flush_duration = nullptr;
-  bool allows_offline = false;  // some of several directories may be unavailable, except the metadata directory
+  bool allows_offline = false;  // tolerate unavailable directories, except the metadata directory
 };
 
 // `metadata_directory`: the id of options.metadata_dir().
 absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, ClusterId cluster,
                                              DirectoryId metadata_directory, const RecordsEnvironment& environment);
 
-// Fails if a directory in `unlisted` belongs to a topic in `image`. The broker would begin that partition anew, and
-// overwrite the records.
+// Fails if a directory in `unlisted`, which the journal's catalog doesn't know, belongs to a topic in `image`.
+// Otherwise the broker would start that partition empty, and overwrite the records.
 absl::Status CheckUnlisted(const std::vector<journal::UnlistedPartition>& unlisted, const MetadataImage& image);
 
 }  // namespace quorate::node

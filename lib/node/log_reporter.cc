@@ -29,7 +29,8 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
   for (const journal::EpochStart& epoch : state.epochs) {
     if (epoch.start < state.end) log.last_epoch = epoch.epoch.value();
   }
-  // Retention has emptied this log. It must still win against a stale replica that holds the deleted records.
+  // If retention has emptied the log, still report an epoch, so that it ranks above a stale replica that holds the
+  // deleted records.
   if (log.last_epoch < 0 && state.end > Offset(0) && !state.epochs.empty())
     log.last_epoch = state.epochs.front().epoch.value();
   if (!state.damaged.empty()) {
@@ -96,7 +97,7 @@ void LogReporter::WatchOfflineReplicas() {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (stopped_) return;
   for (const journal::DirectoryState& directory : journal_->Directories()) {
-    // A directory that only hangs may come back.
+    // Skip a directory that merely hangs, because it may come back.
     if (directory.status.ok() || ReasonOf(directory.status) == Reason::kDeadlineExceeded) continue;
     for (const journal::KnownPartition& known : directory.partitions) {
       offline_.insert({TopicId(known.key.topic), known.key.partition});
@@ -158,7 +159,7 @@ void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partitio
                             const absl::StatusOr<journal::PartitionState>& state) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (stopped_) return;
-  // A log that can't be read may be the best one, so it isn't reported as empty.
+  // Leave out a log that can't be read. Reporting it as empty could hide the best replica.
   if (state.ok()) {
     const controller::ReplicaLog log = DescribeLog(*state);
     if (partition.leader == kNoNode || log.intact_end < log.end)

@@ -41,7 +41,7 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   void Stop();
 
  private:
-  // The rest of a round is the watched partitions from `next` on.
+  // One request of a round. The round continues with the watched partitions from `next` on.
   struct Batch {
     controller::ReportLogsRequest request;
     std::optional<PartitionId> next;

@@ -30,9 +30,10 @@ constexpr absl::Duration kWatchInterval = absl::Seconds(2);
 constexpr int kChecksBeforeLogging = 2;
 constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
 constexpr absl::Duration kSurveyWait = absl::Seconds(1);     // also the least time between two surveys
-constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // of each request
+constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // for each request of a survey
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(10);
-// A broker that hangs delays a survey by its timeout. Prometheus and the page wait for ten seconds.
+// Long enough for a survey that a hanging broker delays, but below the ten seconds that Prometheus and the status page
+// wait.
 constexpr absl::Duration kScrapeWaitMax = absl::Seconds(6);
 constexpr size_t kLagSeriesMax = 2000;
 
@@ -117,7 +118,7 @@ absl::Status Monitor::Start(bool has_sockets) {
 }
 
 void Monitor::Stop() {
-  // They are destroyed without the lock, which their threads take.
+  // Destroy these without the lock held, because their threads take it.
   std::unique_ptr<Executor> surveyor;
   std::unique_ptr<Executor> watcher;
   std::unique_ptr<http::Listener> listener;
@@ -205,7 +206,7 @@ bool Monitor::HasRecentSurvey() const {
 void Monitor::AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot) {
   const MutexLock lock(mutex_);
   snapshot->cluster = cluster_;
-  // Without a leader every request would wait for its timeout.
+  // Skip the survey while the quorum has no leader: every request would wait for its timeout.
   if (stopped_ || !has_sockets_ || snapshot->own_quorum.leader == kNoNode) return;
   Clock& clock = *dependencies_.clock;
   if (!surveying_ && (!survey_at_.has_value() || clock.Now() - *survey_at_ >= kSurveyWait)) {
@@ -335,7 +336,7 @@ void Monitor::WatchAfter(absl::Duration delay) {
 
 // Each node reports its own disks. Only the active controller reports brokers and partitions.
 void Monitor::Watch() {
-  constexpr int kIdleFactor = 20;  // a scan of millions of partitions takes only a small share of a core
+  constexpr int kIdleFactor = 20;  // waiting this many scan times keeps large scans to a small share of a core
   const NodeStatus status = sources_.node->status();
   http::ClusterFacts facts = OwnFacts(status, sources_.node->DescribeQuorum());
   const Instant began = dependencies_.clock->Now();
@@ -386,7 +387,8 @@ namespace {
 
 constexpr size_t kSurveyedGroupsMax = 1000;
 
-// Adds the broker's certificates and held partition, and returns its reserve. Apache Kafka describes none of them.
+// Adds the broker's certificates and kHeldPartitionKey to `facts`, and returns its quorate.data.reserve.bytes. Apache
+// Kafka has none of these configs.
 int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
   const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
   if (!described.ok() || described->empty()) return 0;
@@ -405,7 +407,7 @@ int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* fac
 // The replicas that reassignments are adding, by topic and partition.
 using AddingReplicas = std::map<std::pair<std::string, int32_t>, std::vector<NodeId>>;
 
-// A server without reassignments has none.
+// Returns an empty map if the server can't list reassignments.
 AddingReplicas ListAddingReplicas(AdminClient& admin) {
   AddingReplicas adding;
   const absl::StatusOr<std::vector<ReassignmentDescription>> moves = admin.ListReassignments();
@@ -428,7 +430,8 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
   }
 }
 
-// Only partitions of which a running follower has records are probed, so no dormant partition is opened.
+// Finds lone leaders that are damaged or refuse to lead. Sends ListOffsets only for partitions where a running follower
+// has records, so that no dormant partition is opened.
 void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
   std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
   for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;
@@ -442,7 +445,7 @@ void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers
         const auto found = lone.find({replica.topic, replica.partition});
         if (found == lone.end() || replica.is_future) continue;
         const bool leads = found->second->leader == broker.broker;
-        // Only damage makes a leader lag.
+        // A leader reports a lag only if its log is damaged.
         if (leads && replica.offset_lag > 0) facts->damaged_leaders.push_back(*found->second);
         if (!leads && replica.bytes > 0) followed.insert(found->first);
       }
@@ -450,7 +453,7 @@ void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers
   }
   std::erase_if(followed, [&](const TopicPartition& partition) { return !reached.contains(lone[partition]->leader); });
   if (followed.empty()) return;
-  // The client retries until its timeout, so a change of the leader doesn't count.
+  // The client retries until its timeout, so a NOT_LEADER_OR_FOLLOWER that remains isn't just a leader change.
   const auto offsets = admin.ListOffsets({followed.begin(), followed.end()}, PartitionOffset::kEarliest);
   if (!offsets.ok()) return;
   for (const PartitionOffset& offset : *offsets) {
@@ -484,7 +487,7 @@ std::map<TopicPartition, int64_t> LogEnds(AdminClient& admin, const std::set<Top
 
 void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
   const absl::StatusOr<std::vector<BrokerLogDirs>> described = admin.DescribeLogDirs(std::nullopt);
-  if (!described.ok()) return;  // a controller's port can't tell
+  if (!described.ok()) return;  // A controller's port doesn't serve DescribeLogDirs.
   for (const BrokerLogDirs& broker : *described) {
     for (http::BrokerFacts& known : facts->brokers) {
       if (known.id == broker.broker) known.reached = broker.status;
@@ -497,7 +500,7 @@ void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
     }
   }
   SurveyLeaders(admin, *described, facts);
-  // The list needs every broker, and would wait for one that is known to be unreachable.
+  // Skip ListTransactions if a broker is unreachable: it asks every broker, and would wait for its timeout.
   if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return;
   const auto open = admin.ListTransactions({{"Ongoing", "PrepareCommit", "PrepareAbort"}, http::kLongTransaction});
   if (!open.ok()) return;
@@ -511,7 +514,7 @@ std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bo
   const auto described = admin.DescribeGroups(GroupsToSurvey(*std::move(listed)));
   if (!described.ok()) return std::nullopt;
   GroupSurvey survey;
-  std::vector<std::vector<PartitionOffset>> commits;  // of each group in the survey
+  std::vector<std::vector<PartitionOffset>> commits;  // one entry for each of survey.groups
   std::set<TopicPartition> partitions;
   std::set<NodeId> failed;  // coordinators to skip, because each group would time out
   for (const GroupDescription& group : *described) {

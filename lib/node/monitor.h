@@ -36,8 +36,8 @@ namespace quorate::node {
 //
 // Blocking; any thread.
 
-// A read-only config of a broker. It exists while a partition that the broker leads has a long transaction, and names
-// it. Unlike the coordinators, the broker also knows hanging transactions.
+// A read-only broker config. While a partition that the broker leads has a long transaction, its value names that
+// partition. This also reveals hanging transactions, which the coordinators don't know.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 
 // Adds the disks of the unfenced brokers in `facts`, and marks those brokers that don't respond. Checks the
@@ -46,7 +46,7 @@ void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
 
 struct GroupSurvey {
   std::vector<http::GroupLag> groups = {};
-  int64_t omitted = 0;  // beyond the limit, or with a coordinator that didn't respond
+  int64_t omitted = 0;  // groups beyond the limit, or whose coordinator didn't respond
 };
 // Returns nullopt if the groups can't be listed, or once `stop` is set.
 std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop);
@@ -55,7 +55,7 @@ std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bo
 
 class Monitor {
  public:
-  // They may be called from any thread until Stop has returned, also while the node starts.
+  // The monitor calls these from any thread until Stop has returned, also while the node starts.
   struct Sources {
     const Node* node = nullptr;
     std::function<std::vector<http::DiskFacts>()> disks = {};
@@ -63,7 +63,7 @@ class Monitor {
     std::function<void(MetricsBuilder*)> collect = {};
   };
 
-  // The references outlive it.
+  // `options` and `dependencies` must outlive the monitor.
   Monitor(const NodeOptions& options, const NodeDependencies& dependencies, Sources sources)
       : options_(options), dependencies_(dependencies), sources_(std::move(sources)) {}
   ~Monitor() { Stop(); }
@@ -79,7 +79,7 @@ class Monitor {
 
  private:
   struct LoggedProblem {
-    int checks = 0;  // successive ones that found it
+    int checks = 0;  // consecutive checks that found the problem
     Instant log_again_at = {};
   };
 
@@ -114,10 +114,10 @@ class Monitor {
   GroupSurvey groups_ QUORATE_GUARDED_BY(mutex_);
   std::optional<std::pair<MetadataDigest, http::PartitionFacts>> partitions_ QUORATE_GUARDED_BY(mutex_);
 
-  // Only on the surveyor.
+  // Used only on surveyor_.
   std::vector<Endpoint> admin_servers_;
   std::unique_ptr<AdminClient> admin_;
-  // Only on the watcher.
+  // Used only on watcher_.
   std::map<std::string, LoggedProblem> logged_;  // by kind
   bool was_active_ = false;
 };

@@ -31,10 +31,11 @@ namespace quorate::node {
 
 struct NetworkContext {
   const NodeOptions* options = nullptr;
-  // By listener; each one with SASL has an entry.
+  // The accounts by listener name. Each SASL listener has an entry.
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
   PeerAuthorizer authorize_peer = {};
-  // Each controller listener adds its door, because peers change listeners while a cluster is being secured.
+  // The quorum accepts peers on every controller listener, because peers change listeners while a cluster is being
+  // secured. Each such listener adds its PeerDoor here.
   std::vector<std::shared_ptr<transport::PeerDoor>> doors = {};
 };
 
@@ -49,14 +50,14 @@ struct NodePorts {
   // Binds every port before anything else starts, so that a port in use fails without side effects.
   static absl::StatusOr<NodePorts> Bind(const NodeOptions& options, NodeNetwork* network);
 
-  // Gives the ports their logins, and returns the network for the node's outgoing connections. It fails if the options
-  // restrict access, and the network couldn't enforce that.
+  // Passes the accounts to the listeners, and returns the network for the node's outgoing connections. Fails if the
+  // options restrict access in a way that the network can't enforce.
   absl::StatusOr<std::shared_ptr<NodeNetwork>> Configure(NetworkContext context, std::shared_ptr<NodeNetwork> network);
 
   // The quorum uses the first controller listener; on real sockets, all of them. A node without one only makes outgoing
   // connections.
   [[nodiscard]] std::unique_ptr<Transport> MakeTransport(const NodeOptions& options, NodeNetwork* network) const;
-  // Where other members reach this one, the quorum's own listener first.
+  // The endpoints at which other members reach this node, with the quorum's own listener first.
   [[nodiscard]] std::vector<Endpoint> ControllerEndpoints(const NodeOptions& options) const;
   [[nodiscard]] std::vector<BrokerEndpoint> BrokerEndpoints(const NodeOptions& options) const;
 

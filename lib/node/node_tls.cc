@@ -44,7 +44,7 @@ std::map<std::string, TlsOptions> TlsListenersOf(const NodeOptions& options) {
     if (security.tls.has_value()) listeners.emplace(name, *security.tls);
   }
   if (options.security.http_tls.has_value()) listeners.emplace(config::kHttpListenerName, *options.security.http_tls);
-  // A NodeImpl that a test makes directly has loaded nothing.
+  // Skip listeners without a context: a test that constructs NodeImpl directly doesn't call LoadListenerTls.
   std::erase_if(listeners, [](const auto& each) { return each.second.context == nullptr; });
   return listeners;
 }
@@ -196,7 +196,8 @@ absl::Status NodeTls::Check(const Alteration& alteration, size_t resource) const
     }
     changed.insert(parts.listener);
     if (is_location && !deletes) locations[change.key] = change.value.value_or("");
-    // Tools send a store's type and passwords with its location. The content tells the type.
+    // Accept a store's type and unchanged passwords, because tools send them with its location. The type is ignored,
+    // since the file's content shows it.
     if (is_location || deletes || absl::EndsWith(parts.key, "store.type")) continue;
     TlsOptions present = listener->second;
     if (present.key_password.empty()) present.key_password = present.key_store_password;
@@ -232,7 +233,7 @@ void NodeTls::Commit(const std::shared_ptr<Alteration>& alteration) {
                              });
 }
 
-// The image has the change by now, so the response follows the reload.
+// The image has the change by now. Reload the stores before responding, so that the caller finds them in effect.
 void NodeTls::Finish(const std::shared_ptr<Alteration>& alteration, const AlterConfigsResponse& committed) {
   std::vector<AlterConfigsResponse::Resource>& results = alteration->response.resources;
   std::set<std::string> named;

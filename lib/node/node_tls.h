@@ -33,7 +33,7 @@ class NodeTls {
  public:
   using AlterDone = requests::Done<controller::AlterConfigsResponse>;
 
-  // After LoadListenerTls.
+  // Call LoadListenerTls on `options` first.
   NodeTls(const NodeOptions& options, const NodeDependencies& dependencies);
   ~NodeTls() { Stop(); }
   // Finishes the loads that have begun. Idempotent.
@@ -44,17 +44,17 @@ class NodeTls {
   void AlterConfigs(requests::Requests* requests, controller::AlterConfigsRequest request, const CallContext& context,
                     AlterDone done);
 
-  // A listener watches its own files, so this serves the contexts that only dial. It may read files on the calling
-  // thread.
+  // Reloads the stores whose files have changed. Listeners do that themselves; contexts that only make outgoing
+  // connections need this call. It may read files on the calling thread.
   void ReloadChangedFiles() const;
   [[nodiscard]] std::vector<http::CertificateFacts> Certificates() const;
-  // The same as read-only broker configs, through which CheckHealth learns of them.
+  // Returns Certificates() as read-only broker configs, from which CheckHealth reads them.
   [[nodiscard]] config::Values DescribeCertificates() const;
 
  private:
   struct Alteration;
 
-  // Runs `task` on the loader, or here once that has stopped.
+  // Runs `task` on loader_, or on the calling thread after Stop.
   void RunLoad(Task task);
   [[nodiscard]] TlsOptions OptionsOf(const std::string& listener, const config::Values& locations) const;
   [[nodiscard]] absl::Status Check(const Alteration& alteration, size_t resource) const;
@@ -64,10 +64,10 @@ class NodeTls {
 
   const NodeId self_;
   const std::shared_ptr<LogSink> log_sink_;
-  const std::map<std::string, TlsOptions> listeners_;  // as the file has them, each with its context
+  const std::map<std::string, TlsOptions> listeners_;  // the static configuration, with each TLS context
 
   Mutex mutex_;
-  config::Values locations_ QUORATE_GUARDED_BY(mutex_);  // in the newest image
+  config::Values locations_ QUORATE_GUARDED_BY(mutex_);  // the store locations in the newest image
   std::unique_ptr<Executor> loader_ QUORATE_GUARDED_BY(mutex_);
 };
 

@@ -75,11 +75,11 @@ class Transfer {
   std::unique_ptr<DataDirectory> directory_;
   journal::PartitionKey key_;
   node::RecordsDirectory records_;
-  std::string target_;  // the one of log.dirs that gets the partition
+  std::string target_;  // the directory in log.dirs that gets the partition
   ImportedPartition result_;
 };
 
-// The directory's lock shows whether the node is running.
+// Opening takes the directory's lock, so it fails while the node is running.
 absl::Status Transfer::OpenDirectory() {
   if (!options_.is_broker) return Bad("a node without the role broker holds no records: see process.roles");
   const absl::StatusOr<std::string> found = FindMetadataDirectory(options_, import_.files);
@@ -205,7 +205,7 @@ absl::Status Transfer::CopyAndImport() {
     journal::RemoveCopy(import_.files, target_).IgnoreError();
     return status;
   }
-  // No client has the new ids, so only open and aborted transactions matter.
+  // Drop the idle producers. No client uses their ids in this cluster, so only open and aborted transactions matter.
   producers.Expire(/*now_ms=*/INT64_MAX, /*after_ms=*/0);
   const std::string note = producers.Encode(journal::kProducerSnapshotBytesMax);
   if (note.size() <= journal::kProducerSnapshotBytesMax) {  // if it is too large, the first use replays the log instead
@@ -221,7 +221,7 @@ absl::Status Transfer::CopyAndImport() {
 
 absl::Status Transfer::CloseRecords() {
   journal::Journal* journal = records_.journal.get();
-  // The directory still has all that the broker ever acknowledged.
+  // Store the broker epoch again, so that the next start counts as clean: no acknowledged record was lost.
   if (const std::optional<int64_t> epoch = journal->LastBrokerEpoch(); epoch.has_value()) {
     absl::Status status = Wait([&](auto done) { journal->SetBrokerEpoch(*epoch, std::move(done)); });
     if (!status.ok()) return status;

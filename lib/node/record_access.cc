@@ -16,8 +16,8 @@ namespace quorate::node {
 namespace {
 
 // The versions in which this node's own broker handles requests.
-constexpr int16_t kLocalProduceVersion = 12;  // the last one that names topics
-constexpr int16_t kLocalFetchVersion = 13;    // by id, so that a re-created topic is another one
+constexpr int16_t kLocalProduceVersion = 12;  // the last version with topic names
+constexpr int16_t kLocalFetchVersion = 13;    // uses topic ids, which tell a re-created topic apart
 constexpr int16_t kLocalListOffsetsVersion = 9;
 constexpr int16_t kLocalInitProducerIdVersion = 4;
 constexpr char kLocalClientId[] = "in-process";  // member ids begin with it
@@ -28,7 +28,8 @@ auto FromThisBroker(client::LocalNode::Done<Response>* done) {
   return [done = std::move(*done)](Response response) mutable { std::move(done)(std::move(response)); };
 }
 
-// Adapts it to the connections to other brokers. The records of a response own their bytes.
+// Adapts a client's callback to a channel to another broker. The response's records own their bytes, so the frame isn't
+// kept.
 template <typename Response>
 auto FromOtherBroker(client::LocalNode::Done<Response>* done) {
   return [done = std::move(*done)](const absl::StatusOr<broker::Received<Response>>& received) mutable {
@@ -230,8 +231,7 @@ void RecordAccess::RouteToCoordinator(const std::string& key, const Request& req
     }
     const std::optional<TopicInfo> topic = image->FindTopic(name);
     if (!topic.has_value()) {
-      // The client retries after any outcome: another broker may have created the topic, or this one may soon learn of
-      // it.
+      // Respond with a retriable error whatever the outcome: the topic may exist by the time of the client's retry.
       return parts_.create_internal_topic(name, [name, done = std::move(*done)]() mutable {
         std::move(done)(NoCoordinator(absl::StrCat(name, " couldn't be created")));
       });

@@ -26,15 +26,16 @@ namespace quorate::node {
 
 class RecordAccess final : public client::LocalNode {
  public:
-  // Pointers are the node's.
+  // The node owns the objects behind these pointers.
   struct Parts {
     NodeId self = kNoNode;
-    std::string listener;  // at which other brokers are reached
+    std::string listener;  // the listener at which other brokers are reached
     Clock* clock = nullptr;
     Random* random = nullptr;
     ExecutorFactory* executors = nullptr;
     std::function<MetadataImagePtr()> image;
-    // Run a task on the thread for application code, and check whether the calling thread is inside such code.
+    // `run_on_apply` runs a task on the thread for application code. `is_in_host` says whether the caller is in such
+    // code.
     std::function<void(Task)> run_on_apply;
     std::function<bool()> is_in_host;
     // Receives the exceptions that application code throws.
@@ -106,7 +107,7 @@ class RecordAccess final : public client::LocalNode {
 
   // Runs `use` while the parts are certainly alive, or returns false. `use` must not block, or call the application.
   bool WithNode(absl::FunctionRef<void(const Running&)> use) QUORATE_EXCLUDES(mutex_);
-  // The same for a request, which is failed if the broker doesn't run.
+  // Like WithNode, for a request. Fails `done` if the broker isn't running.
   template <typename Response>
   void WithBroker(Done<Response>* done, absl::FunctionRef<void(const Running&)> use);
   // Handles the request if this broker is the group's coordinator, and else passes the coordinator to `send`.

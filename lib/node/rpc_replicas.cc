@@ -23,7 +23,8 @@ namespace {
 constexpr char kFetch[] = "/quorate.v1.Replicas/Fetch";
 constexpr char kListOffsets[] = "/quorate.v1.Replicas/ListOffsets";
 constexpr char kProduce[] = "/quorate.v1.Replicas/Produce";
-// Release 0.2.0 serves these versions under kKafkaCall. Its own Fetch is version 17, which lacks only a tagged field.
+// Release 0.2.0 also serves these versions under kKafkaCall. Its kFetch method uses version 17, which differs from 18
+// only by a tagged field.
 constexpr int16_t kFetchVersion = 18;
 constexpr int16_t kListOffsetsVersion = 9;
 constexpr int16_t kJoinGroupVersion = 9;
@@ -36,7 +37,7 @@ constexpr int16_t kOffsetsVersion = 10;
 constexpr int16_t kAddPartitionsVersion = 5;
 constexpr int16_t kMarkersVersion = 2;
 constexpr int16_t kTransactionsVersion = 5;
-// A call carries kRpcMessageBytesMax. The other half is for the partitions' headers.
+// Records may fill half of an RPC message. The other half is left for the partitions' headers.
 constexpr auto kRpcFetchBytesMax = static_cast<int32_t>(limits::kRpcMessageBytesMax / 2);
 
 template <typename Message>

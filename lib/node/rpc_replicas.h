@@ -71,7 +71,7 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
  private:
   void Call(NodeId broker, absl::StatusOr<std::string> payload, absl::Duration timeout,
             absl::AnyInvocable<void(absl::StatusOr<std::string>) &&> done);
-  // As a Kafka client would.
+  // Encodes the request and decodes the response as a Kafka client does.
   template <typename Request, typename Response>
   void Send(NodeId broker, int16_t version, const Request& request, absl::Duration timeout, Done<Response> done);
 
@@ -81,7 +81,7 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
 
   std::mutex mutex_;  // guards what follows
   bool stopped_ = false;
-  int callers_ = 0;  // inside client_
+  int callers_ = 0;  // threads inside a call of client_
   std::condition_variable client_unused_;
 };
 

@@ -78,7 +78,7 @@ MetadataImagePtr ParseUsersFile(absl::string_view bytes) {
   return std::move(builder).Build({end, Epoch()}).image;
 }
 
-// The cluster's first batch has the formatted users.
+// Whether the image has the cluster's first batch, which sets metadata.version and holds the formatted users.
 bool HasFirstBatch(const MetadataImage& image) { return image.FeatureLevel(kMetadataVersionFeature) != 0; }
 
 }  // namespace
@@ -116,7 +116,8 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
 
 std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
                                                 absl::string_view name) const {
-  // After a forced recovery the log may never reach the file's offset, so the file also stops counting at catch-up.
+  // Use the file until the image reaches the file's offset, or has caught up. After a forced recovery the log may never
+  // reach that offset.
   const bool is_behind = stored_ != nullptr && !caught_up_.load() &&
                          (!HasFirstBatch(image) || image.provenance().end < stored_->provenance().end);
   const MetadataImage& source = is_behind ? *stored_ : image;

@@ -53,9 +53,9 @@ class ScramUsers final : public MetadataPublisher {
   MetadataImagePtr stored_;  // the file's users at the start; null: there was no file
   std::vector<ScramUser> formatted_;
   std::atomic<bool> caught_up_{false};
-  bool is_publisher_ = false;  // the strand only
+  bool is_publisher_ = false;  // used on the strand only
 
-  // The publishers' thread only.
+  // Used on the publishers' thread only.
   metadata::Ref<metadata::ScramTable> written_;
   bool is_failing_ = false;
 };

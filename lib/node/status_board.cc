@@ -61,7 +61,8 @@ absl::Status StatusBoard::WaitUntilQuorumUsable(absl::Duration timeout,
                                                 absl::FunctionRef<std::string()> why_no_leader) {
   {
     std::unique_lock<std::mutex> lock(mutex_);
-    // A record of the leader's epoch is committed and applied here: the leader has a majority.
+    // The quorum is usable once this node has applied a record of the leader's epoch, which proves that the leader has
+    // a majority.
     const auto settled = [this] {
       return (state_.leadership.leader != kNoNode && metadata_epoch_ >= state_.leadership.epoch) ||
              !state_.fault.ok() || ends_;

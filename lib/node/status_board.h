@@ -21,7 +21,7 @@ class StatusBoard {
  public:
   // `change` runs under the lock.
   void Update(absl::FunctionRef<void(NodeStatus&)> change);
-  // A record of this epoch is applied here.
+  // Call it when this node has applied a record of `epoch`.
   void SetMetadataEpoch(Epoch epoch);
   // The node shuts down: all waits end, now and later.
   void EndWaits();

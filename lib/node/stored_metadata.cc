@@ -71,7 +71,7 @@ absl::StatusOr<MetadataImagePtr> ReadStoredMetadata(DataDirectory* directory, Lo
     image = *std::move(loaded);
     next = id.end;
   }
-  if (stores->reset_log_to.has_value()) return image;  // the log has nothing that follows
+  if (stores->reset_log_to.has_value()) return image;  // The log has nothing after the snapshot.
   while (next < stores->state.log.end.end) {
     const absl::StatusOr<std::vector<Batch>> batches = Read(log.get(), next);
     if (!batches.ok()) return batches.status();

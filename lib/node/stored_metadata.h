@@ -20,7 +20,7 @@ namespace quorate::node {
 // Applies a batch's records to `builder`, until its work exceeds `work_max`. kCorruption: a record can't be applied.
 absl::Status ReplayBatch(const Batch& batch, metadata::ImageBuilder* builder, size_t work_max = SIZE_MAX);
 
-// `directory` is open, and no store has been made of it yet.
+// `directory` must be open, and none of its Make…Store methods may have been called yet.
 absl::StatusOr<MetadataImagePtr> ReadStoredMetadata(DataDirectory* directory, LogSink* log_sink);
 
 }  // namespace quorate::node

@@ -68,7 +68,7 @@ class UnsyncedFile final : public File {
   absl::Status ZeroFill(uint64_t offset, uint64_t length) override {
     const absl::StatusOr<uint64_t> size = file_->Size();
     if (!size.ok()) return size.status();
-    // Beyond the end there is a hole, which reads as zeros.
+    // Extend the file without writing: the resulting hole reads as zeros.
     if (offset >= *size) return file_->Truncate(offset + length);
     return file_->ZeroFill(offset, length);
   }
@@ -138,7 +138,7 @@ class HeldPorts final : public NodeNetwork {
     std::unique_ptr<NodeListener> listener = std::move(found->second);
     held_.erase(found);
     if (options.security.Of(bind.listener).protocol() == SecurityProtocol::kPlaintext) return listener;
-    listener.reset();  // it was bound without the node's security
+    listener.reset();  // Bind the port again, this time with the node's security.
     return network_->Listen(bind, options);
   }
   std::unique_ptr<Transport> MakeTransport(NodeListener* listener, const Endpoint& self) override {
@@ -291,8 +291,8 @@ class Cluster final : public TestCluster {
     NodeOptions options;
     std::shared_ptr<HeldPorts> network;
     std::unique_ptr<Node> node;  // guarded by mutex_
-    ClusterId cluster;           // likewise; known from its first start
-    bool is_wiped = false;       // likewise; until it is a voter again
+    ClusterId cluster;           // guarded by mutex_; set at the node's first start
+    bool is_wiped = false;       // guarded by mutex_; set until the node is a voter again
   };
 
   [[nodiscard]] bool IsMember(int id) const { return id >= 1 && id <= given_.nodes; }
@@ -368,7 +368,8 @@ absl::Status Cluster::Prepare() {
     options.broker.transaction_log_replication_factor = replicas;
     options.broker.group_initial_rebalance_delay = absl::ZeroDuration();
     options.metadata_segment_bytes = 8u << 20;
-    // A broker that restarts at once is admitted only after the others' next heartbeats.
+    // Keep the interval short: a broker that restarts at once is admitted only after the other brokers' next
+    // heartbeats.
     options.broker_heartbeat_interval = absl::Milliseconds(100);
     if (!kept_cluster.empty()) {
       // A static quorum stores no addresses, so it starts again on any ports.
@@ -394,7 +395,7 @@ absl::Status Cluster::Launch(int id) {
   NodeOptions options = member.options;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // A static quorum takes the empty disk as it is.
+    // A wiped node must join a dynamic quorum again. A static quorum accepts the empty disk without that.
     if (member.is_wiped && options.static_voters.empty()) {
       options.format_if_empty = NodeFormat{member.cluster.ToString(), given_.nodes == 1};
       options.auto_join = given_.nodes > 1;
@@ -463,7 +464,8 @@ std::unique_ptr<Node> Cluster::TakeNode(int id) {
 void Cluster::Kill(int id) {
   std::unique_ptr<Node> killed = TakeNode(id);
   if (killed == nullptr) return;
-  // Destroying a node takes a while. The others must find its ports closed when their connections break.
+  // Close the ports first. Destroying a node takes a while, and the others must find its ports closed when their
+  // connections break.
   faults_.ClosePorts(NodeId(id));
   faults_.SetIsolated(NodeId(id), true);
   faults_.SetDelay(NodeId(id), absl::ZeroDuration());

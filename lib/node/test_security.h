@@ -18,12 +18,12 @@ namespace quorate::node {
 
 class TestSecurity {
  public:
-  // Keeps the authority and admin's password that `directory` has, so that the files of clients stay valid.
+  // Reuses the certificate authority and the admin password in `directory`, so that existing client files stay valid.
   static absl::StatusOr<TestSecurity> Open(SecurityProtocol protocol, const std::string& directory);
 
   // Secures all listeners of the node.
   void Apply(NodeOptions* options) const;
-  // With SASL the caller must create the user.
+  // Makes a user's credentials. With SASL, the caller must also create that user in the cluster.
   [[nodiscard]] absl::StatusOr<ClientSecurity> NewUser(const std::string& name) const;
 
   [[nodiscard]] const ClientSecurity& admin() const { return admin_; }

@@ -21,7 +21,7 @@ absl::Duration Millis(int64_t value) {
   return value < 0 || value == INT64_MAX ? absl::InfiniteDuration() : absl::Milliseconds(value);
 }
 
-// The dynamic value for this broker or for all brokers. The replicas have had the file's value since their start.
+// The dynamic value for this broker or for all brokers. The static value is left out, because ReplicasOptions has it.
 std::optional<absl::Duration> TimeSetSince(absl::string_view key, std::initializer_list<const config::Values*> layers) {
   for (const config::Values* values : layers) {
     const auto set = values->find(key);
@@ -33,7 +33,7 @@ std::optional<absl::Duration> TimeSetSince(absl::string_view key, std::initializ
   return std::nullopt;
 }
 
-// A broker's key that has a default, from the first layer that sets it.
+// The value of a broker config from the first layer that sets it, or else its default.
 int64_t BrokerNumber(absl::string_view name, std::initializer_list<const config::Values*> layers) {
   const config::Key& key = *config::FindKey(config::Resource::kBroker, name);
   for (const config::Values* values : layers) {
@@ -71,7 +71,7 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   partition::Settings settings;
   settings.min_insync_replicas = now.min_insync_replicas;
   if (image.quorate_version() >= kQuorateVersionElr) {
-    // A lower broker-level value would let the high watermark pass replicas that the controller considers eligible.
+    // Never go below the controller's min ISR. Otherwise the high watermark could pass replicas that are in the ELR.
     settings.min_insync_replicas =
         std::max(now.min_insync_replicas, static_cast<int32_t>(controller::MinIsrOf(image, topic.id)));
   }
