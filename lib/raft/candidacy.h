@@ -8,10 +8,10 @@
 //
 // A stuck replica behaves as a voter with priority 0: it votes and stores, campaigns only as the last resort, isn't
 // named as a successor, and isn't a transfer target. Its leader learns that from the priority in its fetches. A stuck
-// leader hands over as on request (transfer.cc), to a voter that isn't stuck and has, or soon has, all committed
-// records. It doesn't just resign, because a successor that lacks records can't win. If no voter can campaign, the
-// quorum would lose a leader that could at least commit. For the same reason the leader keeps leading while it has no
-// successor: a record that blocks every state machine must not cost the quorum its leader as well.
+// leader transfers its leadership (transfer.cc) to a voter that isn't stuck and has, or soon has, all committed
+// records. It doesn't simply resign, because a successor that lacks records can't win. While there is no such voter, it
+// keeps leading, since it can still commit: a record that blocks every state machine must not also leave the quorum
+// without a leader.
 //
 // A stuck leader doesn't hand over at once. A record that blocks one state machine blocks all of them, the leader's a
 // moment earlier. Handing over to a replica that is about to get stuck could leave no willing leader. So the leader
@@ -33,9 +33,9 @@ namespace quorate::raft {
 
 // A voter that is elected again and again while nothing is committed lets the others go first for a while.
 //
-// A leader that no follower can fetch from resigns and names a successor (M-09). But two such voters can depose each
-// other for ever before either resigns, because their own first records give them the best logs, and their priority may
-// be the highest. It takes five voters for two of them to be a minority, so smaller quorums never wait.
+// A leader that no follower can fetch from resigns and names a successor (M-09). But two such voters can keep deposing
+// each other before either resigns: each one's first record as leader gives it the best log, and their priorities may
+// be the highest. Two voters are a minority only in a quorum of five or more, so smaller quorums never wait.
 class FutileTerms {
  public:
   // `term`: how long a leader lasts without fetches, including its election.
@@ -43,7 +43,7 @@ class FutileTerms {
     const size_t minority = (voters - 1) / 2;
     const bool again = high_watermark == elected_at_;
     elected_at_ = high_watermark;
-    // One term for each voter of the minority, and one for the others' election.
+    // Yield for one term per voter that the minority may have, and one more term for the others to hold their election.
     yields_until_ = again && minority > 1 ? now + term * (minority + 1) : Instant();
   }
   [[nodiscard]] bool MustYield(Instant now, Offset high_watermark) const {
@@ -57,10 +57,10 @@ class FutileTerms {
 
 // The history of this replica's elections, across roles and epochs.
 struct PastRounds {
-  absl::Duration round_trip;  // of the last pre-votes that were won
+  absl::Duration round_trip;  // how long the last pre-vote round took to win
   absl::Duration stored_for;  // how long storing the last epoch or vote took
   FutileTerms futile;
-  int failed = 0;  // in a row
+  int failed = 0;  // consecutive failed rounds
 };
 
 // Arguments for CampaignAtLatest.
@@ -72,7 +72,7 @@ class Candidacy {
   explicit Candidacy(CoreState& state) : state_(state) {}
 
   uint8_t Priority() const;  // the effective priority
-  bool MayLead() const;      // may become a candidate
+  bool MayLead() const;      // whether this replica may become a candidate
   // Whether this replica avoids leading but may have to, as the only one with the last committed record.
   bool IsLastResort() const;
   // If this replica is a last resort, schedules its pre-vote after this many election timeouts, unless it hears from a

@@ -58,9 +58,9 @@ void CoreState::StoreElection() {
   effects.store = StoreElectionState{ElectionState{epoch, voted_for, leader.id()}, sequence};
 }
 
-// The leader is addressed by its id alone. This replica's voter set may be so old that it names a disk that the leader
-// no longer has (F-D16), and refusing the new disk would keep the set old for ever. Only votes and BeginEpoch requests
-// are bound to one disk (F-N10).
+// The leader is addressed by its node id alone. This replica's voter set may be so old that it names a directory id
+// that the leader no longer has (F-D16), and insisting on that id would keep the set from ever being updated. Only
+// votes and BeginEpoch requests are bound to a directory id (F-N10).
 void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
   outbox.Ask(ReplicaKey{leader.id(), DirectoryId()}, request_id, std::move(body));
 }

@@ -93,7 +93,7 @@ struct CoreState {
   Instant now;
   Outbox outbox;
   Effects effects;
-  uint64_t last_work_id = 0;  // of effects that read, write and verify
+  uint64_t last_work_id = 0;  // the newest id given to a read, write or verify effect
 
   // Raft's persistent state, and what follows from it.
   ReplicaLog log;
@@ -104,7 +104,7 @@ struct CoreState {
   DiskWait disk_wait;
 
   Role role;
-  LeaderWatch leader;  // of `epoch`; a Prospective replica remembers its last leader here
+  LeaderWatch leader;  // the leader of `epoch`; a Prospective replica keeps its last leader here
   Peers peers;
 };
 

@@ -40,8 +40,8 @@ void Discovery::Discover(Unattached& role) {
   ++role.asked;
   role.ask_at = state_.now + state_.timing.Discovery(rounds);
   const uint64_t id = state_.outbox.NewRequestId();
-  // The fetch has no credit: if the target is the leader, this replica first becomes its follower and then requests
-  // data.
+  // This fetch asks for no records. If the target is the leader, this replica first becomes its follower and then
+  // requests data.
   state_.outbox.Ask(target, id, link_.FetchFrom(id));
 }
 

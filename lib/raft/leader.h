@@ -32,7 +32,7 @@ class Leading {
   void On(const Message& message, const BeginEpochResponse& response);
   void On(const Message& message, const FetchRequest& request);
   void PushAll(Leader& role);
-  // The log was trimmed.
+  // Call it after the log was trimmed: followers that are now behind its start need a snapshot.
   void OfferSnapshot(Leader& role);
   void LogRead(uint64_t id, absl::StatusOr<std::vector<Batch>> batches);
   void AdvanceHighWatermark(Leader& role);

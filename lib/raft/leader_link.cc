@@ -17,7 +17,7 @@ FetchRequest LeaderLink::FetchFrom(uint64_t session) const {
           .session = session,
           .fetch_offset = state_.log.end_offset(),
           .last_fetched_epoch = state_.log.end().epoch,
-          .durable_end = state_.log.durable_end(),  // M-13: only what is on disk
+          .durable_end = state_.log.durable_end(),  // M-13: acknowledge only records that are on disk
           .high_watermark = state_.high_watermark,
           .credit_bytes = 0,
           .read_round = 0,

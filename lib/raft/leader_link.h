@@ -21,7 +21,8 @@ class LeaderLink {
   FetchRequest FetchFrom(uint64_t session) const;
   void SendFetch(Follower& role);
   void HeardLeader(Follower& role);
-  // The leader is certainly dead or no longer leads: campaign, or search for another.
+  // Call it when the leader is certainly dead or no longer leads. A follower then campaigns, or searches for a new
+  // leader.
   void LeaderIsGone();
   // Sends a fetch now, unless the session is closed or waits to be opened again.
   void FetchIfOpen(Follower& role);

@@ -1,7 +1,6 @@
 // A replica's knowledge of the leader of the present epoch: who it is, and whether it is alive and still leads.
 //
-// The leader's id is kept for one epoch only. The failure-detection timeout is learned over many epochs, and is kept
-// (SilenceDetector).
+// The leader's id is kept for one epoch only. The failure-detection timeout is learned across epochs (SilenceDetector).
 //
 // There are three kinds of evidence against a leader, of different weight:
 //
@@ -95,11 +94,11 @@ class SilenceDetector {
   absl::Duration timeout_;
   std::optional<Instant> last_;
   Instant window_begun_;
-  absl::Duration longest_gap_;  // in this window
+  absl::Duration longest_gap_;  // the longest gap since window_begun_
   int samples_ = 0;             // from all leaders; capped at kSamplesMin
   int samples_of_leader_ = 0;   // from the current leader; capped at kSamplesOfLeaderMin
   absl::Duration mean_;         // the mean delay: how far the longest gap exceeds the interval
-  absl::Duration deviation_;    // from that mean
+  absl::Duration deviation_;    // the mean deviation from mean_
   std::optional<Instant> worst_begun_;
   absl::Duration worst_;         // the worst delay since worst_begun_
   absl::Duration worst_before_;  // the worst delay in the period before
@@ -125,9 +124,9 @@ class LeaderWatch {
   // ---- Whether it is alive and still leads. -----------------------------------------------------------
   // A message came from this incarnation of `peer`.
   void Spoke(Instant now, NodeId peer, const IncarnationId& life);
-  // Records a message that only the leader can send. A leader's requests arrive on the connection that it opened, so
-  // they may be read after it has died and this replica's connection to it has broken. If the leader is alive, that
-  // connection is soon restored.
+  // Records a message that only the leader can send. The leader counts as back only if `connected`: its requests arrive
+  // on the connection that it opened, so they may still be read after it has died. If it is alive, this replica's
+  // connection to it is soon restored.
   void Heard(Instant now, bool connected);
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }
@@ -148,7 +147,7 @@ class LeaderWatch {
 
   // ---- The leader's latest read round, to be echoed (M-28). -------------------------------------------------
   [[nodiscard]] uint64_t read_round() const { return read_round_; }
-  // True: the round is new.
+  // Returns true if the round is new.
   bool NoteReadRound(uint64_t round);
 
  private:

@@ -12,12 +12,12 @@
 // The other case is an empty disk that was formatted with the identity of the disk that it replaces. It has no trace of
 // what the old disk acknowledged, and looks just like a member of a new cluster. So a replica with an empty log votes
 // only for candidates with empty logs, until it has everything that was committed when its leader was elected. The
-// exception is a replica that voted for an empty candidate before the records were written: it was there from the
-// beginning. A replica that is killed while it catches up loses this protection, and counts as one that lags.
+// exception is a founding member: a replica that voted for an empty candidate before the records were written. A
+// replica that is killed while it catches up loses this protection, and restarts as an ordinary lagging replica.
 //
-// Only the newest epoch's vote is stored, so a restarted replica may have forgotten that it was there from the
-// beginning, and a new cluster of two or four would wait for ever with all its members alive. So once each of the other
-// voters has reported its log end, such a replica votes for the best of them, since no replica has more.
+// Only the newest epoch's vote is stored, so a restarted replica may have forgotten that it is a founding member. A new
+// cluster of two or four could then wait for ever with all its members alive. So once every other voter has reported
+// its log end, such a replica votes for the one with the best log, since no replica has more.
 //
 // Single-threaded, like everything here.
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_
@@ -35,7 +35,7 @@
 
 namespace quorate::raft {
 
-// `log_end` is the current end of this replica's log, and `asker` that of a candidate's.
+// In these methods, `log_end` is the end of this replica's log, and `asker` is the end of the candidate's log.
 class LostRecords {
  public:
   explicit LostRecords(const RecoveredState& recovered);
@@ -64,11 +64,11 @@ class LostRecords {
 
  private:
   std::optional<LogPosition> lost_end_;
-  bool blank_;                             // empty: new, or formatted in the place of one that had records
-  std::optional<Epoch> there_since_;       // the epoch in which it voted for an equally empty candidate
+  bool blank_;                             // the log began empty, and hasn't caught up with a leader yet
+  std::optional<Epoch> there_since_;       // the epoch in which this replica voted for an empty candidate
   const bool ran_before_;                  // an earlier incarnation may have cast such a vote
   std::map<NodeId, LogPosition> others_;   // where the logs of the other voters end
-  std::optional<LogPosition> best_other_;  // set once all of them have reported
+  std::optional<LogPosition> best_other_;  // the best of `others_`, once all have reported
 };
 
 }  // namespace quorate::raft

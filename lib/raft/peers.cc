@@ -9,7 +9,7 @@ void Peers::Want(Addresses wanted, std::vector<PeerAddress>* changes) {
     const auto known = addresses_.find(id);
     if (known != addresses_.end() && SameAddress(known->second, endpoint)) continue;
     changes->push_back({id, endpoint});
-    // A peer that moves isn't lost: the end of the old connection must not cost it its leadership.
+    // The peer's address changed. Its old connection will close, and that must not count as the peer's failure.
     unreachable_.erase(id);
     if (connected_.erase(id) > 0) moved_.insert(id);
   }

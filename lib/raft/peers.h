@@ -31,10 +31,10 @@ class Peers {
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
 
   // ---- Connections. -----------------------------------------------------------------------------------
-  // `matters`: the loss of this connection would be significant. Other connections aren't tracked.
+  // `matters`: the caller needs to know when this connection breaks. Other connections aren't tracked.
   void Connected(NodeId peer, bool matters);
   enum class Break {
-    kOurDoing,    // the peer has moved, and is being connected anew
+    kOurDoing,    // this replica closed it, because the peer has moved
     kNeverStood,  // the connection could not be made
     kStood,
   };

@@ -4,8 +4,8 @@
 // event returns, so no code sees a new epoch with an old role (M-11). Messages about it wait in the outbox until it is
 // stored (M-01).
 //
-// A transition ends and begins work in many parts of the protocol, and each part may cause one. Transitions are the
-// only way for a part to reach the parts that follow it in protocol.h.
+// A transition stops and starts work in many parts of the protocol, and any part may cause a transition. It is the only
+// way for a part to affect the parts that are listed after it in protocol.h.
 #ifndef QUORATE_RAFT_ROLES_H_
 #define QUORATE_RAFT_ROLES_H_
 
@@ -29,18 +29,18 @@ class Roles {
   void BecomeFollower(Epoch epoch, const LeaderInfo& leader);
   void BecomeProspective();
   void BecomeCandidate();
-  // `granting`: the voters that elected it.
+  // `granting`: the voters that elected this replica.
   void BecomeLeader(const std::vector<ReplicaKey>& granting);
   void BecomeResigned(const Leader& role, bool requested);
-  // Moves to `epoch`, forgetting vote and leader of the one before, and stores it (M-01).
+  // Moves to `epoch`, forgets the previous epoch's vote and leader, and stores the new state (M-01).
   void EnterEpoch(Epoch epoch, ReplicaKey vote, const LeaderInfo& leader);
   // Applies the rules that all responses share. True: the response is of our epoch, and its content may be used.
   bool AcceptAnswer(const Message& message, Epoch epoch, const LeaderInfo& leader);
   // Both halt this replica permanently. HaltWith also notifies the driver.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
-  // Halts, and returns true, if `voter` has the id of this log's sole voter and another directory. The caller knows
-  // that no change of the voters lies between the two, so the sole voter was formatted again.
+  // Halts and returns true if `voter` has the node id of this log's sole voter, but another directory id. That means
+  // the sole voter was formatted again, provided that the caller has ruled out a voter change in between.
   bool HaltIfFormattedAgain(const ReplicaKey& voter);
 
  private:

@@ -32,7 +32,7 @@ struct PieceQuestion {
 struct RunningDownload {
   SnapshotDownload file;
   PieceQuestion question = {};
-  uint64_t work_id = 0;  // of the write or verification in flight; 0: none
+  uint64_t work_id = 0;  // the id of the write or verification in flight; 0: none
   size_t writing = 0;    // the size of the write in flight, in bytes
   bool verifying = false;
 };
@@ -47,7 +47,7 @@ class SnapshotFetch {
   SnapshotFetch(CoreState& state, Roles& roles, LeaderLink& link, Snapshots& snapshots)
       : state_(state), roles_(roles), link_(link), snapshots_(snapshots) {}
 
-  // An earlier incarnation received a part of this snapshot.
+  // Continues a download of which an earlier incarnation has stored `bytes`.
   void Resume(const SnapshotInfo& info, uint64_t bytes);
   void AbandonIfCommitted();
   // Called when the role ends.
@@ -70,7 +70,7 @@ class SnapshotFetch {
   void VerifyDownload();
   // Discards the part that was received.
   void AbandonDownload();
-  // The same, and backs off before the next attempt.
+  // Like AbandonDownload, and also backs off before the next attempt.
   void DownloadFailed();
   void InstallVerified(Follower& role);
 
@@ -82,7 +82,7 @@ class SnapshotFetch {
   std::optional<RunningDownload> download_;
   std::optional<VerifiedSnapshot> verified_;  // not installed until this replica follows or leads
   Instant not_before_;                        // failed downloads restart after a growing backoff
-  int failed_ = 0;                            // in a row
+  int failed_ = 0;                            // consecutive failed downloads
 };
 
 }  // namespace quorate::raft

@@ -68,7 +68,7 @@ class Snapshots {
   CoreState& state_;
   Roles& roles_;
 
-  std::vector<SnapshotInfo> kept_;  // the newest first; at most two: a follower may be loading the one before
+  std::vector<SnapshotInfo> kept_;  // newest first; at most two, since a follower may still load the older
   SendBudget snapshot_budget_;      // outlives a leadership, because sent chunks are still in flight
 };
 

@@ -9,9 +9,9 @@
 // the deadline passes first, nothing has changed and this node keeps leading.
 //
 // A successor has nearly caught up when it has the committed records, or meets the criterion for a new voter
-// (raft/running_change.h). Until then proposals are accepted as usual, so that a successor that first loads a snapshot
-// doesn't stop writes for that long. The log may be frozen for at most an election timeout, the cost of a failover
-// (thesis, 3.10).
+// (raft/running_change.h). Until then proposals are accepted as usual, so writes don't stop while a successor loads a
+// snapshot. Proposals are held back for at most an election timeout, which is what a failover would cost (thesis,
+// 3.10).
 #ifndef QUORATE_RAFT_TRANSFER_H_
 #define QUORATE_RAFT_TRANSFER_H_
 
@@ -31,8 +31,8 @@
 
 namespace quorate::raft {
 
-// Ranks the successors of a leader that hands over: for a resignation, for a transfer on request, and for a leader that
-// only leads because no better replica could.
+// Ranks the successors of a leader that hands over: for a resignation, for a requested transfer, and for a leader that
+// was elected only as a last resort.
 //
 // The operator's priority decides between equally suitable replicas. How much of the log a successor needs depends on
 // how long the leader waits for it. A leader that leaves at once names those with the longest logs first, because a
@@ -50,8 +50,8 @@ struct Successor {
 
 enum class Handover {
   kAtOnce,         // the successor campaigns with the log that it has
-  kOnceCommitted,  // the leader waits, but prefers one that has everything committed
-  kOnceCaughtUp,   // the leader waits for it
+  kOnceCommitted,  // the leader waits, but prefers a successor with all committed records
+  kOnceCaughtUp,   // the leader waits until the successor has caught up
 };
 
 // Returns the best successor first; ties keep their input order. `committed` is the leader's high watermark.
@@ -60,7 +60,7 @@ std::vector<ReplicaKey> RankSuccessors(std::vector<Successor> successors, Handov
 // A leadership transfer in progress. It outlives the leadership that it gives away, because the call completes when
 // another replica leads.
 struct RunningTransfer {
-  static constexpr uint64_t kNobodyAsked = 0;  // the leader started it itself; drivers use other ids
+  static constexpr uint64_t kNobodyAsked = 0;  // the id of a transfer that the leader started itself
 
   uint64_t id = 0;
   ReplicaKey target;
@@ -68,7 +68,7 @@ struct RunningTransfer {
   Instant deadline;
   Epoch epoch;  // the epoch whose leadership is given away
   CatchUp catch_up;
-  // Whether the log is frozen so that the target can get all of it, and until when at most.
+  // Whether proposals are held back so that the target can catch up, and the deadline for that.
   bool stands_still = false;
   Instant stands_still_until;
   bool handed_over = false;
@@ -87,7 +87,7 @@ class Transfers {
   // The other voters, as candidates to succeed this replica.
   std::vector<Successor> Successors(const Leader& role, bool only_fetching) const;
   void FailTransfer(Reason reason, absl::string_view why);
-  // While transferring.
+  // Valid only while transferring().
   const ReplicaKey& target() const { return transfer_->target; }
 
  private:
