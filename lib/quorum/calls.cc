@@ -142,8 +142,9 @@ absl::Status Calls::Refusal() const {
                                         leader.id.value(), " does, in epoch ", context_.core->epoch().value()));
 }
 
-// Once a session exists, members that can't read it are refused when they connect, so a voter that is down doesn't
-// matter any more. A follower checks only its leader, so that it never forwards a session to an earlier release.
+// Checks that all members can read session records. Once a session exists, members that can't are refused when they
+// connect, so the check is skipped and a voter that is down doesn't block sessions. A follower checks only its leader,
+// so that it never forwards a session to an earlier release.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;
@@ -238,7 +239,7 @@ void Calls::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
   context_.core->TransferLeadership(context_.Now(), *id, to, deadline);
 }
 
-// ---- Passing them on to the core ----
+// ---- Passing calls to the core ----
 
 // During a leadership transfer nothing is appended. Queued proposals wait: they continue here if the transfer fails,
 // and otherwise LeadershipLost fails them, so that their callers send them to the successor.
@@ -262,7 +263,7 @@ bool Calls::AppendProposals() {
   Offset next = base;
   for (ProposalWaiterPtr& waiter : taken) {
     if (waiter->epoch != context_.core->epoch() || (waiter->offset_promised && waiter->base_offset != next)) {
-      // Its promised offset went to another record, or it was accepted in an earlier epoch of this node.
+      // Fail the proposal: another record took its promised offset, or it was accepted in an earlier epoch.
       waiter->Complete(MakeError(
           Reason::kEpochMismatch, Outcome::kNotApplied,
           absl::StrCat("the leadership in epoch ", waiter->epoch.value(), " ended before the proposal was appended")));
@@ -295,7 +296,7 @@ void Calls::AskForReads() {
     context_.core->RequestRead(context_.Now(), reads_.BeginProbe());
 }
 
-// ---- Completing them ----
+// ---- Completing calls ----
 
 void Calls::Complete(raft::Effects& effects) {
   for (raft::ReadOutcome& outcome : effects.reads) FinishRead(std::move(outcome));
@@ -358,7 +359,7 @@ void Calls::LeadershipLost() {
 void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
   const Reason reason = ReasonOf(refusal);
   proposals_.Fail(refusal, UnknownFate(reason, why));
-  if (context_.stopped) proposals_.FinishSome(SIZE_MAX);  // no turn follows
+  if (context_.stopped) proposals_.FinishSome(SIZE_MAX);  // The strand won't run again, so finish all now.
   const absl::Status unknown = MakeError(reason, Outcome::kUnknown,
                                          absl::StrCat(why, " before the outcome was known; it may still take effect"));
   voter_changes_.FailAll(unknown);

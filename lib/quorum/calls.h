@@ -72,7 +72,7 @@ class Calls {
       : context_(context), peers_(peers), health_(health), log_(log) {}
 
   [[nodiscard]] absl::Status Refusal() const;  // why a call for the leader is refused now; OK if it isn't
-  // `is_active`: this node leads, and has applied everything of earlier epochs.
+  // `is_active`: this node leads, and has applied all records of earlier epochs.
   void Propose(Proposal&& proposal, ProposalDone&& done, bool is_active);
   // Like Propose, in the present epoch; returns the base offset that the records will have. If the epoch ends first,
   // `done` gets an error. An error returned here means that `done` never runs.

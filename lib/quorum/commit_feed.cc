@@ -68,7 +68,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
 // Reads the batches that are no longer in memory: after a restart, or with a slow state machine.
 void CommitFeed::ReadCommittedFromLog() {
   reading_committed_ = true;
-  // Batches beyond this offset may be truncated, and replaced by committed ones, before the read completes.
+  // Hand out only batches below this offset. Later ones may be truncated and replaced before the read completes.
   const Offset committed = context_.core->high_watermark();
   auto read = [this, committed, generation = feed_generation_](absl::StatusOr<std::vector<Batch>> batches) {
     context_.RunUnlessStopped([this, committed, generation, batches = std::move(batches)]() mutable {

@@ -31,7 +31,7 @@ class CommitFeed {
   void WatchApply();
   void Install(LogPosition snapshot);
   void Loaded(LogPosition position);
-  // For a bug report.
+  // Describes the feed's state, for a bug report.
   [[nodiscard]] std::string FeedText() const;
   [[nodiscard]] bool Applying() const { return chunks_in_flight_ > 0 || loading_; }
   [[nodiscard]] Offset applied_end() const { return applied_end_; }

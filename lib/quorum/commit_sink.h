@@ -20,8 +20,8 @@
 
 namespace quorate::quorum {
 
-// Committed batches and the local proposals that they carry. The sink completes the
-// proposals, each through Waiter::Complete, and then calls Engine::Applied.
+// Committed batches and the local proposals that they carry. The sink completes each proposal with
+// ProposalWaiter::Complete, and then calls Engine::Applied.
 struct CommittedChunk {
   std::vector<Batch> batches;  // data and control, in order, without a gap to the chunk before
   std::vector<std::shared_ptr<ProposalWaiter>> proposals;  // ascending; each within one batch
@@ -31,7 +31,7 @@ struct CommittedChunk {
 // A sink's state at a moment between two batches, to be written out while the sink continues.
 struct CapturedState {
   LogPosition position;                    // covers everything below; {0, 0}: nothing was applied yet
-  int64_t append_time_ms = 0;              // of the last batch in it
+  int64_t append_time_ms = 0;              // the append time of the last applied batch
   std::unique_ptr<SnapshotSource> source;  // null: the sink takes no snapshots
   uint64_t session_records = 0;            // the source begins with this many records of client sessions
 };
@@ -40,7 +40,7 @@ using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 // A verified snapshot to continue from. The records may be read on any thread, one at a time; reading blocks.
 struct SnapshotToLoad {
   LogPosition position;
-  int64_t append_time_ms = 0;  // of the last batch in it
+  int64_t append_time_ms = 0;  // the append time of the snapshot's last batch
   std::unique_ptr<SnapshotFileReader> records;
 };
 
@@ -53,7 +53,7 @@ class CommitSink {
   virtual void Commit(CommittedChunk chunk) = 0;
   // Captures the state as applied now, or a little later; `done` runs once, on any thread. A failure is retried.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }
-  // Until this time the sink applies something urgent, and a scheduled snapshot waits, within bounds.
+  // The sink expects urgent work until this time. A scheduled snapshot waits for that, up to a limit.
   [[nodiscard]] virtual Instant busy_until() const { return {}; }
   // Starts replacing the state with a snapshot, after all earlier chunks; calls Engine::Loaded when it is done, or
   // Halt. No chunk comes before that, and the next one begins at the snapshot's end (I-23). Fails if the sink can't

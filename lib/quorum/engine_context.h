@@ -55,10 +55,10 @@ struct EngineContext {
   QuorumDependencies dependencies;
   CommitSink* const sink;
   absl::AnyInvocable<void(absl::Status)> halt;  // stops this node for good
-  std::unique_ptr<Executor> timer;              // timers, fallback executor, fault callback; outlives the strand's use
+  std::unique_ptr<Executor> timer;              // runs timers, the strand's fallback and the fault callback
   Strand strand;
   std::unique_ptr<raft::Core> core;           // null before Start
-  std::unique_ptr<SnapshotWorker> snapshots;  // null: no store for them
+  std::unique_ptr<SnapshotWorker> snapshots;  // null without a snapshot store
 
   QuorumMetrics metrics;
   absl::Status fault;

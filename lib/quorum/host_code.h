@@ -1,8 +1,8 @@
 // File: quorum/host_code.h
 //
 // Runs application code, and tracks which of it runs on which thread. An exception from it becomes a status (F-H01).
-// Shutdown waits for all application code to return. This class lets such a caller check whether it would wait for
-// itself, and report what is still running after a timeout.
+// Shutdown waits for all application code to return. With this class it can check whether it would wait for itself, and
+// report the code that is still running after a timeout.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_HOST_CODE_H_
@@ -26,7 +26,7 @@ namespace quorate::quorum {
 
 class HostCode {
  public:
-  // `call` returns a status. `what` lazily names the code: "a read's completion".
+  // Runs `call` and returns its status. `what` names the code on demand, for example "a read's completion".
   absl::Status Run(absl::FunctionRef<std::string()> what, absl::FunctionRef<absl::Status()> call,
                    Reason reason = Reason::kHalted) {
     const Running running(this, what);
@@ -52,7 +52,8 @@ class HostCode {
     return changed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(patience, absl::Hours(24))), alone);
   }
 
-  // "a read's completion; the state machine's Apply at offsets 3..9"; empty when none runs.
+  // Lists the running code, such as "a read's completion; the state machine's Apply at offsets 3..9". Empty if none
+  // runs.
   [[nodiscard]] std::string Describe() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     return absl::StrJoin(running_, "; ",

@@ -40,7 +40,7 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
 }
 
 void PeerLinks::OnMessage(Message message) {
-  // The most frequent event: on an idle strand it needs no allocation.
+  // Messages are the most frequent event, so use Enter, which allocates nothing on an idle strand.
   context_.strand.Enter([this, message = std::move(message)] {
     if (context_.runs()) context_.core->Receive(context_.Now(), message);
   });
@@ -101,7 +101,7 @@ HostVersion PeerLinks::FindLowestHostVersion() const {
     }
   };
   look_at(context_.core->voters());
-  // A change that isn't committed may be undone.
+  // Also check the last committed voters, because an uncommitted change may be undone.
   if (const std::vector<Voter>* committed = context_.core->committed_voters()) look_at(*committed);
   return lowest;
 }

@@ -38,7 +38,7 @@ class PeerVersions {
   // The level that this node supports. Set it before the transport starts.
   void set_own(int16_t version) { own_ = version; }
   [[nodiscard]] int16_t own() const { return own_; }
-  // The cluster is at this level.
+  // Sets the cluster's level. Introduce refuses peers below it.
   void Require(int16_t level) { required_.store(level, std::memory_order_relaxed); }
   [[nodiscard]] int16_t required() const { return required_.load(std::memory_order_relaxed); }
 

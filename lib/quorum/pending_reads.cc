@@ -15,7 +15,7 @@ void PendingReads::Add(Instant deadline, ReadDone done) {
                   absl::StrCat("the queue of reads is full (limit ", limits::kPendingReadsMax, ")")));
   }
   const uint64_t id = ++last_id_;
-  // The newest read has the highest id, and usually the latest deadline.
+  // Hint at the end: the newest read has the highest id, and usually the latest deadline.
   by_deadline_.emplace_hint(by_deadline_.end(), deadline, id);
   reads_.emplace_hint(reads_.end(), id, Read{deadline, std::move(done)});
 }
@@ -41,7 +41,8 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset) {
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
   probes_.erase(found);
-  // This confirmation also covers earlier reads, which need no higher offset than this.
+  // This confirmation also covers earlier reads, so it replaces earlier confirmations that wait for the same or a
+  // higher offset.
   while (!confirmed_.empty() && (confirmed_.back().offset >= offset || confirmed_.size() >= kConfirmedMax)) {
     confirmed_.pop_back();
   }

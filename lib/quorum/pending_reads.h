@@ -40,7 +40,7 @@ class PendingReads {
   // ---- Probing. --------------------------------------------------------------------------------------
   // Whether a read is waiting that no probe covers, and another probe is allowed.
   [[nodiscard]] bool MayProbe() const;
-  // The same, and the backoff has passed.
+  // Like MayProbe, but also requires that the backoff has passed.
   [[nodiscard]] bool WantsProbe(Instant now) const { return MayProbe() && now >= retry_at_; }
   // Starts a probe for all current reads. Returns its id for the core.
   uint64_t BeginProbe();

@@ -79,8 +79,8 @@ class StoppedReplica {
     if (stored_.log_end.end == Offset(0)) {
       return RefuseRecovery("the log in ", options_.path, " is empty: choose a directory that has records");
     }
-    // Two quorums that are formed from copies of one directory get different records at the same offsets. With equal
-    // epochs, too, a replica couldn't notice that.
+    // Randomize the epoch. Two quorums that are formed from copies of one directory get different records at the same
+    // offsets, and a replica can detect that only if their epochs differ.
     const auto jitter = static_cast<int64_t>(SystemRandom()->Below(raft::kLeftBehindEpochGap / 2));
     const int64_t next = int64_t{stored_.epoch.value()} + raft::kRecoveryEpochGap - jitter;
     if (next + raft::kLeftBehindEpochGap > raft::kEpochJumpMax) {
@@ -102,7 +102,7 @@ class StoppedReplica {
     return epoch;
   }
 
-  // Until the last step the replica still has records, so it stays fenced.
+  // The replica keeps its records until ResetLog, so the epoch gap still fences it if an earlier step is interrupted.
   absl::StatusOr<std::string> Rejoin(Epoch epoch) {
     if (int64_t{epoch.value()} - stored_.epoch.value() < raft::kLeftBehindEpochGap ||
         epoch.value() > raft::kEpochJumpMax) {

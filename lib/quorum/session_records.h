@@ -35,7 +35,7 @@ struct LoggedProposal {
   Offset offset = {};
   std::optional<ProposalId> id = {};
   std::vector<absl::string_view> records = {};  // without prefixes; none if it opens a session
-  uint32_t sessions_max = 0;                    // if it opens a session
+  uint32_t sessions_max = 0;                    // set only if the proposal opens a session
 };
 
 // The leader's limit is written into the record, so that all members expire the same sessions.

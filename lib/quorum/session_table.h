@@ -46,7 +46,7 @@ class SessionTable {
     SessionId id = {};
     Offset last_used = {};
     uint64_t settled_below = 0;
-    std::map<uint64_t, Proposed> applied = {};  // by sequence; `results` is empty once dropped
+    std::map<uint64_t, Proposed> applied = {};  // by sequence; DropResults may empty `results`
   };
 
   Session* Add(Session session);
@@ -55,7 +55,7 @@ class SessionTable {
   void ForgetBelow(Session* session, uint64_t sequence);
   void ExpireOldest();
 
-  std::map<Offset, Session> sessions_;        // by the offset of their id
+  std::map<Offset, Session> sessions_;        // by SessionId::offset
   std::map<Offset, Session*> by_last_use_;    // by Session::last_used
   std::map<Offset, Proposed*> with_results_;  // by base offset, so the oldest is first
   size_t proposals_ = 0;

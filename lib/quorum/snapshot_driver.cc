@@ -16,7 +16,7 @@ constexpr int kServingFetches = 5;  // a download counts as active for this many
 
 }  // namespace
 
-// ---- Taking one --------------------------------------------------------------------------------------
+// ---- Taking a snapshot -------------------------------------------------------------------------------
 
 bool SnapshotDriver::MayTakeSnapshot() const {
   // While a newer snapshot is being loaded into the state machine, the old state isn't worth writing.
@@ -24,7 +24,8 @@ bool SnapshotDriver::MayTakeSnapshot() const {
 }
 
 void SnapshotDriver::AdvanceSnapshots() {
-  // Between two requests a follower writes a chunk, which its disk may delay for a while.
+  // Treat a download as active for a while after each request, because the follower's disk may be slow to write the
+  // chunk.
   const std::optional<Instant> asked_at = context_.core->snapshot_asked_at();
   const Instant serving =
       asked_at.has_value() ? *asked_at + kServingFetches * context_.options.timeouts.fetch : Instant();
@@ -45,7 +46,7 @@ void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState> captured) {
         MakeError(Reason::kRefused, Outcome::kNotApplied, "the state machine of this node takes no snapshots"));
     return;
   }
-  // Nothing was applied since the newest snapshot, or one was installed meanwhile.
+  // Skip the write if nothing was applied since the newest snapshot, or if a newer one was installed meanwhile.
   if (captured->position.end <= context_.core->snapshot().end)
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
   const absl::Status sane = CheckCaptured(*captured);
@@ -75,7 +76,7 @@ absl::Status SnapshotDriver::CheckCaptured(const CapturedState& captured) const 
 void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   if (!context_.fault.ok()) return;
   if (context_.core->snapshot().end >= capture_end_) {
-    // A newer one came from the leader while this one was being written.
+    // A newer snapshot came from the leader while this one was being written, so discard this one.
     if (written.ok() && written->id != context_.core->snapshot()) context_.snapshots->Remove(written->id);
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
   }
@@ -101,7 +102,7 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   snapshot_schedule_.Succeed(context_.Now(), written->id);
 }
 
-// ---- Serving and receiving them ----------------------------------------------------------------------
+// ---- Serving and receiving snapshots -----------------------------------------------------------------
 
 void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   if (effects.overtaken_download.has_value()) LogOvertaken(*effects.overtaken_download);
@@ -156,7 +157,8 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   }
 }
 
-// A follower that had the whole snapshot requests its beginning again. The fault may be in its disk or in ours (F-D03).
+// Verifies this node's snapshot after a follower that had all of it starts the download again. The corruption may be on
+// either node's disk (F-D03).
 void SnapshotDriver::CheckSnapshot(LogPosition id) {
   context_.snapshots->Check(id, [this, id](absl::Status found) {
     context_.RunUnlessStopped([this, id, found = std::move(found)] {
