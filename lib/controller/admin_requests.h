@@ -37,12 +37,12 @@ struct CreatePartitionsResponse {
   std::vector<Topic> topics;  // one for each requested topic, in request order
 };
 
-// Kafka's numbers.
+// The values are those of Kafka's protocol.
 enum class ConfigOperation : int8_t {
   kSet = 0,
-  kDelete = 1,    // back to the default
-  kAppend = 2,    // to a list
-  kSubtract = 3,  // from a list
+  kDelete = 1,    // reverts to the default
+  kAppend = 2,    // adds elements to a list
+  kSubtract = 3,  // removes elements from a list
 };
 
 struct AlterConfigsRequest {
@@ -108,7 +108,7 @@ struct UpdateFeaturesRequest {
   std::vector<Feature> features;
   bool validate_only = false;
 };
-struct UpdateFeaturesResponse {};  // all were updated; else none, and the status says why
+struct UpdateFeaturesResponse {};  // success means that all features were updated
 
 struct CreateAclsRequest {
   std::vector<AclBinding> acls = {};
@@ -128,7 +128,7 @@ struct DeleteAclsResponse {
   std::vector<Filter> filters = {};  // in request order
 };
 
-// The node that serves the client derives the keys, so the salted password goes no further.
+// The node that serves the client derives the keys, so the salted password never reaches the controller.
 struct AlterScramUsersRequest {
   std::vector<metadata::ScramCredentialRecord> changes = {};
 };

@@ -13,7 +13,7 @@
 namespace quorate::controller {
 namespace {
 
-// After a fruitless scan of a suspect's partitions, the next one waits this long per partition.
+// If a scan of a suspect's partitions finds nothing to change, the next scan waits this long per partition.
 constexpr absl::Duration kScanBackoffPerReplica = absl::Microseconds(10);
 
 bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, const MetadataImage& image, Instant now,
@@ -22,12 +22,13 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
   const auto misses_heartbeat = [&](NodeId id) {
     return sessions.SilenceOf(id, now) >= config.broker_session_timeout / 3;
   };
-  // A broker that was once wrongly declared dead is behind a firewall. Refusals alone don't fence it again.
+  // A broker that was once wrongly declared dead is probably behind a firewall. Fence it again only if it also misses
+  // heartbeats.
   if (sessions.OutlivedReport(broker.id, broker.epoch) && !misses_heartbeat(broker.id)) return false;
   const std::optional<Instant> heard = sessions.LastHeard(broker.id);
   bool is_refused = false;
-  bool is_refused_elsewhere = false;  // from a node other than this one
-  bool has_abstainers = false;        // brokers that are dead too, or can't tell a refusal from silence
+  bool is_refused_elsewhere = false;  // a node other than this one was refused
+  bool has_abstainers = false;        // some brokers are dead too, or report only silence
   bool has_objectors = false;
   image.ForEachBroker([&](const BrokerInfo& other) {
     if (other.id == broker.id || other.fenced) return true;
@@ -46,8 +47,8 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
   return !has_abstainers || (is_refused_elsewhere && misses_heartbeat(broker.id));
 }
 
-// Makes one slice of the changes. The witnesses' next reports trigger the rest. The ISR never falls below
-// min.insync.replicas here, so the eligible leader replicas stay as they are.
+// Moves leaderships away from a suspect and removes it from ISRs, one slice per call. Later reports about it trigger
+// the rest. The ISR never falls below min.insync.replicas here, so the ELR doesn't change.
 void Demote(const BrokerInfo& suspect, const ControllerConfig& config, Instant now, Suspicions& suspicions,
             Draft& draft) {
   if (!suspicions.MayScan(suspect, now)) return;

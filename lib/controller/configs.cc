@@ -131,8 +131,8 @@ absl::Status CheckValues(const ConfigResource& resource, const ConfigMap& values
                                                      : config::CheckBrokerConfigs(values, resource.name.empty());
 }
 
-// Nodes below the required quorate.version would ignore these keys. As controllers, they would refuse every further
-// change of the resource.
+// Refuses the throttle and cordon keys below the required quorate.version. Older nodes would ignore them and, as
+// controllers, refuse every further change of the resource.
 absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage& image) {
   for (const auto& [key, value] : values) {
     if (key != kCordonKey && !absl::EndsWith(key, ".replication.throttled.rate")) continue;
@@ -145,7 +145,8 @@ absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage&
   return absl::OkStatus();
 }
 
-// Controllers below the required quorate.version would refuse every further change of the resource.
+// Refuses TLS store locations below the required quorate.version. Older controllers would refuse every further change
+// of the resource.
 absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& image) {
   for (const auto& [key, value] : values) {
     if (config::FindStoreLocationKey(key) == nullptr) continue;

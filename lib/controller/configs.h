@@ -32,9 +32,9 @@ absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& req
 inline constexpr absl::string_view kCordonKey = "cordoned.log.dirs";
 bool IsCordoned(const MetadataImage& image, NodeId broker);
 
-// min.insync.replicas as the controller uses it. An ELR member may lead only because the high watermark doesn't advance
-// while the ISR is smaller than this value (KIP-966). So the value comes from the metadata, and a leader never uses a
-// lower one.
+// min.insync.replicas as the controller uses it. Electing an ELR member is safe only because the high watermark doesn't
+// advance while the ISR is smaller than this value (KIP-966). So the value comes from the metadata, and a leader never
+// uses a lower one.
 
 inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 
@@ -46,8 +46,8 @@ bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& imag
 void PublishMinIsr(const ControllerConfig& config, Draft& draft);
 
 // Empties the ELRs that depend on a min.insync.replicas value that is about to change. Call it before adding the
-// ConfigRecord.
-// `topic` is empty for the value of all brokers. Partitions that the draft has cleared already are cleared again.
+// ConfigRecord. `topic` is empty for the cluster-wide value. Partitions that the draft has cleared already are cleared
+// again.
 void ClearElrs(absl::string_view topic, Draft& draft);
 
 }  // namespace quorate::controller

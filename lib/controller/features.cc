@@ -53,8 +53,8 @@ int16_t KnownTo(const BrokerInfo& broker) {
   return 0;  // release 0.1
 }
 
-// Lossy elections aren't recorded below level 3. A replica that missed one must truncate its log before level 3 makes
-// it refuse truncations. Once it is back in the ISR, it has done so.
+// Whether the broker may have missed a lossy election, which isn't recorded below level 3. Such a replica must truncate
+// its log before level 3 makes it refuse truncations. A replica that is back in the ISR has done so.
 bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
   if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
   bool missed = false;

@@ -168,7 +168,7 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& dra
       if (!MayLead(image, partition)) continue;
       const BrokerInfo& preferred = *image.FindBroker(partition.replica(0));
       if (suspicions.IsPenalized(preferred, now) || suspicions.IsSuspect(preferred, now)) {
-        changed_ = true;  // a later pass moves it
+        changed_ = true;  // try again in a later pass
         continue;
       }
       if (draft.size() - before >= kElectionsMax) {

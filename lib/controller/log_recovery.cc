@@ -15,7 +15,7 @@
 namespace quorate::controller {
 namespace {
 
-// One line stands for all partitions of a request, so that a million partitions don't flood the log.
+// Summarizes a request's partitions in one log line, so that a million partitions don't flood the log.
 struct PartitionTally {
   size_t count = 0;
   std::string first;
@@ -62,8 +62,8 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
   return {};
 }
 
-// After a failed write the replica may lack records, so it isn't trusted. A sole replica stays in its ISR, because no
-// other can be better.
+// Removes a replica whose directory has failed from the ISR and the ELR, because a failed write may have lost records.
+// A sole replica stays in its ISR, since no other replica can be better.
 std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& image, const LogReports& reports,
                                                            const PartitionId& id, const PartitionInfo& partition,
                                                            NodeId broker, ElectionMode mode) {
@@ -74,7 +74,7 @@ std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& 
     return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
   };
   auto record = BuildPartitionChange(id, partition, target, can_lead, RulesOf(image, id.topic));
-  // A new leader epoch makes the leader forget the replica's last fetch, which would admit it to the ISR again.
+  // Bump the leader epoch, so that the leader forgets the replica's last fetch and doesn't add it to the ISR again.
   if (record.has_value() && !record->leader.has_value()) record->leader = partition.leader;
   return record;
 }

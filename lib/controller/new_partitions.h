@@ -19,7 +19,7 @@
 
 namespace quorate::controller {
 
-// INVALID_REPLICA_ASSIGNMENT: "The manual assignment of partition 3 <what>."
+// Returns INVALID_REPLICA_ASSIGNMENT with a message such as "The manual assignment of partition 3 <what>."
 absl::Status BadAssignment(int32_t partition, absl::string_view what);
 // Checks that these brokers are a valid replica set for a partition with this replication factor.
 absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size_t replication_factor,

@@ -34,7 +34,7 @@ namespace quorate::controller {
 // Whether the partitions that these brokers replicate can be changed in one decision.
 bool FitsOneSlice(const ControllerConfig& config, const MetadataImage& image, const std::vector<NodeId>& brokers);
 
-// The same for taking one broker out of its ISRs and ELRs.
+// Like FitsOneSlice, for removing one broker from its ISRs and ELRs.
 bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image, NodeId broker);
 
 class PartitionSweeper {
@@ -53,7 +53,7 @@ class PartitionSweeper {
   // call again.
   bool Drop(const MetadataImage& image, NodeId broker);
 
-  // Adds the records of the next slice. The draft must be settled.
+  // Adds the records of the next slice. Requires draft.is_settled().
   void Decide(Draft& draft) const;
   // Advances past the finished work. Call after each change of the image; it scans at most one slice.
   void Advance(const MetadataImage& image);
@@ -62,7 +62,7 @@ class PartitionSweeper {
   [[nodiscard]] bool IsLeaving(NodeId broker) const;
 
  private:
-  // In the order of their urgency.
+  // The kinds of sweeps, the most urgent first.
   enum class Kind : uint8_t {
     kLeads,       // partitions that the broker leads get another leader
     kLeaderless,  // leaderless partitions of any broker get a leader

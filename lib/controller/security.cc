@@ -140,7 +140,8 @@ absl::Status CheckQuotaValue(const ClientQuotaEntity& entity, const std::string&
   return absl::OkStatus();
 }
 
-// `entities` counts the entities with quotas. A removal in the same request doesn't lower it, to be on the safe side.
+// `entities` counts the entities with quotas. Removals in the same request don't lower it, so the limit errs on the
+// safe side.
 absl::Status ChangeQuotas(const ClientQuotaChange& change, size_t entities_max, size_t& entities, Draft& draft) {
   if (absl::Status bad = CheckQuotaEntity(change.entity); !bad.ok()) return bad;
   const ClientQuotaValues* const present = draft.image().state().quotas().table()->Find(change.entity);

@@ -1,8 +1,8 @@
 // File: controller/suspicions.h
 //
 // Keeps the brokers' reports about each other, and remembers which brokers recently failed as leaders. Like the
-// sessions, this state isn't logged: witnesses repeat their reports to a new controller. A broker's entry is dropped
-// when it registers again.
+// sessions, this state isn't logged: the reporting brokers, called witnesses, repeat their reports to a new controller.
+// A broker's entry is dropped when it registers again.
 //
 // Not thread-safe; owned by the controller.
 #ifndef QUORATE_CONTROLLER_SUSPICIONS_H_
@@ -19,7 +19,7 @@ namespace quorate::controller {
 
 class Suspicions {
  public:
-  // `balance_interval` is that of preferred-leader elections.
+  // `balance_interval` is the interval between automatic preferred-leader elections.
   explicit Suspicions(absl::Duration balance_interval) : balance_interval_(balance_interval) {}
 
   void Clear() { brokers_.clear(); }
@@ -36,8 +36,8 @@ class Suspicions {
   [[nodiscard]] bool MayScan(const BrokerInfo& broker, Instant now) const;
   void DelayScan(const BrokerInfo& broker, Instant until) { Of(broker).next_scan = until; }
 
-  // The broker lost a leadership through a fault. Balancing avoids it for two intervals, twice as long after each
-  // relapse.
+  // Call it when the broker has lost a leadership through a fault. Balancing then avoids it for two intervals, and
+  // twice as long after each further fault.
   void Penalize(const BrokerInfo& broker, Instant now);
   [[nodiscard]] bool IsPenalized(const BrokerInfo& broker, Instant now) const;
 
