@@ -38,12 +38,12 @@ struct BrokerRegistrationResponse {
 struct BrokerHeartbeatRequest {
   NodeId broker = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;
-  Offset current_metadata_offset = kNoOffset;  // of the last record that the broker has applied
+  Offset current_metadata_offset = kNoOffset;  // the last record that the broker has applied
   bool want_fence = false;
   bool want_shut_down = false;
 };
 struct BrokerHeartbeatResponse {
-  bool is_caught_up = false;  // has applied its own registration
+  bool is_caught_up = false;  // the broker has applied its own registration
   bool is_fenced = true;
   bool should_shut_down = false;
   friend bool operator==(const BrokerHeartbeatResponse&, const BrokerHeartbeatResponse&) = default;
@@ -71,7 +71,7 @@ struct AlterPartitionResponse {
     absl::Status status;
     PartitionInfo info;  // the current state; set only with an OK status
   };
-  Epoch controller_epoch;             // lets the caller tell a stale controller from its own staleness (F-B05)
+  Epoch controller_epoch;             // tells whether the controller or the caller is stale (F-B05)
   std::vector<Partition> partitions;  // one for each requested partition, in request order
 };
 

@@ -175,7 +175,8 @@ std::optional<Record> ProducerIdsSection::Cursor::Next(const ImageState& image) 
   return ProducerIdsRecord{kNoNode, kNoBrokerEpoch, next};
 }
 
-// Empty sections add nothing, so that an image without them has the digest that the first release gives it.
+// An empty section adds nothing to the digest, so that an image without producer ids has the same digest as in the
+// first release.
 MetadataDigest ProducerIdsSection::digest() const {
   if (next_ == 0) return {};
   return EntryHash(EntryKind::kProducerIds).Add(static_cast<uint64_t>(next_)).Finish();

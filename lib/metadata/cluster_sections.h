@@ -76,7 +76,7 @@ class BrokersSection {
     void Describe(const ImageState& after, MetadataDelta* delta) const;
   };
 
-  // By id.
+  // Returns the brokers in the order of their ids.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);

@@ -37,7 +37,8 @@ class ConfigsSection {
     void Describe(const ImageState& after, MetadataDelta* delta) const;
   };
 
-  // Topics by id, then the defaults for all brokers, then brokers by id; each by key.
+  // Returns the topics' configs by id, then the defaults for all brokers, then the brokers' configs by id. Each
+  // resource's configs are ordered by key.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);
@@ -45,9 +46,9 @@ class ConfigsSection {
    private:
     void NextResource(const ImageState& image);
 
-    TopicId topic_;                   // the last one returned; initially below all ids
-    NodeId broker_{-2};               // the same
-    std::vector<ConfigRecord> rest_;  // that resource's remaining records, in reverse order
+    TopicId topic_;                   // the last topic returned; initially below all ids
+    NodeId broker_{-2};               // the last broker returned; initially below all ids
+    std::vector<ConfigRecord> rest_;  // the current resource's remaining records, in reverse order
   };
 
   absl::Status Apply(const ConfigRecord& record, const ImageState& image, Changes* changes);

@@ -1,8 +1,9 @@
 // File: metadata/partition_codec.h
 //
-// Encodes and decodes the two records that dominate a large log, without a protobuf object in between, which costs ten
-// times as much. The bytes are those that protobuf would write (docs/internals/formats/records.md). Input that these
-// functions decline goes to the general path in record_codec.cc, which reports any error.
+// Encodes and decodes PartitionRecord and PartitionChangeRecord, which dominate a large log. It skips the protobuf
+// object, which would cost ten times as much. The bytes are those that protobuf would write
+// (docs/internals/formats/records.md). Input that these functions decline goes to the general path in record_codec.cc,
+// which reports any error.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_METADATA_PARTITION_CODEC_H_
@@ -16,10 +17,10 @@
 
 namespace quorate::metadata {
 
-// Includes the frame version. Empty if the record is neither of the two, or has too many replicas.
+// The result includes the frame version. It is empty for other record types, and if the record has too many replicas.
 std::string EncodePartitionRecord(const Record& record);
 
-// nullopt if the record is neither of the two, or isn't in exactly the form that the encoder writes.
+// Returns nullopt for other record types, and for bytes that differ from what the encoder would write.
 std::optional<Record> DecodePartitionRecord(absl::string_view bytes);
 
 }  // namespace quorate::metadata

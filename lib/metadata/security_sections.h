@@ -46,8 +46,8 @@ class AclTable : public RefCounted {
   [[nodiscard]] bool Contains(const AclBinding& binding) const;
 
   bool ForEach(Visitor visit) const;
-  // The bindings whose pattern covers this resource: its literal name, the wildcard, and its prefixes. With a
-  // `principal`, only those for exactly that one, at O(log n) for each pattern however many principals it has.
+  // Visits the bindings whose pattern covers this resource: its literal name, the wildcard, and its prefixes. With a
+  // `principal`, visits only that principal's bindings, at O(log n) per pattern however many principals there are.
   bool ForEachCovering(AclResourceType type, absl::string_view name, Visitor visit,
                        std::optional<absl::string_view> principal = std::nullopt) const;
   // A filter that names a resource visits only that resource's bindings; others scan all bindings of their types.
@@ -92,7 +92,7 @@ class AclsSection {
     std::optional<Record> Next(const ImageState& image);
 
    private:
-    const AclBinding* last_ = nullptr;  // in the image
+    const AclBinding* last_ = nullptr;  // the last binding returned; points into the image
   };
 
   absl::Status Apply(const AclRecord& record, const ImageState& image, Changes* changes);
@@ -114,7 +114,7 @@ class QuotaTable : public RefCounted {
   [[nodiscard]] size_t size() const { return quotas_.size(); }  // entities
   // Null for an entity without quotas. It lives as long as the table.
   [[nodiscard]] const ClientQuotaValues* Find(const ClientQuotaEntity& entity) const;
-  // By entity, until `visit` returns false.
+  // Visits the quotas in entity order, until `visit` returns false.
   void ForEach(absl::FunctionRef<bool(const ClientQuota&)> visit) const;
 
  private:
@@ -137,7 +137,7 @@ class QuotasSection {
     std::optional<Record> Next(const ImageState& image);
 
    private:
-    ClientQuotaEntity entity_;  // of the last record; initially below all
+    ClientQuotaEntity entity_;  // the last record's entity; initially below all entities
     std::string key_;
   };
 
@@ -160,7 +160,7 @@ class ScramTable : public RefCounted {
   [[nodiscard]] size_t size() const { return users_.size(); }  // a user counts once for each mechanism
   // Null when absent. It lives as long as the table.
   [[nodiscard]] const ScramCredential* Find(absl::string_view name, ScramMechanism mechanism) const;
-  // By name and mechanism, until `visit` returns false.
+  // Visits the credentials in the order of name and mechanism, until `visit` returns false.
   void ForEach(absl::FunctionRef<bool(const ScramUser&)> visit) const;
 
  private:
@@ -183,7 +183,7 @@ class ScramSection {
     std::optional<Record> Next(const ImageState& image);
 
    private:
-    std::pair<std::string, ScramMechanism> last_;  // initially below all
+    std::pair<std::string, ScramMechanism> last_;  // the last key returned; initially below all keys
   };
 
   absl::Status Apply(const ScramCredentialRecord& record, const ImageState& image, Changes* changes);

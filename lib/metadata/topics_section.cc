@@ -65,7 +65,7 @@ absl::Status TopicsSection::Apply(const TopicRecord& record, const ImageState&, 
   return status;
 }
 
-// A topic that was also created since the base is listed only as transient.
+// A topic that is both created and deleted within one delta is listed only as transient.
 absl::Status TopicsSection::Apply(const RemoveTopicRecord& record, const ImageState&, Changes* changes) {
   std::optional<Slot> slot = FindTopicSlot(record.id);
   last_topic_ = TopicId();

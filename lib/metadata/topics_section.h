@@ -34,15 +34,15 @@ class TopicsSection final : public TopicsState {
     void Describe(const ImageState& after, MetadataDelta* delta);  // moves its lists out
   };
 
-  // By name, each topic followed by its partitions. Between two records it holds only a position.
+  // Returns the topics in name order, each followed by its partitions. Between two records it holds only a position.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);
-    // The same, into a reused record. False: the next record isn't a partition's.
+    // Like Next, but fills a reused record. Returns false if the next record isn't a partition's.
     bool NextPartition(const ImageState& image, PartitionRecord& record);
 
    private:
-    std::optional<Slot> topic_;  // the last one returned
+    std::optional<Slot> topic_;  // the last topic returned
     int32_t partition_ = 0;      // its next partition
   };
 

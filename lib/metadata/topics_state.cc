@@ -204,7 +204,7 @@ absl::Status TopicsState::ChangePartition(const PartitionId& id, const Partition
   return absl::OkStatus();
 }
 
-// Most changes concern one or two of the replicas.
+// Updates the holdings only of replicas whose role changes, which usually is just one or two.
 void TopicsState::ReplacePartition(Slot slot, const PartitionState& now) {
   PartitionState& place = partitions.Mutable(slot);
   const PartitionState old = std::exchange(place, now);

@@ -8,9 +8,9 @@
 // topics are used again, lowest first. Slots never leave this node: two nodes with equal contents may number them
 // differently, and nothing that is decided, listed or digested depends on them.
 //
-// One index per broker, "replicates", serves three queries. A broker's ISR memberships and leaderships are subsets of
-// its replicas, and each PartitionState reveals them in nanoseconds, so three indexes would triple the memory for a
-// speed-up that fencing doesn't notice. Their counts are kept, because a heartbeat needs them every few seconds.
+// One index per broker, `replicates`, serves queries for its replicas, ISR memberships and leaderships. The last two
+// are subsets of its replicas, and checking a PartitionState takes nanoseconds. Separate indexes would triple the
+// memory without noticeably speeding up fencing. Only their counts are stored, because every heartbeat needs them.
 //
 // Thread contract: a value; const methods from any thread.
 #ifndef QUORATE_METADATA_TOPICS_STATE_H_
@@ -34,7 +34,8 @@
 
 namespace quorate::metadata {
 
-// Partitions [first, …) of a topic, up to the next extent's first, lie in slots [slot, …).
+// A run of a topic's partitions in consecutive slots. It begins with partition `first` in `slot`, and ends where the
+// next extent begins.
 struct Extent {
   int32_t first = 0;
   Slot slot = 0;
@@ -44,7 +45,7 @@ struct TopicState {
   TopicId id;
   SharedString name;
   int32_t partition_count = 0;
-  Slot home = 0;             // where partition 0 lies
+  Slot home = 0;             // the slot of partition 0
   std::vector<Extent> more;  // further extents; hardly ever any
   MetadataDigest digest;     // the sum of its partitions' hashes, subtracted at once on deletion
 
@@ -103,7 +104,7 @@ struct TopicsState {
   // derived data: counts, leaderless, digest. A change of leader or ISR, the common case, touches only the latter.
   void Join(Slot slot, const PartitionState& partition);
   void Leave(Slot slot, const PartitionState& partition);
-  void RemovePartitions(Slot first, Slot end);  // of one topic, side by side
+  void RemovePartitions(Slot first, Slot end);  // the slots must belong to one topic
   void Count(Slot slot, const PartitionState& partition);
   void Discount(Slot slot, const PartitionState& partition);
   // Replaces the hash of one of the topic's partitions.
