@@ -31,24 +31,24 @@ namespace quorate::kafka {
 
 // ---- Ruling ---------------------------------------------------------------------------------------------------------
 //
-// The steps from which the rules below are made. They chain, and do nothing once the request is refused:
+// A Ruling offers the steps that make up the rules below. The steps chain, and do nothing once the request is refused:
 //
 //   ruling.Need(kRead, Resource::Group(request.group_id)).EachTopic(kRead, &Request::topics, &Response::topics);
 //
 // One thread.
 
-// The part that doesn't depend on the API.
+// The part of a Ruling that doesn't depend on the API.
 class AnyRuling {
  public:
   AnyRuling(const GuardParts& guard_parts, const security::Access& client, const std::shared_ptr<Exchange>& exchange)
       : parts(guard_parts), access(client), call(exchange->call), exchange_(exchange) {}
 
-  // kNone, or the error of the resource's type. A refusal is logged.
+  // Returns kNone, or the authorization error for the resource's type. A refusal is logged.
   [[nodiscard]] wire::ErrorCode Judge(AclOperation operation, security::Resource resource) const {
     return wire::ErrorCode{KafkaErrorOf(access.Check(operation, resource))};
   }
-  // The same for an item that names a topic. An unknown id is refused here, because the handler's newer image may know
-  // it.
+  // Like Judge, for an item that names a topic. An unknown topic id is refused here, because the handler may find it in
+  // a newer image and serve it unchecked.
   template <typename Topic>
   [[nodiscard]] wire::ErrorCode JudgeTopic(AclOperation operation, const Topic& topic) {
     if constexpr (requires { topic.topic_id; }) {
@@ -111,7 +111,7 @@ class Ruling : public AnyRuling {
     return *this;
   }
 
-  // Takes the items to which `judge` gives an error out of the request, and appends their results to the response.
+  // Removes each item that `judge` refuses from the request, and appends that item's error to the response.
   template <typename Item, typename Result, typename ItemJudge>
   Ruling& Each(std::vector<Item> Request::*items, std::vector<Result> Response::*results, ItemJudge judge) {
     if (has_responded_) return *this;
@@ -137,14 +137,15 @@ class Ruling : public AnyRuling {
                     std::vector<Result> Response::*results) {
     return Each(topics, results, [this, operation](const Item& topic) { return this->JudgeTopic(operation, topic); });
   }
-  // For a list of the names of groups or transactional ids.
+  // Like Each, for a list of group ids or transactional ids.
   template <typename Result>
   Ruling& EachName(AclOperation operation, AclResourceType type, std::vector<std::string> Request::*names,
                    std::vector<Result> Response::*results) {
     return Each(names, results, [&](const std::string& name) { return Judge(operation, {type, name}); });
   }
 
-  // `change` gets the handler's response, on any thread, after the earlier amendments. It outlives the ruling.
+  // Registers `change` to edit the handler's response. It runs on any thread, after the earlier amendments, so it must
+  // not refer to this Ruling.
   template <typename Change>
   Ruling& Amend(Change change) {
     if (has_responded_) return *this;
@@ -249,7 +250,7 @@ void OffsetForLeaderEpoch(QUORATE_RULING(OffsetForLeaderEpoch) & r) {
 
 // ---- Topics and configurations -------------------------------------------------------------------------------
 
-// The requested topics that would be auto-created, if the client were allowed to.
+// Returns the missing topics that the request would auto-create, but that the client may not create.
 absl::flat_hash_set<std::string> Uncreatable(QUORATE_RULING(Metadata) & r) {
   absl::flat_hash_set<std::string> names;
   if (!r.parts.auto_create_topics || !r.request.allow_auto_topic_creation || r.HasOnCluster(kCreate)) return names;
@@ -286,7 +287,8 @@ void DescribeCluster(QUORATE_RULING(DescribeCluster) & r) {
   r.Amend([access = r.access](auto& response) { NarrowForCluster(access, &response.cluster_authorized_operations); });
 }
 
-// The rule in requests/access_rules.cc authorizes the creation. This one guards the configuration in the response.
+// requests/access_rules.cc authorizes the creation. This rule hides the new topic's configs from a client without
+// DESCRIBE_CONFIGS.
 void CreateTopics(QUORATE_RULING(CreateTopics) & r) {
   r.Amend([access = r.access](wire::CreateTopicsResponse& response) {
     for (wire::CreateTopicsResponse::CreatableTopicResult& topic : response.topics) {
@@ -309,7 +311,8 @@ void DescribeConfigs(QUORATE_RULING(DescribeConfigs) & r) {
          [&](const auto& item) { return r.Judge(kDescribeConfigs, ResourceOfConfig(item)); });
 }
 
-// requests/access_rules.cc authorizes topics and brokers. This rule covers the other types, which never get there.
+// requests/access_rules.cc authorizes topics and brokers. The other resource types never reach it, so they are checked
+// here.
 template <typename Request, typename Response>
 void AlterConfigs(Ruling<Request, Response>& r) {
   r.Each(&Request::resources, &Response::responses, [&](const auto& item) {
@@ -342,7 +345,8 @@ void ConsumerGroupHeartbeat(QUORATE_RULING(ConsumerGroupHeartbeat) & r) {
   r.call.context.topic_filter = r.access.Quiet().FilterFor(kDescribe);
 }
 
-// Drops the hidden topics of a listing, and blanks those that the client named.
+// Hides the offsets of topics that the client may not describe. A listing of all topics omits them; a topic that the
+// client named gets an error.
 template <typename Topic>
 void HideOffsets(const Access& access, const MetadataImage& image, bool is_listing, std::vector<Topic>* topics) {
   const auto judge = [&](const Topic& topic) {
@@ -373,7 +377,8 @@ void OffsetFetch(QUORATE_RULING(OffsetFetch) & r) {
     r.Each(&wire::OffsetFetchRequest::groups, &wire::OffsetFetchResponse::groups,
            [&](const auto& group) { return r.Judge(kDescribe, Resource::Group(group.group_id)); });
   }
-  std::vector<bool> listings;  // in the order of the response's groups; the refused ones follow, and have no topics
+  // Whether each group asks for all topics, in response order. Refused groups come last and have no topics.
+  std::vector<bool> listings;
   for (const auto& group : r.request.groups) listings.push_back(!group.topics.has_value());
   r.Amend([access = r.access, image = r.parts.image, listings,
            is_listing = !r.request.topics.has_value()](wire::OffsetFetchResponse& response) {
@@ -438,7 +443,7 @@ void InitProducerId(QUORATE_RULING(InitProducerId) & r) {
   }
 }
 
-// Partitions are added all or none.
+// The request is all or nothing: if one topic is refused, no partition is added.
 void AddPartitionsToTxn(QUORATE_RULING(AddPartitionsToTxn) & r) {
   if (r.call.version() >= transactions::kAddVersionOfBrokers) {
     r.Need(kClusterAction);
@@ -498,8 +503,8 @@ constexpr Rule MakeRule(Steps /*steps*/) {
 
 bool Pass(const GuardParts&, const Access&, const std::shared_ptr<Exchange>&, void*) { return true; }
 
-// In the steps, `r` is the ruling, and Q and A are the types of request and response. Need without a resource means
-// the cluster.
+// Builds a table entry. Within its steps, `r` is the Ruling, Q the request type and A the response type. Need without a
+// resource checks the cluster.
 #define QUORATE_RULE(Api, ...)                                \
   MakeRule<QUORATE_RULING(Api)>([](QUORATE_RULING(Api) & r) { \
     using Q [[maybe_unused]] = wire::Api##Request;            \
@@ -511,7 +516,7 @@ bool Pass(const GuardParts&, const Access&, const std::shared_ptr<Exchange>&, vo
 
 // The API needs no right.
 constexpr Rule Open(wire::ApiKey key) { return {key, &Pass}; }
-// The handler only passes the request to its row, whose rule is in requests/access_rules.cc.
+// The API is authorized later, by requests/access_rules.cc; its handler only passes the request on.
 constexpr Rule ByRow(wire::ApiKey key) { return {key, &Pass}; }
 
 // clang-format off

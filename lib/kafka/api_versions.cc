@@ -13,7 +13,7 @@
 namespace quorate::kafka {
 namespace {
 
-// Letters and digits, with `-` and `.` between them.
+// Whether `text` has only letters, digits, `-` and `.`, and begins and ends with a letter or digit.
 bool IsSoftwareText(absl::string_view text) {
   const auto inside = [](char c) { return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '.'; };
   return !text.empty() && std::all_of(text.begin(), text.end(), inside) &&
@@ -27,7 +27,8 @@ wire::ErrorCode Objection(const NodeFacts& facts, int16_t version, const wire::A
       !(IsSoftwareText(request.client_software_name) && IsSoftwareText(request.client_software_version)))
     return wire::kInvalidRequest;
   if (request.node_id != -1 && !request.cluster_id.has_value()) return wire::kInvalidRequest;
-  // A client with a stale address learns that before it does harm (KIP-1242).
+  // Check the cluster and node that the client expects, so that a client with a stale address bootstraps again
+  // (KIP-1242).
   if (request.cluster_id.has_value()) {
     const absl::StatusOr<ClusterId> requested = ParseClusterId(*request.cluster_id);  // any text may be an id
     if (!requested.ok() || *requested != facts.cluster_id) return wire::kRebootstrapRequired;
@@ -42,7 +43,7 @@ wire::ApiVersionsResponse::ApiVersion RangeOf(const wire::Api& api, int16_t newe
 
 void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsResponse* response) {
   for (const FeatureRange& feature : facts.supported_features) {
-    // Older Java clients fail on a minimum of 0; version 4 exists for that (K-B8).
+    // Older Java clients fail on a minimum of 0, so only version 4 and later list such a feature (K-B8).
     if (feature.min == 0 && version < 4) continue;
     response->supported_features.push_back({feature.name, feature.min, feature.max});
   }
@@ -72,7 +73,7 @@ wire::ApiVersionsResponse DescribeApis(const ApiTable& table, Listeners listener
   const wire::Api& self = wire::ApiOf(wire::ApiKey::kApiVersions);
   response.api_keys.push_back(RangeOf(self, self.max_version));
   for (const auto& [key, row] : table.rows()) {
-    // Other vendors use these keys for APIs of their own.
+    // List quorate's own APIs only for its own client, because other vendors use the same keys for other APIs.
     if (wire::IsQuorateApi(static_cast<int16_t>(key)) && request.client_software_name != wire::kQuorateSoftwareName) {
       continue;
     }

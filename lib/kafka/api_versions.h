@@ -22,14 +22,15 @@ struct NodeFacts {
   ClusterId cluster_id;
   NodeId node_id = kNoNode;
   std::vector<FeatureRange> supported_features;
-  // Returns the newest metadata, for the finalized features. Thread-safe; null: none are reported.
+  // Returns the newest metadata, for the finalized features. It must be thread-safe. If null, no finalized features are
+  // reported.
   std::function<MetadataImagePtr()> image;
 };
 
 wire::ApiVersionsResponse DescribeApis(const ApiTable& table, Listeners listener, const NodeFacts& facts,
                                        int16_t version, const wire::ApiVersionsRequest& request);
 
-// For a version that this node doesn't know. It has to be sent as version 0 (K-B2).
+// The response to an ApiVersions version that this node doesn't know. The caller must encode it as version 0 (K-B2).
 wire::ApiVersionsResponse UnknownVersionOfApiVersions();
 
 }  // namespace quorate::kafka

@@ -12,7 +12,7 @@
 namespace quorate::kafka {
 namespace {
 
-// Limits on a connection's requests in flight, besides the first. Producers send five.
+// Limits on a connection's pipelined requests; the first request always begins. Producers keep five in flight.
 constexpr size_t kPipelinedRequestsMax = 32;
 constexpr size_t kPipelinedBytesMax = 32u << 20;
 
@@ -39,8 +39,8 @@ class Connection::Request final : public Exchange {
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
-  const ApiTable::Row* row = nullptr;  // null: ApiVersions, or a bare SASL token
-  ApiMetrics* metrics = nullptr;       // null: its header is malformed
+  const ApiTable::Row* row = nullptr;  // null for ApiVersions and for a raw SASL token
+  ApiMetrics* metrics = nullptr;       // null if the request's header is malformed
   Instant arrived;
 
   // The outcome. Only the connection uses it, under its lock.
@@ -129,7 +129,7 @@ void Connection::OnClosed(absl::Status why) {
     thread_->Cancel(mute_timer_);
   }
   thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
-  // Invalid lengths, frames and logins that never complete, and frames that exceed the memory budget.
+  // These errors mean an invalid length, a frame or login that never completed, or a frame over the memory budget.
   if (absl::IsInvalidArgument(why) || absl::IsAborted(why) || absl::IsResourceExhausted(why)) {
     ++state_->refused_requests;
     Log(nullptr, why.message());
@@ -298,7 +298,7 @@ void Connection::CompleteLoginStep(const std::shared_ptr<Request>& request, Logi
   {
     const MutexLock lock(mutex_);
     stream = stream_;
-    // No further request may begin, so that a connection gets a single guess.
+    // After a failed login no further request may begin, so that a connection gets only one guess at the password.
     if (step.result != Login::Result::kSucceeded) finishing_ = true;
   }
   if (step.result == Login::Result::kSucceeded) {

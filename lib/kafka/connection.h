@@ -51,7 +51,7 @@ class RequestMetrics {
     return &by_api_[static_cast<size_t>(&api - wire::Apis().data())];
   }
 
-  // An API appears once it has been used.
+  // Reports only the APIs that have received a request.
   void Collect(MetricsBuilder* out) const {
     for (size_t i = 0; i < by_api_.size(); ++i) {
       const ApiMetrics& api = by_api_[i];
@@ -98,7 +98,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   };
   Connection(std::shared_ptr<ServerState> state, Where where, net::IoThread* thread);
 
-  // Both run at most once, on the I/O thread.
+  // Each callback runs at most once, on the I/O thread.
   struct Events {
     // The first request has arrived or, with SASL, the login has succeeded. False: the connection is over a limit, and
     // is closed without a response.
@@ -110,12 +110,12 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   // Accepts no more requests, and closes once those in flight have their responses.
   void Finish();
   void CloseNow();
-  // Begins no request for this long. Responses still leave.
+  // Throttles the client: no request begins for `time`, but responses are still sent.
   void Mute(absl::Duration time);
 
  private:
   class Request;
-  enum class End : uint8_t { kNone, kResponse, kNothing, kClose };  // kClose may have a last response
+  enum class End : uint8_t { kNone, kResponse, kNothing, kClose };  // kClose may send a last response first
 
   bool OnFrame(net::Frame frame, net::BudgetShare share) override;
   void OnClosed(absl::Status why) override;
@@ -126,13 +126,13 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   void RunHeld();
   void HandleApiVersions(const std::shared_ptr<Request>& request);
   void CompleteLoginStep(const std::shared_ptr<Request>& request, Login::Step step);
-  // False: the connection is closing.
+  // Calls on_identified. Returns false if the connection is closing.
   bool Identify(const CallContext& context);
   void OnLoginTimeout();
 
   [[nodiscard]] bool MayBeginLocked(const Request& request) const QUORATE_REQUIRES(mutex_);
   void BeginLocked(const std::shared_ptr<Request>& request) QUORATE_REQUIRES(mutex_);
-  // Stores the outcome of a request. False: it has one already.
+  // Stores the outcome of a request. Returns false if the request has already completed.
   bool Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason);
   // Called when a request completes. Sends the responses that are now due.
   void OnEnded();
@@ -145,13 +145,15 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   Events events_;
   const std::unique_ptr<Login> login_;  // null: the listener has no SASL
   Executor::TimerId login_timer_ = Executor::kNoTimer;
-  std::string login_client_id_;  // of the handshake, since bare tokens have none
+  // The handshake's client id; raw SASL tokens carry no header.
+  std::string login_client_id_;
 
   Mutex mutex_;
   std::shared_ptr<net::FrameStream> stream_ QUORATE_GUARDED_BY(mutex_);
   std::deque<std::shared_ptr<Request>> in_flight_ QUORATE_GUARDED_BY(mutex_);  // in arrival order
   size_t in_flight_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
-  std::shared_ptr<Request> held_ QUORATE_GUARDED_BY(mutex_);  // may not begin yet; reading pauses until it does
+  // A request that may not begin yet. Reading pauses until it does.
+  std::shared_ptr<Request> held_ QUORATE_GUARDED_BY(mutex_);
   bool may_be_node_ QUORATE_GUARDED_BY(mutex_) = false;
   Executor::TimerId mute_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;  // set while it is muted
   Instant muted_until_ QUORATE_GUARDED_BY(mutex_);

@@ -1,8 +1,8 @@
 // File: kafka/fill_error.h
 //
-// Each FillError makes an empty response refuse its whole request. The error code goes where a broker would put it,
-// because clients look nowhere else: for Produce, for example, in each partition. groups::Refuse does the same for
-// groups.
+// FillError turns an empty response into a refusal of the whole request. It puts the error code where Kafka does,
+// because clients look nowhere else: for Produce, for example, in each partition. groups::Refuse does the same for the
+// group APIs.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_KAFKA_FILL_ERROR_H_
@@ -84,7 +84,7 @@ inline void FillError(const wire::FindCoordinatorRequest& request, wire::ErrorCo
     response->coordinators.push_back({key, -1, "", -1, error, {}});
 }
 
-// Only brokers send the later versions.
+// Fills no per-transaction results, because only brokers send the versions that have them (4 and later).
 inline void FillError(const wire::AddPartitionsToTxnRequest& request, wire::ErrorCode error,
                       wire::AddPartitionsToTxnResponse* response) {
   response->error_code = error;

@@ -34,7 +34,7 @@ namespace quorate::kafka {
 struct Call;
 class Exchange;
 
-// Pointers outlive the table.
+// `clock` and `replicas` must outlive the ApiTable.
 struct GuardParts {
   std::shared_ptr<security::Authorizer> authorizer = {};  // null: everything is allowed
   std::shared_ptr<security::Quotas> quotas = {};          // null: no client is throttled
@@ -49,10 +49,10 @@ struct GuardParts {
 // already responded.
 using AccessRule = bool (*)(const GuardParts& parts, const security::Access& access,
                             const std::shared_ptr<Exchange>& exchange, void* request);
-// Null if access_rules.cc has none.
+// Returns null if access_rules.cc has no rule for the API.
 AccessRule FindAccessRule(wire::ApiKey key);
 
-// Whether the request names a follower, in either field.
+// Whether the request carries a follower's replica id, in ReplicaId or in ReplicaState.
 bool IsFromFollower(const wire::FetchRequest& request);
 
 class Guard {
@@ -61,7 +61,8 @@ class Guard {
 
   [[nodiscard]] bool has_authorizer() const { return parts_.authorizer != nullptr; }
 
-  // `request` has the type of the call's API. False: the exchange is complete, and no handler may run.
+  // `request` points to the request struct of the call's API. Returns false if the guard has completed the exchange;
+  // the handler must not run then.
   bool Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, void* request) const;
 
   // Counts the time until its destruction against the client's request_percentage.
@@ -81,7 +82,7 @@ class Guard {
  private:
   void ApplyQuotas(Exchange* exchange, void* request) const;
   void LimitFetch(Exchange* exchange, wire::FetchRequest* request) const;
-  // `claims`: the request itself says that it comes from a broker.
+  // Whether the caller is exempt from quotas. `claims` is true if the request itself says that it comes from a broker.
   [[nodiscard]] bool IsExempt(const Call& call, bool claims) const;
 
   const GuardParts parts_;

@@ -51,15 +51,16 @@ enum Listeners : uint8_t { kBrokerListeners = 1, kControllerListeners = 2, kAllL
 // The context of a request. It lives until the handler has returned and the reply is destroyed.
 struct Call {
   CallContext context;
-  wire::RequestHeader header;         // its client id has moved to `context`
+  wire::RequestHeader header;         // the client id has moved to `context`
   std::shared_ptr<const void> frame;  // the memory that the request's records point into
   absl::string_view body;
-  Listeners listener = kBrokerListeners;  // the kind of port that it came through
+  Listeners listener = kBrokerListeners;  // the kind of port that received the request
 
   [[nodiscard]] int16_t version() const { return header.api_version; }
 };
 
-// One request and the path for its response. Exactly one of the three functions is called, once, on any thread.
+// One request and the path for its response. Exactly one of Respond, RespondWithNothing and Close is called, once, on
+// any thread.
 class Exchange {
  public:
   virtual ~Exchange() = default;
@@ -79,7 +80,7 @@ class Exchange {
 
   Call call;  // doesn't change once the handler runs
   absl::Duration throttle = absl::ZeroDuration();
-  // The guard's changes to the handler's response, such as the items that it refused. Each takes a Response*.
+  // The guard's edits to the handler's response, such as adding the items that it refused. Each takes a Response*.
   std::vector<absl::AnyInvocable<void(void*)>> amendments;
 };
 
@@ -103,7 +104,8 @@ class Reply {
     Amend(exchange.get(), &response);
     exchange->Respond(wire::EncodeResponseFrame(exchange->call.header, response));
   }
-  // The same for a request that may have failed as a whole. quorate's admin client gets `outcome` itself, too.
+  // Like the overload above, for a request that may have failed as a whole. quorate's admin client also receives
+  // `outcome`, in the response header.
   void operator()(Response response, const absl::Status& outcome) && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
     if (KafkaErrorOf(outcome) == wire::kThrottlingQuotaExceeded) exchange->Throttle(DetailOf(outcome)->retry_after);
@@ -140,7 +142,7 @@ struct ServeOptions {
   // The next request of this API may begin before this one completes. The handler still sees a connection's requests in
   // order. Without this flag a connection has one request in flight at a time (K-B4).
   bool pipelined = false;
-  bool pipelined_for_brokers = false;  // the same, only for other brokers
+  bool pipelined_for_brokers = false;  // like `pipelined`, but only for requests from other brokers
 };
 
 // The client id that brokers use with each other, followed by the broker's id.
@@ -151,7 +153,7 @@ class ApiTable {
   struct Row {
     const wire::Api* api = nullptr;
     ServeOptions options;
-    // InvalidArgument when the body can't be decoded; the exchange is left alone then.
+    // Returns InvalidArgument, without completing the exchange, if the body can't be decoded.
     absl::AnyInvocable<absl::Status(const std::shared_ptr<Exchange>&) const> handle;
 
     [[nodiscard]] int16_t newest() const { return std::min(api->max_version, options.newest); }
@@ -179,15 +181,15 @@ class ApiTable {
     rows_.insert_or_assign(Request::kKey, std::move(row));
   }
 
-  // Null when a listener of that kind doesn't offer it.
+  // Returns null if a listener of that kind doesn't offer the API.
   [[nodiscard]] const Row* Find(wire::ApiKey key, Listeners listener) const {
     const auto row = rows_.find(key);
     return row == rows_.end() || (row->second.options.listeners & listener) == 0 ? nullptr : &row->second;
   }
   [[nodiscard]] bool has_authorizer() const { return guard_->has_authorizer(); }
-  // By ascending key.
+  // The rows are sorted by API key.
   [[nodiscard]] const std::map<wire::ApiKey, Row>& rows() const { return rows_; }
-  // For a caller that wraps the handlers.
+  // Lets a caller wrap the handlers.
   std::map<wire::ApiKey, Row>& mutable_rows() { return rows_; }
 
  private:

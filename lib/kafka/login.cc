@@ -10,7 +10,8 @@
 namespace quorate::kafka {
 namespace {
 
-// Clients repeat ApiVersions in an older version, or to learn the features.
+// Several requests may precede the login, because clients repeat ApiVersions in an older version, or to learn the
+// features.
 constexpr int kEarlyRequestsMax = 4;
 constexpr size_t kLoggedUserBytesMax = 64;
 
@@ -138,7 +139,7 @@ absl::Duration Login::SessionLifetime() const {
   const auto& lifetimes = accounts_->options().session_lifetimes;
   const auto found = lifetimes.find(mechanism_);
   const bool is_set = found != lifetimes.end() && found->second > absl::ZeroDuration();
-  // A longer time would overflow the clock.
+  // Treat a lifetime of 100 years or more as infinite, because it could overflow the clock.
   return is_set && found->second < absl::Hours(24 * 365 * 100) ? found->second : absl::InfiniteDuration();
 }
 

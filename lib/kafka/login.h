@@ -3,8 +3,8 @@
 // The SASL state of one connection (KIP-43, KIP-152, KIP-368). It sees every request first, and either lets it pass to
 // its handler or responds itself. Before the login only ApiVersions passes.
 //
-// After SaslHandshake version 0, tokens come as bare frames. After version 1 they come in SaslAuthenticate, and the
-// client may log in again later, as the same user.
+// After SaslHandshake version 0, tokens come as raw frames without a request header. After version 1 they come in
+// SaslAuthenticate, and the client may re-authenticate later, as the same user.
 //
 // One thread. No sockets, no clock.
 #ifndef QUORATE_KAFKA_LOGIN_H_
@@ -44,7 +44,7 @@ class Login {
   // The next frame has no request header, and goes to OnBareToken.
   [[nodiscard]] bool expects_bare_token() const { return exchange_ != nullptr && has_bare_tokens_; }
   Step OnBareToken(absl::string_view token, Instant now);
-  // Nullopt: the request goes to its handler.
+  // Returns nullopt if the request should go to its handler.
   std::optional<Step> OnRequest(const Call& call, Instant now);
 
   // Empty before the first login.
@@ -59,7 +59,7 @@ class Login {
   [[nodiscard]] absl::Duration SessionLifetime() const;
 
   const std::shared_ptr<const security::SaslAccounts> accounts_;
-  std::unique_ptr<security::SaslServer> exchange_;  // from a handshake to its last token
+  std::unique_ptr<security::SaslServer> exchange_;  // set from the handshake until the last token
   SaslMechanism mechanism_ = SaslMechanism::kPlain;
   bool has_bare_tokens_ = false;
   int early_requests_ = 0;
@@ -67,7 +67,8 @@ class Login {
   Instant expires_at_ = Instant::Infinite();
 };
 
-// Offers both APIs of SASL. Requests that no Login takes get ILLEGAL_SASL_STATE.
+// Offers SaslHandshake and SaslAuthenticate. A request that reaches these handlers, because no Login took it, gets
+// ILLEGAL_SASL_STATE.
 void ServeSasl(ApiTable* table);
 
 }  // namespace quorate::kafka

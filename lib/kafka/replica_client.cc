@@ -24,7 +24,8 @@ using client::ClientCall;
 using client::ClientConnection;
 using client::ClientConnectionOptions;
 
-// The first versions that name topics by id, and that carry the leader epoch.
+// The oldest versions that this client sends. Fetch must name topics by id, and ListOffsets must carry the leader
+// epoch.
 constexpr int16_t kFetchOldest = 13;
 constexpr int16_t kListOffsetsOldest = 4;
 constexpr int16_t kAddPartitionsOldest = 4;
@@ -33,9 +34,10 @@ constexpr int16_t kTransactionsOldest = 5;
 constexpr int16_t kProduceOldest = 9;
 constexpr int16_t kOffsetsOldest = 9;
 
-constexpr int16_t kMembershipOldest = 3;  // LeaveGroup lists its members
+constexpr int16_t kMembershipOldest = 3;  // the first version in which LeaveGroup lists its members
 
-// Per broker, this many reads may be parked, and as many members that wait for a rebalance.
+// The limit, per broker, on parked consumer fetches. The same limit applies separately to requests that wait for a
+// rebalance.
 constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {
@@ -130,17 +132,18 @@ class ClientImpl final : public ReplicaClient {
     kMarkers,
     kTransactions,
     kFirstRead
-  };  // and one for each further read
+  };  // lanes from kFirstRead on carry one parked request each
   using Key = std::pair<NodeId, Lane>;
 
-  // Null once it is stopped.
+  // Returns null after Stop.
   std::shared_ptr<ClientConnection> ConnectionTo(Key key);
   [[nodiscard]] std::optional<Endpoint> Locate(NodeId broker) const;
 
   template <typename Request, typename Response>
   void Send(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
             Done<Response> done);
-  // Sends on a connection of its own, one of the kParkedMax lanes from kFirstRead + `first` on.
+  // Sends a request that the broker may park, on a connection of its own. It takes a free lane among the kParkedMax
+  // that begin at kFirstRead + `first`.
   template <typename Request, typename Response>
   void SendParked(NodeId broker, int first, std::shared_ptr<const Request> request, int16_t oldest,
                   absl::Duration timeout, Done<Response> done);

@@ -30,8 +30,8 @@ struct ReplicaClientOptions {
   NodeId self = kNoNode;
   std::string listener;                     // inter.broker.listener.name
   std::function<MetadataImagePtr()> image;  // the newest metadata, for the brokers' endpoints
-  // The process of that broker is gone: its connection broke, and a second one was refused. Runs on an I/O thread and
-  // must not block; may call Watch. May be null.
+  // Called when a broker's process is gone: its connection broke, and a new one was refused. It runs on an I/O thread,
+  // must not block, and may call Watch. May be null.
   std::function<void(NodeId)> on_broker_gone;
   absl::Duration connect_timeout = absl::Seconds(2);
   ClientSecurity security = {};
@@ -40,8 +40,8 @@ struct ReplicaClientOptions {
 class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChannel {
  public:
   static std::unique_ptr<ReplicaClient> Make(net::IoThreads* threads, ReplicaClientOptions options);
-  // Keeps a connection to this broker open, starting after the delay, even without requests, to detect when it dies. A
-  // broker that is already known to be gone is reported again if it still is.
+  // Keeps a connection to this broker open, even without requests, to detect when it dies. The connection opens once
+  // `after` has passed. A broker that was reported as gone is reported again if it is still gone.
   virtual void Watch(NodeId broker, absl::Duration after) = 0;
   // Probes now whether the broker is gone, even if there was never a connection to it.
   virtual void Look(NodeId broker) = 0;

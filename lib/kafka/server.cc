@@ -32,7 +32,7 @@ class ConnectionQuota {
  public:
   ConnectionQuota(int total_max, int per_address_max) : total_max_(total_max), per_address_max_(per_address_max) {}
 
-  // False: a limit is reached, and nothing was counted.
+  // Returns false, and counts nothing, if a limit is reached.
   bool Acquire(const std::string& address) {
     const auto found = per_address_.find(address);
     if (total_ >= total_max_ || (found != per_address_.end() && found->second >= per_address_max_)) return false;
@@ -86,8 +86,8 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
 
  private:
   // The limit against which a connection counts. If the client limit is reached, a new connection is kUnidentified
-  // until its first request, or its login, shows whether it belongs to the cluster. kNone: it was refused, and is
-  // closing.
+  // until its first request, or its login, shows whether it belongs to the cluster. A kNone connection was refused and
+  // is closing.
   enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
   struct Entry {
     std::shared_ptr<Connection> connection;
@@ -122,7 +122,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
     std::string listener;
     Listeners kind;
   };
-  std::vector<Waiting> waiting_ QUORATE_GUARDED_BY(mutex_);  // for Open
+  std::vector<Waiting> waiting_ QUORATE_GUARDED_BY(mutex_);  // connections that wait for Open
   bool open_ QUORATE_GUARDED_BY(mutex_);
   uint64_t taken_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t refused_ QUORATE_GUARDED_BY(mutex_) = 0;
@@ -130,7 +130,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   CondVar closed_;  // signalled when a connection is removed
 };
 
-// One port. It may outlive the server, whose connections it then refuses.
+// Accepts the connections of one port. It may outlive the server, and then refuses them.
 class Port final : public net::ConnectionHandler {
  public:
   Port(std::weak_ptr<ServerImpl> server, std::string name, Listeners kind)
@@ -169,7 +169,7 @@ std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address
   const MutexLock lock(mutex_);
   if (!clients_.Acquire(address)) return std::nullopt;
   const auto& options = state_->options;
-  // Only a client that has logged in may idle.
+  // On a SASL listener the login timeout applies too, because only a client that has logged in may idle.
   return options.accounts.contains(listener) ? std::min(options.idle_max, options.login_timeout) : options.idle_max;
 }
 
@@ -242,7 +242,7 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
     entry.slot = Slot::kUnidentified;
     unidentified_.push_back(connection.get());
   }
-  // Close the oldest one, so that clients that never finish a request can't lock out a follower.
+  // Close the oldest unidentified connection, so that clients that never finish a request can't lock out a follower.
   if (static_cast<int>(unidentified_.size()) > descriptors_.unidentified_connections()) {
     Entry& oldest = connections_.at(unidentified_.front());
     ReleaseSlotLocked(&oldest);
@@ -260,13 +260,14 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
   options.budget = &state_->budget;
   options.stall_timeout = state_->options.stall_timeout;
   std::shared_ptr<net::FrameStream> stream = net::FrameStream::Make(thread, std::move(accepted), options);
-  // The server stays until all its connections are closed.
+  // The callbacks may capture `this`, because the server lives until all its connections are closed.
   Connection::Events events;
   events.on_identified = [this, raw = connection.get(), stream = stream.get(), kind](const std::string& client_id,
                                                                                      bool may_be_node) {
     const bool is_broker = may_be_node && IsBroker(client_id);
     const Slot slot = Identify(raw, is_broker || (may_be_node && kind == kControllerListeners));
-    // A follower is never evicted for the sake of consumers. Its fetch size bounds its connection's memory.
+    // Followers are exempt from the response budget, so that consumers can't get them evicted. The fetch size bounds a
+    // follower's memory.
     if (!is_broker || slot != Slot::kCluster) stream->SetResponseBudget(state_->options.response_budget);
     return slot != Slot::kNone;
   };

@@ -43,11 +43,11 @@ namespace quorate::kafka {
 struct ServerOptions {
   NodeFacts facts;
   size_t request_bytes_max = 100u << 20;         // socket.request.max.bytes
-  size_t queued_request_bytes_max = 256u << 20;  // queued.max.request.bytes: of all connections together
+  size_t queued_request_bytes_max = 256u << 20;  // queued.max.request.bytes, for all connections together
   absl::Duration idle_max = absl::Minutes(10);   // connections.max.idle.ms
   // In each such period, a partly received request must complete or grow by 64 KiB.
   absl::Duration frame_period = absl::Seconds(30);
-  // The clients' unsent responses count against it; null: they are unbounded.
+  // Bounds the memory of the clients' unsent responses. If null, that memory is unbounded.
   std::shared_ptr<ResponseBudget> response_budget;
   absl::Duration stall_timeout = absl::Seconds(2);  // as in FrameStreamOptions
   // max.connections; never more than half of the descriptors that this process may have. Other brokers, and connections
@@ -55,21 +55,23 @@ struct ServerOptions {
   int connections_max = std::numeric_limits<int>::max();
   // max.connections.per.ip; 0: half of connections_max, so that one address can't shut out all others.
   int connections_per_address_max = 0;
-  std::map<std::string, int> listener_connections_max = {};  // by the listener's name
+  std::map<std::string, int> listener_connections_max = {};  // limits by listener name
   // The deadline passed to handlers. A request with its own timeout uses that instead.
   absl::Duration call_timeout = absl::Seconds(60);
   // Broker ports refuse connections until Listen, and serve them from Open on. Otherwise a broker that has no metadata
   // yet would tell clients that their topics don't exist.
   bool waits_for_open = false;
-  // By listener; those without an entry have no SASL.
+  // The SASL accounts, by listener name. A listener without an entry has no SASL.
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
   absl::Duration login_timeout = absl::Seconds(10);
   absl::Duration failed_login_delay = absl::Milliseconds(100);
   size_t login_frame_bytes_max = 512u << 10;
-  // Whether a connection's listener and principal may belong to another node. Only then does a broker's client id, or a
-  // controller listener, allow pipelined fetches and exceeding the clients' limits. Null: always true.
+  // Whether a connection's listener and principal could be another node's; null means always. Only such a connection
+  // can earn pipelined fetches and the cluster's connection reserve, by a broker's client id or by using a controller
+  // listener.
   std::function<bool(const CallContext&)> may_be_node = {};
-  // Applies the limits on the rate of connections. Returns the delay of the first request; nullopt refuses.
+  // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
+  // connection.
   std::function<std::optional<absl::Duration>(const std::string& listener, const std::string& peer)> admit = {};
   Clock* clock = nullptr;             // null: SystemClock()
   std::shared_ptr<LogSink> log_sink;  // null: NullLogSink()
@@ -78,12 +80,12 @@ struct ServerOptions {
 class Server {
  public:
   static std::shared_ptr<Server> Make(net::IoThreads* threads, ApiTable table, ServerOptions options);
-  virtual ~Server() = default;  // after Stop
+  virtual ~Server() = default;  // call Stop first
 
   // Returns the handler for one port's connections. `name` is the listener's name in `listeners`.
   virtual std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) = 0;
 
-  // Both are idempotent. Listen fails if another process has taken a port since it was bound.
+  // Listen and Open are idempotent. Listen fails if another process has taken a port since it was bound.
   virtual absl::Status Listen() = 0;
   virtual void Open() = 0;
 
@@ -96,7 +98,7 @@ class Server {
     uint64_t refused_connections = 0;  // over a limit
     uint64_t requests = 0;
     uint64_t refused_requests = 0;  // unknown, malformed or too large; each closed its connection
-    int64_t live = 0;               // connections now
+    int64_t live = 0;               // connections that are open now
   };
   [[nodiscard]] virtual Counters counters() const = 0;
   virtual void CollectMetrics(MetricsBuilder* out) const = 0;

@@ -12,7 +12,7 @@
 namespace quorate::kafka {
 namespace {
 
-// MirrorMaker and consoles probe for an authorizer by this error.
+// MirrorMaker and admin consoles rely on this error to detect that the cluster has no authorizer.
 absl::Status SecurityDisabled() {
   return MakeKafkaError(wire::kSecurityDisabled, "No Authorizer is configured on the broker");
 }
@@ -22,7 +22,7 @@ void RespondWithAcls(const absl::StatusOr<requests::FreshImage>& fresh, const Ac
   wire::DescribeAclsResponse response;
   PutError(fresh.status(), &response);
   if (!fresh.ok()) return std::move(reply)(std::move(response), fresh.status());
-  // The bindings of one pattern are visited consecutively.
+  // ForEachAcl visits the bindings of one pattern consecutively, so only the last resource can match.
   fresh->image->ForEachAcl(filter, [&resources = response.resources](const AclBinding& acl) {
     const auto type = static_cast<int8_t>(acl.resource_type);
     const auto pattern = static_cast<int8_t>(acl.pattern_type);

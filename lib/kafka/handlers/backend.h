@@ -40,10 +40,10 @@ struct LogDir {
     std::string topic;
     int32_t index = -1;
     int64_t bytes = 0;
-    int64_t lag = 0;  // how far its end is behind the leader's; 0 if it leads, or doesn't know
+    int64_t lag = 0;  // offsets behind the leader's log end; 0 on the leader, or if unknown
   };
   std::string path;
-  absl::Status status = absl::OkStatus();  // why it is offline
+  absl::Status status = absl::OkStatus();  // not OK if the directory is offline
   int64_t total_bytes = -1;
   int64_t usable_bytes = -1;
   std::vector<Partition> partitions = {};
@@ -51,27 +51,27 @@ struct LogDir {
 
 // The part of a node's configuration that only the node itself can check or describe: its certificates.
 struct OwnConfigs {
-  // Stands in for Requests::Call. Null: requests go to the controller as they are.
+  // Handles config changes in place of Requests::Call. If null, they go to the controller unchanged.
   std::function<void(controller::AlterConfigsRequest, const CallContext&,
                      requests::Done<controller::AlterConfigsResponse>)>
       alter = nullptr;
   std::function<config::Values()> describe = nullptr;  // read-only configs; thread-safe and quick
 };
 
-// Pointers outlive the table.
+// The objects that these pointers refer to must outlive the ApiTable.
 struct Backend {
   ClusterId cluster_id;
   NodeId self = kNoNode;
   requests::Requests* requests = nullptr;
   Clock* clock = nullptr;
   broker::Replicas* replicas = nullptr;         // null: this node holds no records, and offers no API for them
-  broker::GroupCoordinators* groups = nullptr;  // the same for consumer groups
+  broker::GroupCoordinators* groups = nullptr;  // null: this node offers no consumer group API
   bool auto_create_topics = true;               // auto.create.topics.enable
   const config::Values* properties = nullptr;   // NodeOptions::properties; null: nothing is set
-  // Thread-safe and quick; null: DescribeLogDirs isn't offered.
+  // Must be thread-safe and quick. If null, DescribeLogDirs isn't offered.
   std::function<std::vector<LogDir>()> log_dirs = nullptr;
   size_t auto_create_topics_max = SIZE_MAX;                 // quorate.auto.create.topics.max
-  broker::TransactionCoordinators* transactions = nullptr;  // null: this node offers no API for them
+  broker::TransactionCoordinators* transactions = nullptr;  // null: this node offers no transaction API
   OwnConfigs own_configs = {};
 };
 
@@ -131,15 +131,15 @@ void ServeListGroups(const Backend& backend, ApiTable* table);
 // This needs Backend::transactions.
 void ServeTransactions(const Backend& backend, ApiTable* table);
 
-// Each registers one of the two lists above.
+// ServeRecords registers the APIs that need Backend::replicas, and ServeGroups those that need Backend::groups.
 void ServeRecords(const Backend& backend, ApiTable* table);
 void ServeGroups(const Backend& backend, ApiTable* table);
 
 // Registers all of the above.
 void ServeBrokerApis(const Backend& backend, ApiTable* table);
 
-// The cluster id as the operator typed it. A node that was formatted with a text id puts it among its properties, under
-// a name that no configuration key has.
+// This property holds the cluster id as the operator typed it. A node that was formatted with a free-text id sets it.
+// No configuration key has this name.
 
 inline constexpr char kClusterIdProperty[] = "cluster.id";
 
@@ -159,7 +159,7 @@ inline std::string ClusterText(const Backend& backend) {
 
 // `properties`: this broker's static configuration (offsets.topic.*).
 controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image);
-// The same for transaction.state.log.*.
+// Like GroupsTopic, with the settings transaction.state.log.*.
 controller::CreateTopicsRequest TransactionsTopic(const config::Values& properties, const MetadataImage& image);
 
 const config::Values& PropertiesOf(const Backend& backend);

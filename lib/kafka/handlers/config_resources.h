@@ -29,7 +29,7 @@ inline bool IsResourceType(int8_t type) {
          type == kClientMetricsResource || type == kGroupResource;
 }
 
-// For all but topics and brokers.
+// The error for every resource type except topics and brokers.
 inline absl::Status UnknownResourceType(int8_t type) {
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("Unknown resource type ", type));
 }

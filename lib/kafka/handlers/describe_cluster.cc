@@ -43,7 +43,7 @@ void AddBrokers(const MetadataImage& image, const ListenerView& view, absl::stri
   });
 }
 
-// The refusal of an endpoint type that this port doesn't describe.
+// Refuses a request for an endpoint type that this port doesn't describe.
 DescribeClusterResponse Refuse(int8_t requested, EndpointType ours) {
   DescribeClusterResponse response;
   if (requested != kBrokers && requested != kControllers) {

@@ -24,11 +24,12 @@ class Page {
  public:
   Page(const MetadataImage& image, const CallContext& context, const Request& request)
       : image_(image), context_(context), view_(image, context.listener), cursor_(request.cursor) {
-    // At least one, whatever the client requests; otherwise it would never reach the end (K-M10).
+    // A page holds at least one partition, whatever the client requests; otherwise paging would never end (K-M10).
     left_ = std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax);
   }
 
-  // False once the page is full. `listed`: the client named the topic, and gets an error if it doesn't exist.
+  // Returns false once the page is full. `listed` means that the client named the topic, and so gets an error if it
+  // doesn't exist.
   bool Add(absl::string_view name, bool listed) {
     if (!Allows(context_.topic_filter, name)) return !listed || Hide(name);
     if (left_ == 0) return Continue(name, 0);
@@ -70,7 +71,7 @@ class Page {
   void AddPartition(int32_t index, const PartitionInfo& info, Response::Topic* topic) const {
     ListenerView::Partition partition = view_.Show(info);
     Response::Partition& shown = topic->partitions.emplace_back();
-    // Without a leader there is no error here, unlike in Metadata: the leader is -1.
+    // Unlike Metadata, this API reports a leaderless partition with leader -1 and no error.
     shown.partition_index = index;
     shown.leader_id = partition.leader_id;
     shown.leader_epoch = info.leader_epoch;

@@ -36,7 +36,7 @@ void Add(const std::string& topic, int32_t partition, const absl::Status& status
   topics.back().partition_result.push_back({partition, ErrorCodeOf(status), ErrorMessageOf(status)});
 }
 
-// The first version has no top-level error code, so each partition gets the error, too.
+// Version 0 has no top-level error code, so each partition gets the error, too.
 ElectLeadersResponse Refuse(const std::optional<Partitions>& requested, const absl::Status& status) {
   ElectLeadersResponse response;
   response.error_code = ErrorCodeOf(status);

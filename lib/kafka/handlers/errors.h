@@ -19,10 +19,10 @@ namespace quorate::kafka {
 // overload or after a timeout, and NOT_CONTROLLER if this node doesn't lead or is stopping.
 wire::ErrorCode ErrorCodeOf(const absl::Status& status);
 
-// None for OK.
+// Returns nullopt for an OK status.
 std::optional<std::string> ErrorMessageOf(const absl::Status& status);
 
-// Sets both in a response, or in a part of one.
+// Sets the error code and message in a response, or in one of its items.
 template <typename Part>
 void PutError(const absl::Status& status, Part* part) {
   part->error_code = ErrorCodeOf(status);

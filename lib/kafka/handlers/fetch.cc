@@ -1,4 +1,4 @@
-// Fetch, of consumers and followers. broker/serve/fetch_session.h reads the partitions, and parks the request.
+// Fetch, for consumers and followers. broker/serve/fetch_session.h reads the partitions, and parks the request.
 #include "wire/messages/fetch.h"
 
 #include <utility>
@@ -9,7 +9,8 @@
 namespace quorate::kafka {
 
 void ServeFetch(const Backend& backend, ApiTable* table) {
-  // A follower that adds a partition doesn't wait for its parked fetch: the new fetch completes the old one (K-F11).
+  // Followers' fetches are pipelined, so that a follower that adds a partition needn't wait for its parked fetch. The
+  // new fetch completes the parked one (K-F11).
   table->Serve<wire::FetchRequest, wire::FetchResponse>(
       {.pipelined_for_brokers = true},
       [replicas = backend.replicas](const Call& call, wire::FetchRequest request, Reply<wire::FetchResponse> reply) {

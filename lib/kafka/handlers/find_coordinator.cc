@@ -30,7 +30,7 @@ enum KeyType : int8_t { kGroup = 0, kTransaction = 1, kShare = 2 };
 constexpr int16_t kVersionWithSeveralKeys = 4;
 constexpr int16_t kFirstVersionOfNewClients = 3;
 
-// Empty for share groups, which have no coordinator.
+// Returns the topic that holds the coordinator's state; empty for share groups, which have no coordinator.
 absl::string_view InternalTopicOf(int8_t type) {
   if (type == kGroup) return broker::kGroupsTopic;
   return type == kTransaction ? broker::kTransactionsTopic : "";
@@ -51,7 +51,8 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
   }
   if (const absl::Status early = CheckLevel(image, type); !early.ok()) {
-    // librdkafka, which sends the old versions, retries every other error until its timeout. It shows the message.
+    // librdkafka sends the old versions, and retries any other error until it times out. An authorization error makes
+    // it fail at once and show the message.
     const bool is_old = version < kFirstVersionOfNewClients;
     return Refuse(key, is_old ? wire::kTransactionalIdAuthorizationFailed : wire::kUnsupportedVersion, early.message());
   }
@@ -86,7 +87,7 @@ FindCoordinatorResponse MakeResponse(const MetadataImage& image, const Call& cal
   return response;
 }
 
-// `prefix` begins the broker's configuration keys for this topic.
+// `prefix` is the common prefix of the broker configs for this topic, such as "offsets.topic.".
 controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::string_view prefix,
                                               absl::string_view compression, const config::Values& properties,
                                               const MetadataImage& image) {
@@ -97,11 +98,12 @@ controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::stri
   topic.name = std::string(name);
   topic.partitions = static_cast<int32_t>(number("num.partitions"));
   topic.replication_factor = static_cast<int32_t>(number("replication.factor"));
-  // Kafka's default is three, and with fewer brokers no coordinator would ever work. An explicit value is kept.
+  // Cap the default of three at the broker count, or a smaller cluster would never get a coordinator. An explicit value
+  // is kept.
   if (!properties.contains(absl::StrCat(prefix, "replication.factor"))) {
     topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
   }
-  // The broker's key allows sizes that the topic's key refuses, and the topic could then never be created.
+  // The broker config allows sizes below the minimum of segment.bytes. Raise them, or the topic could never be created.
   const int64_t segment_bytes =
       std::max(number("segment.bytes"), config::FindKey(config::Resource::kTopic, "segment.bytes")->min);
   topic.configs = {{"cleanup.policy", "compact"},

@@ -13,7 +13,7 @@
 namespace quorate::kafka {
 namespace {
 
-constexpr int16_t kVersionWithTypes = 1;  // of ListConfigResources; version 0 lists only metrics subscriptions
+constexpr int16_t kVersionWithTypes = 1;  // version 0 lists only metrics subscriptions
 
 wire::ListConfigResourcesResponse List(const MetadataImage& image, std::vector<int8_t> types, int16_t version) {
   wire::ListConfigResourcesResponse response;

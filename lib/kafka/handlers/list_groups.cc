@@ -20,7 +20,7 @@ void ListGroups(const Backend& backend, const Call& call, const wire::ListGroups
   const auto pending = broker::PendingResponse<wire::ListGroupsResponse>::Make(
       [parts, reply = std::move(reply)](wire::ListGroupsResponse response) mutable {
         for (wire::ListGroupsResponse& part : *parts) {
-          // Another broker leads that partition by now, and lists its groups.
+          // Skip a partition whose leadership has moved: its new leader lists those groups.
           if (part.error_code == wire::kNotCoordinator) continue;
           if (part.error_code != wire::kNone) response.error_code = part.error_code;
           std::move(part.groups.begin(), part.groups.end(), std::back_inserter(response.groups));

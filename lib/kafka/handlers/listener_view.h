@@ -1,7 +1,7 @@
 // File: kafka/handlers/listener_view.h
 //
-// The cluster as clients of one listener see it: each broker has the address that it registered under that listener's
-// name, and one that has none, or is fenced, can't be reached (K-M6).
+// The cluster as clients of one listener see it. Each broker has the address that it registered for that listener. A
+// broker without such an address, or a fenced broker, is unreachable (K-M6).
 //
 // Immutable; any thread. Points into the image, which must outlive it.
 #ifndef QUORATE_KAFKA_HANDLERS_LISTENER_VIEW_H_
@@ -25,9 +25,9 @@ class ListenerView {
 
   ListenerView(const MetadataImage& image, absl::string_view listener);
 
-  // By id; fenced ones are left out.
+  // Sorted by id, without the fenced brokers.
   [[nodiscard]] const std::vector<Broker>& reachable() const { return reachable_; }
-  [[nodiscard]] const Broker* Find(NodeId id) const;  // null: it can't be reached
+  [[nodiscard]] const Broker* Find(NodeId id) const;  // null if the broker is unreachable
 
   // The broker that clients are told is the controller; any broker forwards their requests. Prefers `self` if clients
   // can reach it, because they are already connected. -1 if there is no broker.
@@ -35,7 +35,7 @@ class ListenerView {
 
   // The fields that all responses about partitions share.
   struct Partition {
-    wire::ErrorCode error_code = wire::kNone;  // why clients can't use its leader
+    wire::ErrorCode error_code = wire::kNone;  // set if clients can't use the leader
     int32_t leader_id = -1;
     std::vector<int32_t> replicas;
     std::vector<int32_t> isr;
@@ -48,7 +48,7 @@ class ListenerView {
   std::vector<Broker> reachable_;
 };
 
-// Topics that brokers keep their own state in.
+// Whether brokers keep their own state in this topic.
 bool IsInternalTopic(absl::string_view name);
 
 // Bit masks of all operations on each resource type, as reported to a client that is authorized for everything.

@@ -150,7 +150,8 @@ absl::flat_hash_set<std::string> TakeExcess(const Backend& backend, const Metada
   return excess;
 }
 
-// UNKNOWN_TOPIC_OR_PARTITION would tell the client that the topic is on its way.
+// Gives the topics over the limit POLICY_VIOLATION, because UNKNOWN_TOPIC_OR_PARTITION would make the client wait for
+// their creation.
 MetadataResponse RefuseExcess(MetadataResponse response, const absl::flat_hash_set<std::string>& excess) {
   if (excess.empty()) return response;
   for (MetadataResponse::Topic& topic : response.topics) {

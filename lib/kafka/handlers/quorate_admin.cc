@@ -11,8 +11,8 @@
 namespace quorate::kafka {
 namespace {
 
-// Kafka's IncrementalAlterConfigs and UnregisterBroker have no timeout, so they would outlive a client that gives up.
-// All other admin methods are served by the handlers of Kafka's own APIs.
+// The methods that QuorateAdmin carries; Kafka's own APIs serve the rest. AlterConfigs and UnregisterBroker are here
+// because Kafka's versions have no timeout, and so would keep running after the client gives up.
 constexpr absl::string_view kCarriedMethods[] = {
     requests::kListTopics,     requests::kDescribeTopics,  requests::kDescribeCluster,  requests::kDescribeConfigs,
     requests::kDescribeQuorum, requests::kAddController,   requests::kRemoveController, requests::kTransferLeadership,

@@ -15,7 +15,7 @@
 namespace quorate::kafka {
 namespace {
 
-// `done` gets a Response.
+// `done` is called with the coordinator's `Response`.
 template <typename Response, typename Done>
 void RouteToTransaction(const Backend& backend, int16_t version, transactions::Request request, Done done) {
   backend.transactions->Handle({version}, std::move(request),
@@ -92,7 +92,7 @@ void ServeAddOffsetsToTxn(const Backend& backend, ApiTable* table) {
         if (image->FindTopic(broker::kGroupsTopic).has_value()) {
           return AddOffsetsToTxn(backend, *image, call.version(), request, std::move(reply));
         }
-        // Clients look for the group's coordinator only after this request.
+        // Create __consumer_offsets here, because clients send FindCoordinator for the group only after this request.
         CreateTopicsAndThen(backend, call, GroupsTopic(PropertiesOf(backend), *image),
                             [backend, version = call.version(), request = std::move(request),
                              reply = std::move(reply)](const MetadataImage& now) mutable {
@@ -121,7 +121,7 @@ void ServeTransactionTools(const Backend& backend, ApiTable* table) {
 }  // namespace
 
 void ServeTransactions(const Backend& backend, ApiTable* table) {
-  // A broker sends the requests of all its producers over one connection.
+  // These APIs are pipelined, because a broker sends the requests of all its producers over one connection.
   table->Serve<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
       {.pipelined_for_brokers = true}, [backend](const Call& call, wire::AddPartitionsToTxnRequest request,
                                                  Reply<wire::AddPartitionsToTxnResponse> reply) {
