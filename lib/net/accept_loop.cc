@@ -49,8 +49,8 @@ constexpr size_t kShownBytesMax = 12;
 
 bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS; }
 
-// quorate's peers and its admin client recognize a TLS alert. Kafka's client would read it as a huge length, and run
-// out of memory.
+// Whether the client is a quorate peer or admin client, which recognize a TLS alert. Kafka's client would read the
+// alert as a huge length, and run out of memory.
 bool UnderstandsTlsAlert(absl::string_view first_bytes) {
   constexpr absl::string_view kSniffedAdminClientId = "quorate-ad";
   const WireProtocol protocol = Sniff(first_bytes);
@@ -122,7 +122,7 @@ absl::Status AcceptLoop::BeginListening() {
 }
 
 void AcceptLoop::Wake() {
-  // Can only fail when the counter is full, and then the loop is awake anyway.
+  // A failure is harmless: it means that the wake-up counter is full, so the loop wakes anyway.
   platform::Wake(wakeup_);
 }
 
@@ -231,7 +231,8 @@ bool AcceptLoop::TakeSlot(Pending* pending) {
     if (!Register(*pending)) return false;
   } else if (const std::optional<absl::Duration> idle_max = options_.kafka->AdmitSilent(pending->host)) {
     pending->slot = Slot::kClient;
-    // The caller may be a quorum member whose first bytes are on their way, also with connections.max.idle.ms=0.
+    // Allow at least 100 ms, even with connections.max.idle.ms=0: the caller may be a quorum member whose first bytes
+    // are still in transit.
     timeout = std::max(*idle_max, absl::Milliseconds(100));
   } else {
     pending->slot = Slot::kOverflow;
@@ -270,11 +271,11 @@ void AcceptLoop::ReleaseSlot(Pending* pending) {
   }
 }
 
-// Drops the oldest one, so that silent connections can't lock out a peer.
+// Drops the oldest connection over the client limit, so that silent connections can't lock out a peer.
 void AcceptLoop::DropOldestOverflow() {
   const auto oldest = std::find_if(pending_.begin(), pending_.end(),
                                    [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
-  // Its first bytes may have arrived since the last poll.
+  // Read once more before dropping it, because its first bytes may have arrived since the last poll.
   if (oldest->draining || Advance(&*oldest)) {
     ++refused_cap_;
     Log("too_many_connections", absl::StrCat("event=connection_refused port=", port_, " address=", oldest->host,
@@ -352,7 +353,7 @@ bool AcceptLoop::FailHandshake(Pending* pending, const absl::Status& why) {
   // A probe that hangs up after its handshake is no failure.
   if (pending->secured && absl::IsUnavailable(why)) return GiveUp(pending);
   ++failed_handshakes_;
-  // Clients choose their subjects, so the throttle's key leaves out the quoted subject.
+  // Leave the quoted certificate subject out of the throttle's key, or a client could flood the log by varying it.
   const absl::string_view text = why.message();
   const size_t quote = text.find(" '");
   Log(quote == absl::string_view::npos ? std::string(text)
@@ -421,7 +422,8 @@ bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_vi
   Log(why, absl::StrCat("event=connection_refused port=", port_, " peer=", pending->peer, " reason=", why,
                         " first_bytes=\"", shown, "\""));
   if (pending->secured && !answer.empty()) answer = pending->tls->Encrypt({answer}).value_or("");
-  // A new socket's buffer has space for this. Otherwise the client gets no response.
+  // One send suffices, because a new socket's buffer has space for the refusal. If it fails, the client gets no
+  // response.
   if (answer.empty() || ::send(pending->fd, answer.data(), answer.size(), MSG_NOSIGNAL) < 0) {
     Close(pending);
     return false;

@@ -7,13 +7,13 @@
 // a client instead of letting it hang. It also has limits per address, responds to HTTP/1 on the wrong port, and lets
 // several protocols share a port.
 //
-// One thread polls the listening socket, a wake-up eventfd and the few connections whose first bytes haven't come yet;
-// a connection that says nothing costs a descriptor, never a thread (F-X03). On a port that serves Kafka it counts as a
-// Kafka client, and may stay as long as an idle one. Over the clients' limit it gets a short time to show that it is a
-// peer or a tool. TLS handshakes run on this thread too, so a flood of them takes one core at most, and no thread that
-// serves records. After the hand-over the loop only counts a connection (lib/net/connection_registry.h).
+// One thread polls the listening socket, a wake-up eventfd and the connections that have sent nothing yet. A silent
+// connection thus costs a descriptor, never a thread (F-X03). On a port that serves Kafka, a silent connection counts
+// as a Kafka client and has the same idle timeout. If the client limit is reached, it gets only a short time to show
+// that it is a peer or a tool. TLS handshakes run on this thread too, so a flood of them takes at most one core, and no
+// thread that serves records. After the hand-over the loop only counts a connection (lib/net/connection_registry.h).
 //
-// Start and Stop from one thread; counters() from any. The consumer is called on the loop's thread.
+// Call Start and Stop from one thread, and counters() from any. The protocol handlers run on the loop's thread.
 #ifndef QUORATE_NET_ACCEPT_LOOP_H_
 #define QUORATE_NET_ACCEPT_LOOP_H_
 
@@ -75,7 +75,7 @@ struct AcceptLoopOptions {
   std::shared_ptr<TlsContext> tls;
   // Takes connections that begin as HTTP/2. Null: they are refused.
   absl::AnyInvocable<void(AcceptedConnection)> on_http2;
-  // The same for quorate's TCP protocol.
+  // Takes connections that begin as quorate's TCP protocol. Null: they are refused.
   absl::AnyInvocable<void(AcceptedConnection)> on_tcp;
   // Takes connections that begin as Kafka's protocol, and counts and limits them itself. Null: they are refused.
   std::shared_ptr<ConnectionHandler> kafka;
@@ -91,12 +91,12 @@ class AcceptLoop {
   struct Counters {
     uint64_t accepted = 0;
     uint64_t handed_over = 0;
-    uint64_t refused_cap = 0;         // over a cap
+    uint64_t refused_cap = 0;         // over a connection limit
     uint64_t refused_protocol = 0;    // garbage, HTTP/1, TLS to a plain port, Kafka where none is served
     uint64_t handshake_timeouts = 0;  // sent too little in time, or closed early
     uint64_t accept_failures = 0;     // EMFILE and the like
     int64_t live = 0;                 // open connections, as of the last check
-    uint64_t failed_handshakes = 0;   // of TLS
+    uint64_t failed_handshakes = 0;   // TLS handshakes that failed
   };
 
   // Binds, so that a port in use fails early (kInUse). Connections are refused until Start.
@@ -106,9 +106,9 @@ class AcceptLoop {
   AcceptLoop& operator=(const AcceptLoop&) = delete;
 
   absl::Status Start();
-  // Before Start.
+  // Call it before Start.
   void ServeKafka(std::shared_ptr<ConnectionHandler> handler) { options_.kafka = std::move(handler); }
-  // Before Start.
+  // Call it before Start.
   void RefuseHttp2() { options_.on_http2 = nullptr; }
   // Closes the port and all connections that weren't handed over; no callback runs after it returned. Idempotent.
   void Stop();
@@ -119,10 +119,10 @@ class AcceptLoop {
  private:
   // The limit against which a connection of unknown protocol counts.
   enum class Slot : uint8_t { kRegistry, kClient, kOverflow };
-  // Lets the handler's `listen` outlive the loop.
+  // The `listen` callback reaches the loop through this gate, so that the handler may call it after the loop is gone.
   struct ListenGate {
     std::mutex mutex;
-    AcceptLoop* loop = nullptr;  // null once it is stopped
+    AcceptLoop* loop = nullptr;  // null once the loop is stopped
   };
   struct Pending {
     int fd = -1;
@@ -133,7 +133,7 @@ class AcceptLoop {
     std::shared_ptr<TlsSession> tls;  // set once the first bytes were those of a handshake
     bool secured = false;             // the handshake is complete
     bool wants_write = false;         // the handshake waits for the socket
-    absl::Duration silence_max;       // before the first byte of the protocol
+    absl::Duration silence_max;       // the longest wait for the protocol's first byte
     Instant deadline;
     bool draining = false;  // refused; waits for the client to close, so that the response isn't lost
     size_t drained = 0;
@@ -150,7 +150,7 @@ class AcceptLoop {
   void AcceptSome();
   void OnAccepted(int fd, const sockaddr* address);
   void OnAcceptFailure(int error);
-  // False: the connection is over a limit, and was closed.
+  // Returns false if the connection was over a limit, and is now closed.
   bool TakeSlot(Pending* pending);
   bool Register(const Pending& pending);
   void ReleaseSlot(Pending* pending);
@@ -161,7 +161,7 @@ class AcceptLoop {
   bool BeginHandshake(Pending* pending);
   bool AdvanceTls(Pending* pending);
   bool FailHandshake(Pending* pending, const absl::Status& why);
-  // Acts on the bytes so far.
+  // Hands the connection over or refuses it, once the bytes so far identify its protocol.
   bool Dispatch(Pending* pending);
   bool GiveUp(Pending* pending);
   bool BeginDraining(Pending* pending);

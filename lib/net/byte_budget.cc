@@ -6,7 +6,7 @@ namespace quorate::net {
 
 bool ByteBudget::EnterOrWait(const void* reader, bool in_frame, Task again) {
   const MutexLock lock(mutex_);
-  // Set before reading used_. Release reads the flag after changing used_, so one of the two sees the other.
+  // Set the flag before reading used_. Release reads the flag after changing used_, so no wake-up is lost.
   anybody_ = true;
   if (HasRoom() || above_ == reader) return true;
   if (in_frame && above_ == nullptr) {
@@ -44,7 +44,7 @@ void ByteBudget::Release(size_t bytes, bool was_above) {
     const MutexLock lock(mutex_);
     above_ = nullptr;
   }
-  // Even if the budget is still full, another reader may exceed the limit now.
+  // If this share exceeded the limit, wake the readers even if the budget is still full: one of them may exceed it now.
   if (was_above || (anybody_ && HasRoom())) Wake();
 }
 

@@ -3,9 +3,9 @@
 // Bounds the memory that the requests of all connections hold together. Over the limit their sockets aren't read, so
 // clients see a slow server instead of a lost one.
 //
-// If partial frames held all the memory, no reader could finish. So one reader at a time may exceed the limit, and the
-// next one only after that reader's request is done: never more than one frame above the limit, apart from the small
-// frames that FrameStream reads outside the budget.
+// If partial frames held all the memory, no reader could finish. So one reader at a time may exceed the limit, until
+// its request is done. Usage is thus at most one frame above the limit, plus the small frames that FrameStream reads
+// outside the budget.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_BYTE_BUDGET_H_
@@ -28,13 +28,13 @@ class ByteBudget {
   explicit ByteBudget(size_t limit) : limit_(limit) {}
 
   [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
-  // Call when the budget is full. True: `reader` may continue, because space is available again, or because it has a
-  // partial frame and no other reader exceeds the limit. False: `again` runs once there is space, on the thread that
-  // released it.
+  // Call when the budget is full. Returns true if `reader` may continue: space is available again, or it has a partial
+  // frame and no other reader exceeds the limit. Otherwise `again` runs once there is space, on the thread that
+  // released the space.
   bool EnterOrWait(const void* reader, bool in_frame, Task again);
-  // A frame of `reader` is complete, and its memory is in `share` from now on.
+  // Call when `reader` completes a frame. If the reader held the right to exceed the limit, `share` takes it over.
   void EndFrame(const void* reader, BudgetShare* share);
-  // `reader` has no frame any more.
+  // Call when `reader` drops its partial frame. It gives up the right to exceed the limit.
   void Leave(const void* reader);
 
   [[nodiscard]] size_t used() const { return used_.load(); }
@@ -51,7 +51,7 @@ class ByteBudget {
   std::atomic<bool> anybody_{false};  // a reader waits or exceeds the limit; otherwise no lock is needed
   Mutex mutex_;
   const void* above_ QUORATE_GUARDED_BY(mutex_) =
-      nullptr;  // the reader that may exceed the limit; `this`: a share that did
+      nullptr;  // the reader that may exceed the limit; `this` once a share holds that right
   std::vector<Task> waiting_ QUORATE_GUARDED_BY(mutex_);
 };
 
@@ -82,7 +82,7 @@ class BudgetShare {
 
   ByteBudget* budget_ = nullptr;
   size_t bytes_ = 0;
-  bool above_ = false;  // it went beyond the limit
+  bool above_ = false;  // this share holds the right to exceed the limit
 };
 
 }  // namespace quorate::net

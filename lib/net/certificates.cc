@@ -23,7 +23,7 @@ namespace quorate {
 namespace net {
 namespace {
 
-// A new certificate is valid on a machine whose clock is behind by this much.
+// A new certificate is backdated by this much, so that it is valid on a machine whose clock is behind.
 constexpr absl::Duration kClockSkewMax = absl::Hours(1);
 constexpr int kSerialBits = 127;
 
@@ -31,7 +31,7 @@ absl::Status CantIssue(absl::string_view problem) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("can't make a certificate: ", problem));
 }
 
-// Splits at commas. A backslash makes the next character plain.
+// Splits at commas. A backslash escapes the next character.
 std::vector<std::string> SplitSubject(absl::string_view subject) {
   if (!absl::StrContains(subject, '=')) return {absl::StrCat("CN=", subject)};
   std::vector<std::string> parts(1);

@@ -1,7 +1,7 @@
 // File: net/descriptor_budget.h
 //
-// Shares out the file descriptors of the process. The parts of a node with two listeners add up to less than the limit;
-// the rest is for the metadata log, snapshots, outgoing connections and the application.
+// Divides the process's file descriptors among their uses. On a node with two listeners the shares add up to less than
+// the limit; the rest is for the metadata log, snapshots, outgoing connections and the application.
 //
 // Values; any thread.
 #ifndef QUORATE_NET_DESCRIPTOR_BUDGET_H_
@@ -31,12 +31,12 @@ class DescriptorBudget {
   [[nodiscard]] int journal_files() const { return Part(8); }
   // Segments that unsent responses keep open.
   [[nodiscard]] int response_files() const { return Part(32); }
-  // Kafka connections of other brokers, and on controller listeners.
+  // Kafka connections from other brokers, and connections on controller listeners.
   [[nodiscard]] int cluster_connections() const { return Part(16); }
   // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
-  // Connections over the client limit that may still turn out not to be clients: this many per listener until the
-  // protocol is known, and as many again until the first request is read.
+  // Connections over the client limit that may turn out to be from the cluster. Each listener may hold this many whose
+  // protocol is unknown. As many more may wait for their first Kafka request.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 
  private:

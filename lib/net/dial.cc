@@ -72,12 +72,12 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
   absl::AnyInvocable<void(Dialled) &&> done_;  // null once it has run
 
   bool requesting_ = false;
-  Names::Addresses remembered_;  // from earlier look-ups
+  Names::Addresses remembered_;  // cached addresses from earlier lookups
   std::vector<tcp::endpoint> addresses_;
   size_t next_ = 0;
   int attempt_ = 0;
-  std::optional<asio::posix::stream_descriptor> socket_;  // of this attempt
-  std::shared_ptr<TlsSession> session_;                   // likewise
+  std::optional<asio::posix::stream_descriptor> socket_;  // the current attempt's socket
+  std::shared_ptr<TlsSession> session_;                   // the current attempt's TLS session
   Executor::TimerId timer_ = Executor::kNoTimer;
   std::string last_problem_ = "the name has no address";
   bool all_refused_ = true;
@@ -191,7 +191,7 @@ void DialImpl::Handshake(int attempt) {
   const absl::StatusOr<TlsSession::Step> step = session_->Handshake(socket_->native_handle());
   if (!step.ok()) {
     const std::string problem = absl::StrCat("the TLS handshake failed: ", step.status().message());
-    // Another address's refusal would hide this cause.
+    // If TLS itself failed, try no further address, because its "connection refused" would hide the cause.
     tls_failed_ = absl::IsUnauthenticated(step.status());
     return tls_failed_ ? End(-1, problem) : FailedWith(problem, false);
   }

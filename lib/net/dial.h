@@ -1,8 +1,8 @@
 // File: net/dial.h
 //
-// Connects to a name or an address by a deadline. It tries each address of a name in turn, with an equal share of the
-// remaining time, starting with the one that worked last. Names resolves the name, so a lookup that outlasts one
-// attempt is ready for the next.
+// Connects to a host name or an address before a deadline. It tries the name's addresses in turn, starting with the one
+// that worked last, and gives each an equal share of the remaining time. Lookups go through net/names.h, so a lookup
+// that outlasts one dial serves the next.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_DIAL_H_
@@ -27,15 +27,15 @@ struct Dialled {
   absl::Status status;    // kUnreachable, with the last address's reason
   Connection connection;  // if the status is OK; the receiver owns it
   bool refused = false;   // every address refused the connection: the listening process is gone
-  // A server was there, and TLS failed for a cause that a retry doesn't cure, such as a certificate. With TLS 1.3 a
-  // server refuses the client's certificate later: the stream then closes with Unauthenticated.
+  // The server responded, but TLS failed for a reason that a retry can't fix, such as a bad certificate. With TLS 1.3 a
+  // server refuses the client's certificate only later: the stream then closes with Unauthenticated.
   bool tls_failed = false;
 };
 
 struct DialOptions {
   absl::Duration timeout = {};           // includes the handshake
   std::shared_ptr<TlsContext> tls = {};  // null: plain
-  std::string server_name = {};          // the name that the certificate must have; empty: the one that is dialled
+  std::string server_name = {};          // the name that the certificate must have; empty: the dialled host
   bool http2 = false;                    // the handshake offers "h2"
   Names* names = Names::System();        // outlives the dial
 };
@@ -46,10 +46,10 @@ class Dial {
   // `done` runs exactly once, on `thread`.
   static std::shared_ptr<Dial> Start(IoThread* thread, const Endpoint& to, DialOptions options,
                                      absl::AnyInvocable<void(Dialled) &&> done);
-  // A plain connection. `names` outlives it.
+  // Dials without TLS. `names` must outlive the dial.
   static std::shared_ptr<Dial> Start(IoThread* thread, const Endpoint& to, absl::Duration timeout,
                                      absl::AnyInvocable<void(Dialled) &&> done, Names* names = Names::System());
-  // Ends it soon, if it hasn't ended yet.
+  // Ends the dial soon, unless it has already ended.
   virtual void Cancel() = 0;
 };
 

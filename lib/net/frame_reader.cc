@@ -19,20 +19,20 @@ constexpr size_t kFirstBytes = 64u << 10;
 constexpr size_t kGrowth = 4;
 // The first two bytes of a TLS alert.
 constexpr uint32_t kTlsAlertStart = 0x1503;
-// From this length on, a copy costs more than a system call.
+// From this length on, a frame is read in place, because a copy costs more than an extra system call.
 constexpr size_t kLargeFrameBytes = 32u << 10;
-// Smaller buffers stay in the allocator's heap anyway, and a pool would only fragment it.
+// Smaller buffers aren't pooled: they stay in the allocator's heap anyway, and a pool would only fragment it.
 constexpr size_t kReusedFrameBytesMin = 128u << 10;
-// Enough for a follower's fetch response, or for the frames that leave the tail together.
+// The pool's idle limit. It fits a follower's fetch response, or the frames that the tail cache releases at once.
 constexpr size_t kIdleFrameBytesMax = 12u << 20;
-// A longer frame always begins small.
+// A longer frame never gets its whole buffer up front, whatever the peer has sent before.
 constexpr size_t kUsualFrameBytesMax = 16u << 20;
 
 absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memory for a frame"); }
 
 }  // namespace
 
-// Its bytes aren't zeroed, because they are overwritten at once, and untouched pages cost nothing.
+// A buffer whose bytes aren't zeroed: they are overwritten at once, and untouched pages cost nothing.
 class FrameBuffer {
  public:
   void reserve(size_t bytes) {
@@ -43,8 +43,8 @@ class FrameBuffer {
   [[nodiscard]] char* data() const { return bytes_.get() + kSkewBytes; }
 
  private:
-  // A large allocation begins 16 bytes into a page, and a socket's data often at the start of one. Some AMD processors
-  // copy three times slower between such addresses.
+  // Shifts the data away from the start of a page. A large allocation begins 16 bytes into a page, and a socket's data
+  // often at a page boundary. Some AMD processors copy three times slower between such addresses.
   static constexpr size_t kSkewBytes = 2048;
 
   std::unique_ptr<char[]> bytes_;
@@ -103,7 +103,7 @@ absl::Span<char> FrameReader::Space() {
   return {buffer_.get() + arrived_, capacity_ - arrived_};
 }
 
-// True when all four bytes are there.
+// Reads the length prefix. Returns true once all four bytes have arrived.
 absl::StatusOr<bool> FrameReader::TakeLength(absl::string_view* bytes) {
   while (length_bytes_ < kLengthBytes) {
     if (bytes->empty()) return false;

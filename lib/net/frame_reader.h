@@ -1,11 +1,12 @@
 // File: net/frame_reader.h
 //
-// Splits a byte stream into frames that begin with a four-byte length. A length is checked before memory is allocated
-// for it, and a buffer has at most four times the bytes that the peer has sent, of this frame or of an earlier one. So
-// a peer that announces a gigabyte and sends nothing costs nothing, and a steady sender's frames never have to grow.
+// Splits a byte stream into frames that begin with a four-byte length. The length is checked before memory is
+// allocated. A buffer is at most four times as large as the bytes received of this frame, or as the longest earlier
+// frame. So a peer that announces a gigabyte and sends nothing costs almost nothing, and a steady sender's buffers
+// never have to grow.
 //
 // Each frame has its own buffer, which is shared with any code that keeps a part of it (record batches on their way to
-// the log). A small frame is copied there once. Of a large one only the beginning is copied; the rest is read in place:
+// the log). A small frame is copied there once. A large frame has only its start copied; the rest is read in place:
 //
 //   read into reader.Space() and, behind it, into some buffer; then
 //   reader.Fill(n) and, while bytes are left in the buffer, reader.Next(&bytes)
@@ -38,13 +39,13 @@ class FrameReader {
 
   // Applies to lengths that haven't been read yet.
   void set_frame_bytes_max(size_t bytes) { frame_bytes_max_ = bytes; }
-  // While memory is short, earlier frames don't count, and a buffer grows only with its own frame's bytes.
+  // While memory is short, a buffer's size depends only on the bytes received of its own frame, not on earlier frames.
   void set_memory_is_short(bool is_short) { memory_is_short_ = is_short; }
 
   // The buffer into which to read the rest of the current frame, or its next part. Empty between frames, and when
   // allocation has failed, which Next then reports.
   absl::Span<char> Space();
-  // `n` bytes have come into Space().
+  // Reports that the caller has read `n` bytes into Space().
   void Fill(size_t n) { arrived_ += n; }
   // Returns the next whole frame, from the filled bytes and the front of `bytes`. Nullopt if `bytes` is used up without
   // completing one. InvalidArgument for a length that is negative or above the limit, ResourceExhausted when there is
@@ -54,7 +55,7 @@ class FrameReader {
   // Whether a frame is partly read, and how much memory it holds.
   [[nodiscard]] bool in_frame() const { return buffer_ != nullptr || length_bytes_ > 0; }
   [[nodiscard]] size_t memory() const { return capacity_; }
-  // Whether the current frame, or else the last one, is worth a read of its own instead of a copy.
+  // Whether the current frame (between frames, the last one) is large enough to be read in place instead of copied.
   [[nodiscard]] bool has_large_frames() const;
 
  private:
@@ -64,7 +65,7 @@ class FrameReader {
 
   size_t frame_bytes_max_;
   bool memory_is_short_ = false;
-  size_t last_length_ = 0;  // of the complete frames
+  size_t last_length_ = 0;  // the length of the last complete frame
   size_t greatest_length_ = 0;
   std::shared_ptr<FrameBuffers> buffers_;  // null until the first large frame
   uint32_t length_ = 0;

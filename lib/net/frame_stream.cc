@@ -23,15 +23,15 @@
 namespace quorate::net {
 namespace {
 
-// Other connections get their turn after so many reads.
+// Other connections get their turn after this many reads.
 constexpr int kReadsPerTurn = 8;
 // A partly received frame must grow by this much in each period.
 constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
-// So many bytes are read even when the budget is full. The limit on requests in flight bounds their memory.
+// Input up to this size is read even when the budget is full. The limit on requests in flight bounds its memory.
 constexpr size_t kSmallReadBytes = 4096;
-// Among large frames, a read takes only so much of the next one, because that part is copied.
+// While frames are large, a read takes at most this much of the next frame, because that part must be copied.
 constexpr size_t kNextFrameBytes = 2048;
-// How long the last responses may take to arrive before a connection is closed, and how often that is checked.
+// How long a closing connection waits for its last responses to reach the peer, and how often it checks.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
 constexpr absl::Duration kHangUpPoll = absl::Milliseconds(5);
 
@@ -79,7 +79,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   void Evict() override;
 
  private:
-  // Why nothing is read now.
+  // The reason why reading is paused.
   enum class Stop : uint8_t { kNone, kReceiver, kOutput, kBudget, kForGood };
   // The state of a partly received frame at the start of a frame period, and at the last check.
   struct FrameProgress {
@@ -104,7 +104,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   void Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes);
   void Continue(Stop stopped_by);
   void ReadTurn();
-  // True: read again now. False: the socket was empty, or the connection has closed.
+  // Returns true if the caller should read again now; false if the socket was empty or the connection has closed.
   bool ReadOnce();
   absl::StatusOr<TlsSession::Received> Receive(absl::Span<char> space);
   // Delivers the complete frames. False: reading must stop for now.
@@ -138,14 +138,14 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   // Only the I/O thread uses these.
   std::shared_ptr<FrameReceiver> receiver_;
   FrameReader reader_;
-  BudgetShare partial_;     // of the partly received frame
+  BudgetShare partial_;     // the budget that the partly received frame holds
   absl::string_view rest_;  // unparsed bytes, in the thread's scratch memory or in backlog_
   std::string backlog_;
   Stop stopped_ = Stop::kNone;
   uint64_t frames_ = 0;
   Executor::TimerId idle_timer_ = Executor::kNoTimer;
   Executor::TimerId frame_timer_ = Executor::kNoTimer;
-  Executor::TimerId output_timer_ = Executor::kNoTimer;  // set while this is a holder of the response budget
+  Executor::TimerId output_timer_ = Executor::kNoTimer;  // set while the stream is a holder of the response budget
   absl::Status not_watched_;
   std::optional<absl::Status> ended_early_;  // the cause of a close before there was a receiver to notify
 
@@ -155,8 +155,8 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::atomic<int64_t> last_write_{0};
 
   mutable Mutex mutex_;
-  // Reset under the lock when the connection closes, because a late response may outlive the I/O thread. Only that
-  // thread resets it, and so reads it without the lock.
+  // The socket is reset under the lock when the connection closes, because a late response may outlive the I/O thread.
+  // Only the I/O thread resets it, so that thread may read it without the lock.
   std::optional<asio::posix::stream_descriptor> socket_;
   OutputQueue output_ QUORATE_GUARDED_BY(mutex_);
   ResponseBudget::Charge charge_;  // its budget is set and read on the I/O thread
@@ -304,7 +304,7 @@ void StreamImpl::Finish(absl::Status why) {
     socket_->close(ignored);
     socket_.reset();
   }
-  // A wait that has already completed may still call back.
+  // Stop reading for good, because a wait that has already completed may still call back.
   stopped_ = Stop::kForGood;
   thread_->Cancel(idle_timer_);
   thread_->Cancel(frame_timer_);
@@ -321,7 +321,8 @@ void StreamImpl::Finish(absl::Status why) {
 // ---- Reading -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) {
-  // Another thread's Close may overtake a Start on this one, because a task's posts are queued only when it ends.
+  // Close may already have run: a post from another thread can overtake Start, whose post is queued only when the
+  // calling task ends.
   if (ended_early_.has_value()) return receiver->OnClosed(*std::exchange(ended_early_, std::nullopt));
   receiver_ = std::move(receiver);
   if (!not_watched_.ok()) return Finish(not_watched_);
@@ -351,7 +352,7 @@ void StreamImpl::ReadTurn() {
   for (int i = 0; i < kReadsPerTurn; ++i) {
     if (OutputBlocksInput() || !HasBudget()) return;
     if (!ReadOnce()) return;
-    // More may have arrived meanwhile, but other connections need their turn.
+    // Yield between frames, even if more has arrived, because other connections need their turn.
     if (reader_.memory() == 0) break;
   }
   WaitReadable();
@@ -416,7 +417,7 @@ bool StreamImpl::Deliver() {
 
 void StreamImpl::StopReading(Stop why) {
   stopped_ = why;
-  // Other connections are about to reuse the scratch memory.
+  // Copy the unparsed bytes to backlog_, because other connections are about to reuse the scratch memory.
   const bool in_backlog = rest_.data() >= backlog_.data() && rest_.data() < backlog_.data() + backlog_.size();
   if (rest_.empty() || in_backlog) return;
   backlog_ = std::string(rest_);
@@ -438,7 +439,8 @@ size_t StreamImpl::UnreadBytes() {
 
 bool StreamImpl::HasBudget() {
   if (options_.budget == nullptr || options_.budget->HasRoom()) return true;
-  // Probes, heartbeats and followers' fetches must not wait behind large requests.
+  // Read small input despite the full budget, so that probes, heartbeats and followers' fetches don't wait behind large
+  // requests.
   if (!reader_.in_frame() && UnreadBytes() <= kSmallReadBytes) return true;
   auto again = [weak = weak_from_this()] {
     const std::shared_ptr<FrameStream> self = weak.lock();

@@ -33,8 +33,8 @@ struct FrameStreamOptions {
   absl::Duration idle_max = absl::InfiniteDuration();
   // In each such period, a partly received frame must complete or grow by 64 KiB.
   absl::Duration frame_period = absl::Seconds(30);
-  // A server reads no further request until its earlier responses are written. A client must keep reading, because its
-  // server may be waiting in the same way.
+  // If true, the stream reads no further request until its earlier responses are written. Only servers set it. A client
+  // must keep reading, or both sides could wait for each other.
   bool waits_for_output = false;
   ByteBudget* budget = nullptr;  // outlives the stream; null: none
   // Output that the socket doesn't take for this long is stalled: see SetResponseBudget.
@@ -44,10 +44,10 @@ struct FrameStreamOptions {
 class FrameReceiver {
  public:
   virtual ~FrameReceiver() = default;
-  // On the I/O thread, one at a time. False: this frame is the last one until Resume.
+  // Runs on the I/O thread, for one frame at a time. Return false to pause delivery until Resume.
   virtual bool OnFrame(Frame frame, BudgetShare share) = 0;
-  // On the I/O thread, once, as the last call. OK: the other side closed between two frames. Unauthenticated: it
-  // refused this side's certificate.
+  // Runs once, on the I/O thread, as the last call. `why` is OK if the peer closed between two frames, and
+  // Unauthenticated if the peer refused this side's certificate.
   virtual void OnClosed(absl::Status why) = 0;
 };
 
@@ -55,17 +55,18 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
  public:
   // Owns `connection` from now on, and delivers its first bytes first. Nothing happens before Start.
   static std::shared_ptr<FrameStream> Make(IoThread* thread, Connection connection, FrameStreamOptions options);
-  // For a plain socket, which is connected and non-blocking.
+  // Like the overload above, for a socket without TLS. The socket must be connected and non-blocking.
   static std::shared_ptr<FrameStream> Make(IoThread* thread, int socket, FrameStreamOptions options);
   virtual ~FrameStream() = default;
 
-  // `first_bytes` were already read from the socket, after the connection's own. The receiver is kept until OnClosed.
+  // `first_bytes` were already read from the socket, and follow Connection::first_bytes. The stream keeps the receiver
+  // until OnClosed.
   virtual void Start(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) = 0;
   void Start(std::shared_ptr<FrameReceiver> receiver) { Start(std::move(receiver), ""); }
-  // Whole frames, length included. In the order of the calls. No-op once the connection is closed.
+  // Sends whole frames, length prefix included, in the order of the calls. Does nothing once the connection is closed.
   virtual void Send(std::vector<BufferSlice> slices) = 0;
-  // Replaces `frame_bytes_max`, for example after a login. Any thread may call it. The limit certainly applies to the
-  // next frame only if the call is made inside OnFrame, or between an OnFrame that returned false and Resume.
+  // Replaces `frame_bytes_max`, for example after a login. Any thread may call it. To be sure that the limit applies to
+  // the next frame, call it inside OnFrame, or while delivery is paused.
   virtual void SetFrameBytesMax(size_t bytes) = 0;
   // Resumes delivery after OnFrame returned false.
   virtual void Resume() = 0;
@@ -75,7 +76,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   virtual void CloseWhenSent(absl::Status why) = 0;
 
   // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted when the budget evicts
-  // it, or when it is stalled while the budget is under pressure. On the I/O thread, before the first Send.
+  // it, or when it is stalled while the budget is under pressure. Call it on the I/O thread, before the first Send.
   virtual void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) = 0;
 
   // The bytes passed to Send that aren't written yet.

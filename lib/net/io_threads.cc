@@ -108,7 +108,7 @@ bool IoThread::Cancel(TimerId id) {
   return true;
 }
 
-// ---- All of them ---------------------------------------------------------------------------------------------
+// ---- The thread pool -----------------------------------------------------------------------------------------
 
 absl::StatusOr<std::unique_ptr<IoThreads>> IoThreads::Start(int count) {
   if (count <= 0) count = static_cast<int>(std::clamp(std::thread::hardware_concurrency(), 1u, 2u));

@@ -43,7 +43,7 @@ class IoThread final : public Executor {
 
 class IoThreads {
  public:
-  // `count` 0: one per processor, at most two. ResourceExhausted if a thread can't be started.
+  // A `count` of 0 means one thread per processor, but at most two. ResourceExhausted if a thread can't be started.
   static absl::StatusOr<std::unique_ptr<IoThreads>> Start(int count = 0);
 
   // Returns the threads round-robin.

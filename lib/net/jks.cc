@@ -16,10 +16,10 @@ constexpr absl::string_view kJksMagic = "\xfe\xed\xfe\xed";
 constexpr size_t kSha1Bytes = 20;
 constexpr uint32_t kKeyEntry = 1;
 constexpr uint32_t kTrustedEntry = 2;
-// The format puts this text between the password and the contents.
+// JKS hashes this text between the password and the contents for its integrity check.
 constexpr absl::string_view kJksWhitener = "Mighty Aphrodite";
 
-// Big-endian fields. After a read beyond the end, all reads are empty and ok() is false.
+// Reads big-endian fields. After a read beyond the end, all reads are empty and ok() is false.
 class JksFields {
  public:
   explicit JksFields(absl::string_view bytes) : rest_(bytes) {}

@@ -3,7 +3,7 @@
 // Reads Java's key store format, JKS, which OpenSSL doesn't know. Its integrity check and its key protection are Sun's
 // own constructions over SHA-1.
 //
-// Pure functions; any thread. Errors are half a sentence, to follow the file's name.
+// Pure functions; any thread. An error message lacks its subject: the caller puts the file's name in front.
 #ifndef QUORATE_NET_JKS_H_
 #define QUORATE_NET_JKS_H_
 
@@ -18,7 +18,7 @@ namespace quorate::net {
 // Views into the store's bytes.
 struct JksEntry {
   absl::string_view protected_key = {};              // empty for a trusted certificate
-  std::vector<absl::string_view> certificates = {};  // DER; a key's own comes first
+  std::vector<absl::string_view> certificates = {};  // DER; the key's own certificate comes first
 };
 
 bool IsJks(absl::string_view bytes);

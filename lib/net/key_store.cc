@@ -123,7 +123,7 @@ std::string WithoutLineBreaks(absl::string_view body) {
   return text;
 }
 
-// Restores the lines that OpenSSL expects, also the headers of a key with its traditional encryption.
+// Restores the line breaks that OpenSSL expects, including those in the headers of a traditionally encrypted key.
 std::string CanonicalPem(absl::string_view label, absl::string_view body) {
   std::string pem = absl::StrCat(kPemBegin, label, kPemDashes, "\n");
   if (absl::ConsumePrefix(&body, "Proc-Type:4,ENCRYPTEDDEK-Info:")) {
@@ -232,7 +232,7 @@ Bags* OpenSafe(PKCS7* safe, const char* password) {
                                                        -1, content->enc_data, 1, LegacyAlgorithms(), nullptr));
 }
 
-// keytool marks the certificates that were imported as trusted with this attribute.
+// Whether the bag has the attribute that keytool sets on certificates imported as trusted.
 bool IsMarkedTrusted(const PKCS12_SAFEBAG* bag) {
   const Owned<ASN1_OBJECT, ASN1_OBJECT_free> mark(OBJ_txt2obj("2.16.840.1.113894.746875.1.1", /*no_name=*/1));
   return mark != nullptr && X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0;
@@ -317,7 +317,7 @@ absl::Status ReadFileStore(absl::string_view role, const std::string& path, cons
   return About(absl::StrCat(role, " ", ShownPath(path)), read);
 }
 
-// Such a directory also holds other files, which are skipped.
+// Reads the PEM certificates in a directory, and skips its other files.
 void ReadTrustDirectory(const std::string& path, StoreContents* contents) {
   std::error_code error;
   for (std::filesystem::directory_iterator at(path, error), end; !error && at != end; at.increment(error)) {
@@ -326,7 +326,7 @@ void ReadTrustDirectory(const std::string& path, StoreContents* contents) {
   }
 }
 
-// Moves the certificate of `key`, and then each one's issuer, out of `certificates`.
+// Moves the certificate of `key`, and then its chain of issuers, out of `certificates`.
 std::vector<CertificatePtr> TakeChain(const EVP_PKEY* key, std::vector<CertificatePtr>* certificates) {
   std::vector<CertificatePtr> chain;
   while (chain.empty() || X509_self_signed(chain.back().get(), /*verify_signature=*/0) != 1) {
@@ -419,11 +419,11 @@ namespace quorate {
 
 // ---- PEM texts ------------------------------------------------------------------------------------------------------
 //
-// WithPemTexts of quorate/security.h.
+// Implements WithPemTexts (quorate/security.h).
 
 namespace {
 
-// False: OpenSSL failed. `key` may be null.
+// Returns false if OpenSSL fails. `key` may be null.
 bool WritePemText(const std::vector<net::CertificatePtr>& certificates, EVP_PKEY* key, std::string* out) {
   const net::BioPtr bio(BIO_new(BIO_s_mem()));
   bool written = bio != nullptr;

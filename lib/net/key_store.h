@@ -16,11 +16,11 @@
 namespace quorate::net {
 
 struct KeyAndChain {
-  KeyPtr key;                         // null: the options name none
-  std::vector<CertificatePtr> chain;  // the key's certificate, then each one's issuer
+  KeyPtr key;                         // null if the options name no key
+  std::vector<CertificatePtr> chain;  // the key's certificate, then its chain of issuers
 };
 
-// Of several keys, it takes the first that has a certificate.
+// If the store has several keys, returns the first that has a certificate.
 absl::StatusOr<KeyAndChain> LoadKeyAndChain(const TlsOptions& options);
 // Empty only if the options name no trust store.
 absl::StatusOr<std::vector<CertificatePtr>> LoadTrusted(const TlsOptions& options);

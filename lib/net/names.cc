@@ -52,7 +52,7 @@ struct Names::State {
     Done done;
   };
   struct Entry {
-    Addresses addresses;    // as they were last found
+    Addresses addresses;    // the result of the last successful lookup
     std::string preferred;  // the address that last accepted a connection
     bool in_flight = false;
     std::vector<Waiting> waiting;
@@ -76,7 +76,7 @@ struct Names::State {
     }
     for (Waiting& each : std::exchange(entry.waiting, {})) std::move(each.done)(found);
   }
-  // With `mutex` held.
+  // The caller holds `mutex`.
   void MakeRoom() {
     for (auto it = entries.begin(); entries.size() >= kNamesMax && it != entries.end();) {
       it = it->second.in_flight ? std::next(it) : entries.erase(it);
@@ -147,7 +147,7 @@ std::string Names::Preferred(const std::string& host) const {
 bool Names::IsAddress(const std::string& host) {
   in_addr v4{};
   in6_addr v6{};
-  // "fe80::1%eth0" is one, too.
+  // Strip the interface, so that "fe80::1%eth0" counts as an address, too.
   return ::inet_pton(AF_INET, host.c_str(), &v4) == 1 ||
          ::inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &v6) == 1;
 }

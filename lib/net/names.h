@@ -43,7 +43,7 @@ class Names {
   void Prefer(const std::string& host, const std::string& address);
   // Records that this address no longer responds.
   void Doubt(const std::string& host, const std::string& address);
-  // Where `host` was reached last; empty: not known, or in doubt.
+  // Returns the address at which `host` was last reached; empty if there is none, or after Doubt.
   [[nodiscard]] std::string Preferred(const std::string& host) const;
 
   // Whether `host` is a literal IP address.

@@ -24,7 +24,7 @@ namespace {
 constexpr size_t kSlicesPerCall = 64;
 // A file that the system can't send is read in parts of this size.
 constexpr uint64_t kReadBytes = 256u << 10;
-// The TLS records of one write. A stalled connection holds this much in addition to its slices.
+// The most that one TLS write encrypts. A stalled connection holds this much in addition to its slices.
 constexpr size_t kTlsBatchBytes = 8 * TlsSession::kRecordBytes;
 
 bool WouldBlock(int error) { return error == EAGAIN || error == EWOULDBLOCK; }

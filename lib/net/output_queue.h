@@ -24,16 +24,16 @@ class TlsSession;
 class OutputQueue {
  public:
   void Add(std::vector<BufferSlice> slices);
-  // Writes what the socket takes without waiting. True when all is written; an error when the connection or a file is
-  // broken, after which the queue is of no use.
+  // Writes as much as the socket takes without blocking. Returns true when everything is written. After an error of the
+  // connection or of a file, the queue is unusable.
   absl::StatusOr<bool> WriteTo(int socket, TlsSession* tls = nullptr);
 
   // Includes the bytes that are encrypted and not yet written.
   [[nodiscard]] uint64_t bytes() const { return bytes_ + encrypted_.size() - encrypted_written_; }
   // The part of bytes() that lies in memory.
   [[nodiscard]] uint64_t memory_bytes() const { return memory_bytes_ + encrypted_.size(); }
-  // Copies the slices that are in memory. A slice keeps its whole buffer alive; afterwards the queue holds no more than
-  // memory_bytes(). False: there was no memory for the copies.
+  // Replaces the in-memory slices with copies, because a slice keeps its whole buffer alive. Afterwards the queue holds
+  // no more than memory_bytes(). Returns false if there was no memory for the copies.
   bool Detach();
   void Clear();
 

@@ -18,7 +18,7 @@
 
 namespace quorate::net {
 
-// A replacement consists of such parts: a text, and then a group of the match.
+// One part of a rule's replacement: literal text, followed by a capture group of the match.
 struct ReplacementPart {
   std::string text;
   int group = -1;  // -1: none
@@ -27,10 +27,10 @@ struct ReplacementPart {
 namespace {
 
 constexpr size_t kShownSubjectBytesMax = 200;
-// A Kafka string holds no more.
+// A name must fit into a string of Kafka's protocol.
 constexpr size_t kNameBytesMax = 32'000;
 
-// Java writes all other attributes as numbers and hexadecimal digits.
+// The attributes that Java writes by keyword. It writes all others as an OID with a hexadecimal value.
 constexpr std::pair<int, absl::string_view> kKeywords[] = {
     {NID_commonName, "CN"},          {NID_countryName, "C"},      {NID_localityName, "L"},
     {NID_stateOrProvinceName, "ST"}, {NID_organizationName, "O"}, {NID_organizationalUnitName, "OU"},
@@ -52,7 +52,8 @@ std::string EscapeAttribute(absl::string_view value) {
   return escaped;
 }
 
-// Takes `size` bytes that OpenSSL allocated. Nullopt for a negative size, which is its error.
+// Copies and frees `size` bytes that OpenSSL allocated. Returns nullopt if `size` is negative, OpenSSL's sign of an
+// error.
 std::optional<std::string> TakeBytes(unsigned char* bytes, int size) {
   std::optional<std::string> text;
   if (size >= 0) text.emplace(bytes, bytes + size);
@@ -95,7 +96,8 @@ std::optional<absl::string_view> ConsumeField(absl::string_view* text) {
   return std::nullopt;
 }
 
-// Consumes the group reference after a '$'. Returns -1 for an unknown number, which stays text, as in Kafka.
+// Consumes the group reference after a '$'. Returns -1 for an unknown group number, which stays literal text, as in
+// Kafka.
 absl::StatusOr<int> ConsumeGroup(absl::string_view* text, const RE2& regex) {
   if (const size_t end = text->find('}'); absl::StartsWith(*text, "{") && end != absl::string_view::npos) {
     const auto found = regex.NamedCapturingGroups().find(std::string(text->substr(1, end - 1)));
@@ -151,8 +153,8 @@ std::string ConsumeNamedClass(absl::string_view* regex, bool in_class) {
   return in_class ? posix : absl::StrCat("[", posix, "]");
 }
 
-// Translates Java's named groups and classes. RE2 would silently read an intersection or a nested class as plain
-// characters, and so match other subjects than Kafka.
+// Translates Java's named groups and classes for RE2. Refuses intersections and nested classes, because RE2 would
+// silently read them as plain characters, and so match different subjects than Kafka does.
 absl::StatusOr<std::string> ToRe2(absl::string_view regex) {
   std::string result;
   const auto copy = [&](size_t size) {

@@ -22,7 +22,7 @@ namespace quorate::net {
 
 // The subject in Java's form of RFC 2253, last part first: "CN=Dave,OU=People,O=Example".
 std::string SubjectOf(const x509_st* certificate);
-// A subject made safe for one line of a log, and bounded.
+// Escapes and truncates a subject for a log line.
 std::string ShownSubject(absl::string_view subject);
 
 class PrincipalMapper {

@@ -1,7 +1,7 @@
 // File: net/relay.h
 //
-// Copies bytes both ways between a connection, which may have TLS, and a plain local socket. Through it a library that
-// wants a descriptor of its own, as gRPC does, gets quorate's TLS and limits.
+// Copies bytes both ways between a connection, which may have TLS, and a plain local socket. This gives quorate's TLS
+// and limits to a library that needs a descriptor of its own, as gRPC does.
 //
 // A side isn't read until the other has accepted its previous bytes, so a relay holds one read's worth in each
 // direction. It closes both sockets when either side closes, or accepts no bytes for 30 s.
@@ -24,7 +24,7 @@ namespace quorate::net {
 struct RelayCallbacks {
   // Sees the connection's bytes before they are passed on. An error closes the relay.
   absl::AnyInvocable<absl::Status(absl::string_view bytes)> inspect = {};
-  // Runs once, before the local socket is closed. OK: a side closed.
+  // Runs once, before the local socket is closed. `why` is OK if either side closed normally.
   absl::AnyInvocable<void(const absl::Status& why)&&> on_closed = {};
 };
 
@@ -33,7 +33,8 @@ class Relay {
   // Owns both sockets, which are non-blocking.
   static std::shared_ptr<Relay> Start(IoThread* thread, Connection connection, int local, RelayCallbacks callbacks);
   virtual ~Relay() = default;
-  // Closes soon. Bytes that the local side has written, and that the connection takes at once, are still sent.
+  // Closes both sockets soon. Bytes that the local side has written are still sent if the connection takes them at
+  // once.
   virtual void Close() = 0;
 };
 

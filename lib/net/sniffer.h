@@ -30,8 +30,8 @@ enum class WireProtocol : uint8_t {
 // This many bytes always suffice to decide.
 inline constexpr size_t kSniffBytesMax = 24;
 
-// One more byte completes the preamble. Its first byte makes releases without this protocol close the connection at
-// once.
+// The start of the preamble; one more byte (TcpPurpose) completes it. The first byte makes releases without this
+// protocol close the connection at once.
 inline constexpr absl::string_view kTcpPreamble = "\x89QUORUM";
 
 WireProtocol Sniff(absl::string_view first_bytes);

@@ -17,8 +17,8 @@
 
 namespace quorate::net {
 
-// A non-blocking socket that holds the port and refuses connections until Listen. kInUse when the port is taken. Never
-// SO_REUSEPORT, with which two processes would share a port unnoticed.
+// Returns a non-blocking socket that holds the port and refuses connections until Listen. kInUse if the port is taken.
+// It never sets SO_REUSEPORT, which would let two processes share a port unnoticed.
 absl::StatusOr<int> Bind(const Endpoint& bind);
 // Sets SO_REUSEADDR, so that a restarted node gets its port back at once. `bind` is for the error message.
 absl::Status Listen(int fd, const Endpoint& bind);

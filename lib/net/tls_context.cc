@@ -27,7 +27,7 @@ namespace quorate::net {
 namespace {
 
 constexpr absl::Duration kFileCheckInterval = absl::Seconds(1);
-// Unchanged files may load later: a certificate becomes valid, or a descriptor becomes free.
+// A failed reload is retried even if the files don't change: a certificate may become valid, or a descriptor free.
 constexpr absl::Duration kReloadBackoff = absl::Seconds(30);
 // A longer list of authorities isn't sent to clients, because it would swell every handshake.
 constexpr size_t kNamedAuthoritiesMax = 32;
@@ -48,7 +48,7 @@ absl::Time TimeOf(const ASN1_TIME* time) {
 
 std::string DayOf(absl::Time time) { return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone()); }
 
-// Each name in DER.
+// Returns the subject alternative names, each in DER.
 std::set<std::string> AlternativeNamesOf(const X509* certificate) {
   const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
@@ -62,7 +62,7 @@ std::set<std::string> AlternativeNamesOf(const X509* certificate) {
   return result;
 }
 
-// Changes whenever one of the files does, also if a link is pointed elsewhere, as Kubernetes does it.
+// Returns a fingerprint that changes whenever one of the files does, or a symlink gets a new target, as in Kubernetes.
 std::string StampOf(const TlsOptions& options) {
   std::string stamp;
   for (const std::string* path :
@@ -88,7 +88,7 @@ absl::StatusOr<Versions> ParseProtocols(const std::vector<std::string>& protocol
     } else if (absl::EqualsIgnoreCase(name, "TLSv1.3")) {
       versions.tls13 = true;
     } else if (name != "TLSv1.1" && name != "TLSv1" && name != "SSLv3" && name != "SSLv2Hello") {
-      // Old files still list the four obsolete versions. They are skipped, as in Java.
+      // Old configurations still list the four obsolete versions, so those are skipped, as in Java.
       return BadTlsOptions(
           absl::StrCat("ssl.enabled.protocols has '", ShownSubject(name), "': allowed are TLSv1.2 and TLSv1.3"));
     }
@@ -138,7 +138,7 @@ int SelectHttp2(SSL*, const unsigned char** selected, unsigned char* size, const
   return SSL_TLSEXT_ERR_OK;
 }
 
-// The index under which a session notes that it serves HTTP/2.
+// The index of the SSL ex_data slot that marks a session as serving HTTP/2.
 int Http2Index() {
   static const int index = SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, nullptr);
   return index;
@@ -197,7 +197,7 @@ TlsContext::Expiry ExpiryOf(const X509* certificate, bool is_trust_store) {
   return {is_trust_store, TimeOf(X509_get0_notBefore(certificate)), TimeOf(X509_get0_notAfter(certificate))};
 }
 
-// Whether `next` may replace `previous` while the process runs. Null: there is no key.
+// Checks that `next` may replace `previous` while the process runs. A null certificate means that there is no key.
 absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptions& options) {
   if (next == nullptr) return previous == nullptr ? absl::OkStatus() : BadTlsOptions("the new settings have no key");
   if (previous != nullptr && X509_cmp(previous, next) == 0) return absl::OkStatus();
@@ -221,7 +221,8 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   return absl::OkStatus();
 }
 
-// Whether a node with these settings accepts its own certificate, from a server and, if it asks for one, from a client.
+// Whether a node with these settings accepts its own certificate as a server's and, with client authentication, as a
+// client's.
 bool TrustsItself(SSL_CTX* context, TlsClientAuth client_auth) {
   X509* const own = SSL_CTX_get0_certificate(context);
   STACK_OF(X509)* chain = nullptr;
@@ -236,10 +237,10 @@ bool TrustsItself(SSL_CTX* context, TlsClientAuth client_auth) {
 }
 
 bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
-  // A link-local address is followed by its interface, and a name perhaps by the root's dot.
+  // Strip the interface from a link-local address, and the trailing dot from a name.
   const std::string host(absl::StripSuffix(dialled.substr(0, dialled.find('%')), "."));
   if (Names::IsAddress(host)) return !verify || X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) == 1;
-  // OpenSSL takes an empty name as "don't check", and a leading dot as "any subdomain".
+  // Refuse these hosts, because OpenSSL takes an empty name as "don't check", and a leading dot as "any subdomain".
   if (host.empty() || host.front() == '.' || SSL_set_tlsext_host_name(ssl, host.c_str()) != 1) return false;
   SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   return !verify || SSL_set1_host(ssl, host.c_str()) == 1;
@@ -301,7 +302,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Load(const
     set = CheckRenewal(previous->certificate.get(), own->chain.empty() ? nullptr : own->chain[0].get(), options);
   }
   if (!set.ok()) return set;
-  // Nodes would refuse each other, and open connections would hide that until the next restart.
+  // Refuse a reload after which nodes would reject each other. Open connections would hide that until the next restart.
   if (previous != nullptr && (is_between_members_ || options.client_auth == TlsClientAuth::kRequired) &&
       TrustsItself(previous->context.get(), options.client_auth) && !TrustsItself(context, options.client_auth)) {
     return BadTlsOptions(absl::StrCat(

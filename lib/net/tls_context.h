@@ -1,7 +1,7 @@
 // File: net/tls_context.h
 //
-// The loaded keys, certificates and settings of one TlsOptions, for both accepted and dialled connections. A reload
-// replaces all of them at once or none, and open connections keep those with which they began.
+// The loaded keys, certificates and settings of one TlsOptions, for both accepted and dialled connections. A reload is
+// atomic, and open connections keep the settings with which they began.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_TLS_CONTEXT_H_
@@ -30,26 +30,26 @@ class TlsContext {
   // Returns `options.context` if that is set. kInvalidArgument names the cause. Reloads are reported to `log_sink`.
   static absl::StatusOr<std::shared_ptr<TlsContext>> Create(const TlsOptions& options,
                                                             std::shared_ptr<LogSink> log_sink = nullptr);
-  // For callers that can't fail: null for nullopt, and never otherwise. If the options don't load, status() and every
-  // connection fail with the cause until the files are corrected.
+  // Like Create, for callers that can't fail. Returns null only for nullopt. If the options don't load, status() and
+  // every connection fail with the cause until the files are corrected.
   static std::shared_ptr<TlsContext> Of(const std::optional<TlsOptions>& options,
                                         std::shared_ptr<LogSink> log_sink = nullptr);
 
   [[nodiscard]] absl::Status status() const;
-  // Also an error if there is no key, without which a listener can't work.
+  // Like status(), but also fails if there is no key, which a listener needs.
   [[nodiscard]] absl::Status CheckServer() const;
 
   // `http2`: the session offers, or accepts, "h2" by ALPN. `host` is the name or address that was dialled.
   absl::StatusOr<std::shared_ptr<TlsSession>> NewServerSession(bool http2);
   absl::StatusOr<std::shared_ptr<TlsSession>> NewClientSession(const std::string& host, bool http2);
 
-  // Loads `options`, which may be the current ones. After an error nothing has changed. A certificate that has expired
-  // is an error, and so is one with another subject or fewer names unless the options allow it.
+  // Loads `options`, which may be the current ones. After an error nothing has changed. An expired certificate is an
+  // error. So is a certificate with another subject or fewer names, unless the options allow that.
   absl::Status Reload(const TlsOptions& options);
   // The result that Reload would have.
   [[nodiscard]] absl::Status CheckReload(const TlsOptions& options) const;
-  // Call it if members with these same settings connect to each other. A reload then fails if they would refuse the
-  // own certificate. With TlsClientAuth::kRequired, that is assumed.
+  // Call it if members connect to each other with these settings. A reload then fails if the new settings would refuse
+  // their own certificate. TlsClientAuth::kRequired implies this check.
   void MarkAsBetweenMembers() { is_between_members_ = true; }
   // Reloads if a file has changed. It checks the files at most once a second, and new sessions call it too.
   void ReloadIfChanged();
@@ -60,7 +60,7 @@ class TlsContext {
     absl::Time not_before = {};
     absl::Time not_after = {};
   };
-  // The certificate of the own chain that expires first, and the trusted one that expires last, where they exist.
+  // Returns up to two entries: the first certificate to expire in this side's chain, and the last in the trust store.
   [[nodiscard]] std::vector<Expiry> Expiries() const;
 
  private:
@@ -74,9 +74,10 @@ class TlsContext {
   const std::shared_ptr<LogSink> log_sink_;
   std::atomic<bool> is_between_members_{false};
 
-  // Held while files are read, so that sessions needn't wait for that. Taken before mutex_.
+  // Serializes reloads. It is separate from mutex_, so that new sessions don't wait while files are read. Lock it
+  // before mutex_.
   Mutex reload_mutex_;
-  std::string stamp_ QUORATE_GUARDED_BY(reload_mutex_);  // of the files, at the last attempt
+  std::string stamp_ QUORATE_GUARDED_BY(reload_mutex_);  // the files' StampOf at the last load attempt
   std::string last_problem_ QUORATE_GUARDED_BY(reload_mutex_);
   Instant retry_at_ QUORATE_GUARDED_BY(reload_mutex_) = Instant::Infinite();
 

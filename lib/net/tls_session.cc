@@ -253,7 +253,7 @@ absl::Status TlsSession::Fail(bool in_handshake) {
                      is_server || handshake_bytes_ > 0 ? "" : "; its port may not be a TLS port"));
   } else {
     const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
-    // A record that was damaged on its way says nothing of the credentials, and a new connection may work.
+    // A record that was damaged in transit isn't a refusal: the credentials may be fine, and a new connection may work.
     const bool is_refusal =
         in_handshake || (reason > SSL_AD_REASON_OFFSET && reason != SSL_R_SSLV3_ALERT_BAD_RECORD_MAC);
     failure_ = absl::Status(is_refusal ? absl::StatusCode::kUnauthenticated : absl::StatusCode::kUnavailable,
@@ -271,11 +271,12 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   if (!QUORATE_INVARIANT(room >= kReadRoomMin, "room=", room)) return absl::InternalError("no room for a TLS record");
   char* const buffer = ReadAheadBuffer();
   if (buffer == nullptr) return absl::ResourceExhaustedError("there is no memory for reading");
-  // OpenSSL may hold the start of one record. Its plaintext must fit in addition to that of the new bytes.
+  // Leave space for one more record: OpenSSL may hold the start of one, whose plaintext must fit as well.
   const ssize_t n = ::recv(socket, buffer, std::min(kReadAheadBytes, room - kRecordBytes), MSG_DONTWAIT);
   if (n < 0 && IsTemporary(errno)) return Received{};
   if (n < 0) return absl::UnavailableError(absl::StrCat("read: ", std::strerror(errno)));
-  // Many clients close without close_notify. The protocols above know where their messages end.
+  // Treat EOF as a normal end: many clients close without close_notify, and the protocols above detect a cut-off
+  // message.
   if (n == 0) return Received{0, true};
 
   const MutexLock lock(mutex_);
@@ -353,7 +354,7 @@ bool TlsSession::WriteRecords(absl::string_view plain) {
 void TlsSession::SendCloseNotify(int socket) {
   const MutexLock lock(mutex_);
   const ClearsOpenSslErrors clears;
-  // After a failure, OpenSSL has left its alert instead.
+  // After a failure, control_ already holds OpenSSL's alert, which is sent instead of close_notify.
   if (failure_.ok()) SSL_shutdown(ssl_);
   if (!control_.empty()) ::send(socket, control_.data(), control_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
   control_.clear();

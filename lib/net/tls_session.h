@@ -2,8 +2,8 @@
 //
 // The TLS state of one connection, over a non-blocking socket that the caller owns.
 //
-// After the handshake OpenSSL makes no system call. Read fetches many records with one call and decrypts all of them,
-// so the session hides no input, and a caller may wait for the socket as if it were plain. Encrypt returns many records
+// After the handshake OpenSSL makes no system call. Read fetches many records with one call and decrypts all of them.
+// No complete record stays buffered, so a caller may poll the socket as if it were plain. Encrypt returns many records
 // for one write. An idle session holds no buffer.
 //
 // Handshake runs on one thread at a time. Afterwards one thread may read while another encrypts.
@@ -33,18 +33,18 @@ class TlsSession {
   static constexpr size_t kRecordBytes = 16u << 10;
   static constexpr size_t kReadRoomMin = 2 * kRecordBytes;
 
-  // For TlsContext. Owns `ssl`, also after an error.
+  // TlsContext calls this. The session owns `ssl`, even after an error.
   static absl::StatusOr<std::shared_ptr<TlsSession>> Make(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper);
   ~TlsSession();
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
-  // Gives a server the start of the client's hello, which was read for sniffing. Before Handshake.
+  // Gives a server back the start of the ClientHello, which the sniffer has read. Call it before Handshake.
   void Unread(std::string bytes);
   enum class Step : uint8_t { kDone, kWantsRead, kWantsWrite };
   // Continues as far as the socket allows. It reads a bounded number of bytes, and none beyond the handshake.
   absl::StatusOr<Step> Handshake(int socket);
-  // After the handshake: see Connection::principal.
+  // Valid after the handshake; see Connection::principal.
   [[nodiscard]] const std::string& principal() const { return principal_; }
 
   struct Received {
@@ -83,7 +83,7 @@ class TlsSession {
   std::string unread_;
   absl::string_view input_;
   std::string* output_ = nullptr;
-  std::string control_;  // records that arose while reading, and precede the next output
+  std::string control_;  // records that OpenSSL wrote during a read; sent before the next output
   std::string certificate_problem_;
 };
 
