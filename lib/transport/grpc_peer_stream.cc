@@ -25,7 +25,7 @@ constexpr ChannelLimits PeerChannelLimits(absl::Duration connect_timeout) {
   return {limits::kPeerMessageBytesMax, limits::kPeerMessageBytesMax, connect_timeout};
 }
 
-// A frame with another right behind it need not be flushed by itself.
+// Lets gRPC skip the flush if another frame follows at once.
 grpc::WriteOptions HintFor(bool more_behind) {
   grpc::WriteOptions options;
   if (more_behind) options.set_buffer_hint();

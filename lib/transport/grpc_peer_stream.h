@@ -5,8 +5,8 @@
 // from the sender's own thread when the stream is idle.
 //
 // Nothing is called on a finished call. A reactor's last callback is OnDone, which gRPC runs only after the call has
-// ended and nothing is outstanding. Only the read path notices the end. It closes the OutQueue, whose last user then
-// releases the hold (client) or calls Finish (server). So both happen once, and never while a write is about to begin.
+// ended and nothing is outstanding. Only the read path notices the end. It closes the OutQueue, and the queue's last
+// user then releases the hold (client) or calls Finish (server). So that happens once, and never just before a write.
 //
 // Only the gRPC adapter's own files include this.
 #ifndef QUORATE_LIB_TRANSPORT_GRPC_PEER_STREAM_H_

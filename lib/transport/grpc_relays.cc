@@ -27,7 +27,7 @@ constexpr size_t kHttp2FrameHeaderBytes = 9;
 constexpr uint8_t kHeadersFrame = 1;
 constexpr uint8_t kContinuationFrame = 9;
 constexpr uint8_t kEndHeadersFlag = 4;
-// Above gRPC's own limit, so that a header that is merely large gets gRPC's error for that call alone.
+// The limit is above gRPC's own, so that a header that is merely large fails only its call, not the connection.
 constexpr size_t kHeaderBlockBytesMax = 4 * limits::kRpcMetadataBytesMax;
 constexpr int kDescriptorsPerRelay = 3;
 constexpr int kRelaysMin = 16;
@@ -36,7 +36,7 @@ std::string GrpcAddressOf(absl::string_view peer) {
   return absl::StrCat(absl::StartsWith(peer, "[") ? "ipv6:" : "ipv4:", peer);
 }
 
-// The name is in Linux's abstract namespace. The socket is connected already, so no process can connect to it.
+// Binds the socket to a name in Linux's abstract namespace. It is already connected, so no process can connect to it.
 bool NameSocket(int socket, const std::string& name) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
@@ -157,7 +157,7 @@ absl::StatusOr<std::shared_ptr<net::IoThread>> TunnelThread() {
 
 }  // namespace
 
-// The thread's callbacks hold this state but not the thread, because a thread can't join itself.
+// The I/O thread's callbacks keep this state alive. It doesn't own the thread, because a thread can't join itself.
 struct GrpcTunnel::State : std::enable_shared_from_this<State> {
   void OnDialled(net::IoThread* thread, net::Dialled dialled, int local);
   void FailLocked(absl::string_view why) QUORATE_REQUIRES(mutex) {
@@ -195,7 +195,8 @@ void GrpcTunnel::State::OnDialled(net::IoThread* thread, net::Dialled dialled, i
     const MutexLock closing(self->mutex);
     self->closed = true;
     self->relay = nullptr;
-    // With TLS 1.3, a server refuses a certificate after the client has finished its handshake.
+    // Count this as a failure to connect: with TLS 1.3, a server refuses a certificate only after the client's
+    // handshake has finished.
     if (absl::IsUnauthenticated(why) && !self->server_spoke) self->FailLocked(why.message());
   };
   relay = net::Relay::Start(thread, std::move(dialled.connection), local, std::move(callbacks));

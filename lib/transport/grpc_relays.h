@@ -4,8 +4,8 @@
 // share a port with other protocols, and gRPC 1.51 parses an endless header in quadratic time. A relay decrypts, and
 // closes a connection whose header is too long.
 //
-// gRPC knows a relayed connection only by the name of the pair's other end. Each gets a name that is never used again,
-// under which its caller is found.
+// gRPC identifies a relayed connection only by the name of the socket pair's other end. So each pair gets a unique
+// name, under which Find looks up the real caller.
 //
 // Thread-safe. The thread starts with the first connection.
 #ifndef QUORATE_LIB_TRANSPORT_GRPC_RELAYS_H_
@@ -30,11 +30,11 @@
 
 namespace quorate::transport {
 
-// Follows the frames that a client sends, from the preface on.
+// Limits the size of HTTP/2 header blocks. It parses the frames that a client sends, from the preface on.
 class HeaderLimit {
  public:
   explicit HeaderLimit(size_t bytes_max) : bytes_max_(bytes_max) {}
-  // An error as soon as a frame announces that its header block, frames' own headers included, is too long.
+  // Returns an error as soon as a frame's length would make the header block too long. Frame headers count too.
   absl::Status Feed(absl::string_view bytes);
 
  private:
@@ -59,7 +59,7 @@ class GrpcRelays {
   // Owns `connection`. Returns the descriptor for gRPC, or nullopt after closing the connection and logging why.
   // All relays together hold about `descriptors_max` descriptors at most.
   std::optional<int> Add(net::Connection connection, int descriptors_max);
-  // `peer` is a call's peer in gRPC's words. Nullopt: its connection has closed.
+  // `peer` is the peer name that gRPC reports for a call. Returns nullopt if that connection has closed.
   [[nodiscard]] std::optional<GrpcCaller> Find(const std::string& peer) const;
   // Closes all connections, and joins the thread. It must not run concurrently with Add.
   void Stop();
@@ -79,7 +79,7 @@ class GrpcRelays {
   mutable Mutex mutex_;
   std::unique_ptr<net::IoThread> thread_ QUORATE_GUARDED_BY(mutex_);
   uint64_t added_ QUORATE_GUARDED_BY(mutex_) = 0;
-  std::map<std::string, Entry> entries_ QUORATE_GUARDED_BY(mutex_);  // by gRPC's name of the peer
+  std::map<std::string, Entry> entries_ QUORATE_GUARDED_BY(mutex_);  // keyed by gRPC's peer name
 };
 
 // ---- Tunnel ---------------------------------------------------------------------------------------------------------
@@ -99,7 +99,7 @@ class GrpcTunnel {
   GrpcTunnel& operator=(const GrpcTunnel&) = delete;
 
   [[nodiscard]] bool closed() const;
-  // The reason why no request reached the server; OK if one may have.
+  // Returns why no request reached the server, or OK if a request may have reached it.
   [[nodiscard]] absl::Status failure() const;
 
  private:

@@ -40,7 +40,7 @@ HubOptions HubOptionsOf(const Options& options) {
 struct HubContext {
   explicit HubContext(HubOptions transport_options) : options(std::move(transport_options)) {}
 
-  // Once a minute for each key.
+  // Logs at most one line a minute for each key.
   void LogThrottled(LogLevel level, const std::string& key, absl::string_view line) {
     if (options.log_sink->Enabled(level) && throttle.Allow(key, net::MonotonicNow())) {
       options.log_sink->Write(level, "transport", line);

@@ -15,9 +15,9 @@
 namespace quorate::transport {
 namespace {
 
-// A quick retry doesn't cure a refusal; an operator has to act.
+// The backoff after a peer refuses this node. A quick retry wouldn't help, because an operator has to act.
 constexpr absl::Duration kRefusalBackoff = absl::Seconds(2);
-// A bootstrap list usually names the node itself, too; that is no mistake, and won't change.
+// The backoff after dialling this node itself. A bootstrap list usually names the node too, and that won't change.
 constexpr absl::Duration kOurselvesBackoff = absl::Seconds(30);
 // A name lookup that takes longer than this isn't awaited if earlier addresses are cached.
 constexpr absl::Duration kNameTimeout = absl::Milliseconds(250);
@@ -63,8 +63,8 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.next_attempt = net::MonotonicNow();
     link.unreachable = false;
     link.loss_reported = false;
-    if (std::exchange(link.detour, false)) ReportLost(peer, &link);  // as if its own stream had ended
-    old = link.stream;                                               // its end schedules the next attempt
+    if (std::exchange(link.detour, false)) ReportLost(peer, &link);  // report the detour's end as a lost stream
+    old = link.stream;                                               // cancelling it schedules the next attempt
     Wake();
   }
   if (old != nullptr) old->Cancel();
@@ -249,7 +249,7 @@ void PeerDialer::NoAddress(NodeId peer, Link* link, const absl::Status& why, Wor
   if (ReportLost(peer, link)) work->failures.push_back({peer, link->endpoint, why});
 }
 
-// On a thread of names_, with its lock held.
+// Runs on a lookup thread of names_, which holds its own lock meanwhile.
 void PeerDialer::OnNameResolved(NodeId peer, const std::string& host,
                                 const absl::StatusOr<net::Names::Addresses>& answer) {
   const std::lock_guard<std::mutex> lock(mutex_);
@@ -286,7 +286,8 @@ PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
   return nullptr;
 }
 
-// A detour isn't taken as soon as a link breaks, because a dead process's other connections are about to break, too.
+// A link takes a detour only once it is unreachable, not as soon as it breaks: if the peer died, the other streams to
+// it are about to break, too.
 void PeerDialer::UpdateDetours() {
   for (auto& [id, link] : links_) {
     const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;
@@ -327,7 +328,7 @@ void PeerDialer::DeliverReports() {
 }
 
 void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up) {
-  // A peer that was never up may still be starting.
+  // A peer that was never up may still be starting, so that alone is no warning.
   context_.LogThrottled(
       was_up || IsRefusal(why) ? LogLevel::kWarning : LogLevel::kInfo,
       absl::StrCat("out ", peer.value(), " ", was_up, IsRefusal(why)),
@@ -378,7 +379,7 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
     if (link != nullptr && !stopping_) {
       was_up = std::exchange(link->up, false);
       link->attempt_deadline = Instant::Infinite();
-      // While there are other addresses to try, nothing is known of the peer.
+      // The peer counts as unreachable only after all its addresses have failed.
       if (!was_up && !link->addresses.HasNext()) link->unreachable = true;
       if (was_up || link->unreachable) told = ReportLost(peer, link);
       UpdateDetours();

@@ -18,8 +18,7 @@
 // is made at once; later ones back off up to the cap. A hello from a peer proves that it is alive, so a link that waits
 // for that peer retries at once. Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
 //
-// A peer that declines the preferred protocol is tried with the fallback at once, and the handler hears nothing of
-// that.
+// If a peer declines the preferred protocol, the dialer tries the fallback at once, without notifying the handler.
 //
 // Reports to the handler go through a queue, so that it sees connects and disconnects in order.
 //
@@ -55,10 +54,10 @@ namespace quorate::transport {
 //
 // The addresses of one peer, which are tried one after the other, in rounds.
 //
-// A name may have an address that leads nowhere: a firewall drops its packets, or the machine has IPv6 and its network
-// doesn't. No error reports that, so only a timeout moves on to the next address. The timeout is short in the first
-// round, to find the good address soon. It doubles each round, up to the whole connect timeout, so that a slow path is
-// found as well. A single address gets the whole timeout at once.
+// A name may have a dead address: a firewall drops its packets, or the machine has IPv6 and its network doesn't. No
+// error reports that, so only a timeout moves on to the next address. The timeout is short in the first round, to find
+// the good address soon. It doubles each round, up to the whole connect timeout, so that a slow path is found as well.
+// A single address gets the whole timeout at once.
 //
 // Pure; not thread-safe.
 
@@ -102,7 +101,7 @@ class PeerDialer {
  public:
   using MakeStream = absl::AnyInvocable<std::shared_ptr<OutboundStream>(DialTarget target, bool use_fallback)>;
 
-  // `context` and `names` outlive it.
+  // `context` and `names` must outlive the dialer.
   PeerDialer(HubContext* context, net::Names* names, bool has_fallback, MakeStream make_stream)
       : context_(*context), names_(names), has_fallback_(has_fallback), make_stream_(std::move(make_stream)) {}
 
@@ -111,9 +110,9 @@ class PeerDialer {
   void ForgetPeer(NodeId peer);
   // The peer has connected to us, so a link that waits for it retries at once.
   void OnPeerAlive(NodeId peer);
-  // Null: no link leads there at present.
+  // Returns null if no link reaches the peer at present.
   std::shared_ptr<OutboundStream> StreamTo(NodeId peer);
-  // Once: ends the thread, and cancels the streams.
+  // Ends the thread, and cancels the streams. Call it once.
   void BeginStop();
   // Returns when all streams have ended.
   void AwaitStop();
@@ -125,11 +124,11 @@ class PeerDialer {
  private:
   struct Link {
     Endpoint endpoint;
-    AddressRounds addresses;  // of endpoint.host
+    AddressRounds addresses;  // the addresses of endpoint.host
     // The state of the name lookup, while a round waits to begin.
     enum class Question : uint8_t { kNone, kAsked, kAnswered } question = Question::kNone;
     Instant asked_at;
-    net::Names::Addresses remembered;  // from earlier lookups
+    net::Names::Addresses remembered;  // cached addresses from earlier lookups
     absl::StatusOr<net::Names::Addresses> answer;
 
     std::shared_ptr<OutboundStream> stream;  // null while waiting
@@ -143,7 +142,7 @@ class PeerDialer {
     Instant attempt_deadline;  // while dialing
     Instant up_since;
     absl::Duration backoff;
-    absl::Duration refusal_backoff;  // the minimum that this round's failures require
+    absl::Duration refusal_backoff;  // the shortest backoff that any failure of this round asks for
     uint32_t attempts = 0;
   };
   struct Report {
@@ -170,14 +169,14 @@ class PeerDialer {
   void DialLoop();
   void Do(const Work& work);
   void OnNameResolved(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& answer);
-  // The next five: with mutex_ held. The first three return the time of the next check.
+  // The next five need mutex_ held. The first three return the time of the next check.
   Instant CollectWork(Instant now, Work* work);
   Instant AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work);
   Instant BeginRound(NodeId peer, Link* link, Instant now, Work* work);
   void NoAddress(NodeId peer, Link* link, const absl::Status& why, Work* work);
   absl::Duration NextDelay(Link* link, bool was_up, Instant now);
 
-  // Reports for the handler. The next three: with mutex_ held.
+  // The next three queue reports for the handler, and need mutex_ held.
   void Tell(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
   bool ReportLost(NodeId peer, Link* link);  // false: already reported, or the peer isn't lost
   void UpdateDetours();
@@ -185,7 +184,7 @@ class PeerDialer {
   void DeliverReports();
   void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up);
 
-  // The next four: with mutex_ held.
+  // The next four need mutex_ held.
   Link* FindLink(const OutboundStream* stream);
   void Bury(const OutboundStream* stream);
   Link* FindDetour(NodeId peer);
@@ -210,7 +209,7 @@ class PeerDialer {
   bool reporting_ = false;  // a thread is in DeliverReports
   // Streams between creation and OnDone.
   absl::flat_hash_map<const OutboundStream*, std::shared_ptr<OutboundStream>> outbound_;
-  // Ended, with channels that must not be destroyed on gRPC's threads.
+  // Streams that have ended. They wait here because their channels must not be destroyed on gRPC's threads.
   std::vector<std::shared_ptr<OutboundStream>> graveyard_;
 };
 

@@ -30,12 +30,12 @@ class PeerDoor {
   bool Enter(const std::shared_ptr<InboundStream>& stream);
   // Closes the streams that haven't sent their hello in time, and those whose peers have lost their rights.
   void EndOverdue(Instant now);
-  // The listener stops: ends all streams that came through here.
+  // Ends all streams that came through this door. Call it when the listener stops.
   void Close();
 
   // -- For the streams --
-  // The hub that serves this hello; null if there is none now. If no cluster matches, any hub, so that it can report
-  // the mismatch.
+  // Returns the hub that serves this hello, or null if none is running. If no hub's cluster matches, returns any hub,
+  // which then reports the mismatch.
   [[nodiscard]] std::shared_ptr<PeerHub> HubFor(const Hello& hello) const;
   // Hands the stream over; the door no longer owns it.
   std::shared_ptr<InboundStream> Release(InboundStream* stream);

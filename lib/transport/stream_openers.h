@@ -1,6 +1,7 @@
 // File: transport/stream_openers.h
 //
-// The protocols by which a hub opens streams to its peers, and the Transport that is made of them.
+// A StreamOpener opens a hub's streams to its peers over one protocol. NewPeerTransport builds a Transport from
+// openers.
 #ifndef QUORATE_LIB_TRANSPORT_STREAM_OPENERS_H_
 #define QUORATE_LIB_TRANSPORT_STREAM_OPENERS_H_
 
@@ -33,20 +34,20 @@ class StreamOpener {
  public:
   // Destroy it after its last stream has ended, and not on a thread of its streams.
   virtual ~StreamOpener() = default;
-  // Once, before Make.
+  // Call it once, before Make.
   virtual absl::Status Start() = 0;
-  // Only constructs the stream, because the dialer holds its lock.
+  // Must only construct the stream, not start it, because the dialer holds its lock during the call.
   virtual std::shared_ptr<OutboundStream> Make(std::shared_ptr<PeerHub> hub, DialTarget target) = 0;
 };
 
 // Its streams share one thread, "quorate-peer".
 std::unique_ptr<StreamOpener> NewTcpStreamOpener(SecurityOf security_of);
-// In quorate::grpc.
+// Defined in the library quorate::grpc.
 std::unique_ptr<StreamOpener> NewGrpcStreamOpener(SecurityOf security_of);
 
 struct PeerTransportParts {
   HubOptions options = {};
-  std::vector<std::shared_ptr<PeerDoor>> doors = {};  // of the ports on which peers reach this transport
+  std::vector<std::shared_ptr<PeerDoor>> doors = {};  // one for each port on which peers reach this transport
   std::unique_ptr<StreamOpener> opener = {};
   // Tried at once when a peer declines the opener's protocol; every later attempt begins with the opener again.
   std::unique_ptr<StreamOpener> fallback = {};

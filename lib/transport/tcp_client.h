@@ -3,7 +3,7 @@
 // One outgoing connection of the TCP protocol (tcp_frames.h): it dials, does the TLS handshake, logs in, renews the
 // login, and checks that the server is alive. It never reconnects.
 //
-// The user is called on the I/O thread, which must exist for every call of Start and Close.
+// The User's callbacks run on the I/O thread. That thread must still exist whenever Start or Close is called.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_CLIENT_H_
 #define QUORATE_LIB_TRANSPORT_TCP_CLIENT_H_
 
@@ -25,7 +25,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
  public:
   struct Target {
     Endpoint endpoint = {};
-    std::string address = {};  // the one of the host's addresses to dial; empty: each in turn
+    std::string address = {};  // the host's address to dial; empty: try each in turn
     TcpPurpose purpose = TcpPurpose::kPeer;
     DialSecurity security = {};
   };
@@ -33,29 +33,30 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
     kBroken,    // no connection, a timeout, or a connection that ended
     kDeclined,  // the server closed, or spoke another protocol, instead of responding to the preamble
     kRejected,  // the TLS handshake or the login failed: the server is there, and an operator has to act
-    kRefused,   // the server ended an accepted connection with an error, which is the status
+    kRefused,   // the server ended an accepted connection with an error; `why` is that error
   };
   class User {
    public:
     virtual void OnReady() = 0;
-    // False: the frame is unexpected, and the connection ends.
+    // Return false for an unexpected frame; the connection then ends.
     virtual bool OnFrame(FrameType type, net::Frame body) = 0;
-    // Once, as the last call. Except with kRefused, `why` is kUnreachable, and is kNotApplied before OnReady.
+    // Runs once, as the last call. Unless `cause` is kRefused, `why` has the reason kUnreachable and, before OnReady,
+    // the outcome kNotApplied.
     virtual void OnEnd(Cause cause, absl::Status why) = 0;
 
    protected:
     ~User() = default;
   };
 
-  // `user` lives until its OnEnd.
+  // `user` must stay valid until its OnEnd has run.
   TcpClient(net::IoThread* thread, Target target, User* user)
       : thread_(thread), target_(std::move(target)), user_(user) {}
 
-  // Once. `timeout` covers everything up to OnReady.
+  // Call it once. `timeout` covers everything up to OnReady.
   void Start(absl::Duration timeout);
-  // From any thread, also before Start.
+  // Any thread may call it, even before Start.
   void Close(std::string why);
-  // After OnReady, from any thread.
+  // Valid after OnReady, on any thread.
   [[nodiscard]] net::FrameStream& stream() const { return *stream_; }
 
  private:
@@ -87,10 +88,10 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   bool opening_ = false;                         // kOpen awaits its kAccept
   bool heard_ = false;                           // the server has shown that it speaks this protocol
   bool ready_ = false;
-  uint64_t received_bytes_ = 0;  // at the last check
+  uint64_t received_bytes_ = 0;  // the stream's byte count at the last liveness check
   int silent_checks_ = 0;
   int checks_since_ping_ = 0;
-  Executor::TimerId timer_ = Executor::kNoTimer;  // the deadline until ready_, then the next check
+  Executor::TimerId timer_ = Executor::kNoTimer;  // the connect timeout; once ready_, the next liveness check
   Executor::TimerId login_timer_ = Executor::kNoTimer;
   Cause cause_ = Cause::kBroken;
   absl::Status why_;  // not OK once it is closing

@@ -16,7 +16,7 @@ constexpr size_t kFrameLengthBytes = 4;
 // Below this size a copy is cheaper than another slice.
 constexpr size_t kShareFromBytes = 512;
 
-// The length, the type, and space for `body_bytes_here` of the body.
+// Returns the frame's length and type, with capacity reserved for `body_bytes_here` bytes of the body.
 std::string BeginFrame(FrameType type, size_t body_bytes, size_t body_bytes_here) {
   std::string out;
   out.reserve(kFrameLengthBytes + 1 + body_bytes_here);
@@ -39,7 +39,7 @@ WireFrame FrameOf(FrameType type, absl::string_view fields, std::string rest) {
   return {SliceOf(std::move(head))};
 }
 
-// At least 1.
+// Rounds up to whole milliseconds, and returns at least 1.
 uint32_t WireMillis(absl::Duration duration) {
   const int64_t millis = absl::ToInt64Milliseconds(absl::Ceil(duration, absl::Milliseconds(1)));
   return static_cast<uint32_t>(std::clamp<int64_t>(millis, 1, UINT32_MAX));
@@ -91,7 +91,7 @@ WireFrame EncodePeerFrame(PeerFrame frame) {
   for (const Batch& batch : frame.batches) copied_bytes -= batch.size() >= kShareFromBytes ? batch.size() : 0;
   const auto owner = std::make_shared<Owner>();
   owner->batches = std::move(frame.batches);
-  // Reserved in full, so that the slices stay valid while it grows.
+  // BeginFrame reserves the full size, so that appending never invalidates the slices that point into this string.
   std::string& copied = owner->copied = BeginFrame(FrameType::kMessage, size, copied_bytes);
   copied.append(frame.head.data(), frame.head.size());
   WireFrame slices;

@@ -101,7 +101,7 @@ std::optional<OpenBody> DecodeOpen(absl::string_view body);
 std::optional<AcceptBody> DecodeAccept(absl::string_view body);
 std::optional<RequestBody> DecodeRequest(absl::string_view body);
 std::optional<ResponseBody> DecodeResponse(FrameType type, absl::string_view body);
-// Never OK.
+// Never returns OK.
 absl::Status DecodeError(absl::string_view body);
 
 // The error for a frame that the protocol doesn't allow at this point.

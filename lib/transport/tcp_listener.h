@@ -16,16 +16,16 @@
 
 namespace quorate::transport {
 
-// An accept loop that feeds `server`. Its on_tick must call the server's Tick.
+// Returns the options for an accept loop that feeds `server`. The loop's on_tick must call the server's Tick.
 absl::StatusOr<net::AcceptLoopOptions> PortOptions(const TcpListenerOptions& options, TcpServer* server);
 TcpListener::Counters CountersOf(const net::AcceptLoop& loop);
 
-// `listener` may be null in the next three. The parts still lack their openers.
+// `listener` may be null in the next three functions. PartsOf leaves the openers for the caller to set.
 PeerTransportParts PartsOf(HubOptions options, TcpListener* listener);
 // Returns the listener's context if `tls` isn't set, so that a member whose port has TLS never dials without it.
 std::shared_ptr<net::TlsContext> OutgoingTls(const std::optional<TlsOptions>& tls, TcpListener* listener,
                                              std::shared_ptr<LogSink> log_sink);
-// OutgoingTls for every endpoint. If the options don't load, the transport that is made of `parts` doesn't start.
+// Uses OutgoingTls for every endpoint. If the TLS options don't load, the transport built from `parts` fails to start.
 SecurityOf DialWith(const std::optional<TlsOptions>& tls, TcpListener* listener, PeerTransportParts* parts);
 
 }  // namespace quorate::transport

@@ -21,7 +21,7 @@ class TcpInboundStream final : public InboundStream {
                    std::string principal);
 
   void Cancel() override;
-  // The next two on the I/O thread. An error is the refusal with which the connection must end.
+  // The next two run on the I/O thread. If OnMessage fails, the caller must end the connection with that error.
   absl::Status OnMessage(net::Frame body);
   void OnClosed();
 

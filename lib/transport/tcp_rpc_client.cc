@@ -45,8 +45,8 @@ class TcpRpcClient final : public RpcClient {
   struct Request {
     Endpoint to = {};
     std::string method = {};
-    std::string payload = {};  // until it is sent
-    size_t bytes = 0;          // that count against kClientBytesMax
+    std::string payload = {};  // held until the request is sent
+    size_t bytes = 0;          // the amount counted against kClientBytesMax
     Instant deadline = {};
     absl::AnyInvocable<void(absl::StatusOr<std::string>)&&> done = {};
     Executor::TimerId timer = Executor::kNoTimer;
@@ -57,7 +57,7 @@ class TcpRpcClient final : public RpcClient {
   absl::Status Admit(Request* request);
   void Finish(Request request, absl::StatusOr<std::string> result);
 
-  // On the thread.
+  // The next five run on the I/O thread.
   void Dispatch(Request request);
   void CallFallback(Request request);
   void CloseIdlestChannel();
@@ -72,9 +72,9 @@ class TcpRpcClient final : public RpcClient {
   // Only the I/O thread uses these.
   std::unique_ptr<RpcClient> fallback_;
   bool stopping_ = false;
-  std::map<std::string, Channel*> by_address_;                   // those that take new calls
-  std::map<const Channel*, std::unique_ptr<Channel>> channels_;  // until their connections have ended
-  std::map<std::string, Instant> declined_until_;                // by address
+  std::map<std::string, Channel*> by_address_;                   // the channels that take new calls
+  std::map<const Channel*, std::unique_ptr<Channel>> channels_;  // all channels, until their connections end
+  std::map<std::string, Instant> declined_until_;                // addresses that use the fallback, and until when
 
   Mutex mutex_;
   CondVar changed_;
@@ -99,7 +99,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
 
   void Add(Request request) {
-    // The requests of calls that have timed out may still be in the stream's output.
+    // Check the stream's backlog too, because it may still hold the requests of calls that have timed out.
     if (ready_ && client_->stream().unsent_bytes() > kClientBytesMax) {
       return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                                          absl::StrCat(address_, " doesn't read its requests")));
@@ -261,7 +261,7 @@ void TcpRpcClient::CallFallback(Request request) {
   const absl::Duration left = std::max(request.deadline - net::MonotonicNow(), absl::Milliseconds(1));
   fallback_->Call(to, method, std::move(payload), left,
                   [this, request = std::move(request)](absl::StatusOr<std::string> result) mutable {
-                    // The server may be restarting as a newer release.
+                    // Try TCP again on the next call, because the server may be restarting as a newer release.
                     if (ReasonOf(result.status()) == Reason::kUnreachable) {
                       thread_->Post([this, address = request.to.Address()] { declined_until_.erase(address); });
                     }

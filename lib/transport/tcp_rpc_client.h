@@ -13,9 +13,9 @@
 
 namespace quorate::transport {
 
-// `security` replaces the options' TLS. `fallback` may be null, and must be as secure. It takes the calls to a server
-// that declines the protocol, which has then received none of them. TCP is tried again when the fallback loses its
-// connection, and after a minute.
+// `security` replaces the options' TLS. `fallback` may be null; otherwise it must be equally secure. It takes over the
+// calls to a server that declines the TCP protocol, which is safe because that server has received none of them. TCP is
+// tried again when the fallback loses its connection, or after a minute.
 absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security,
                                                            std::unique_ptr<RpcClient> fallback);
 

@@ -23,7 +23,7 @@
 namespace quorate::transport {
 namespace {
 
-// A client pings at least every 5 s.
+// A tick comes about once a second, and a live client pings at least every 5 s.
 constexpr int kSilentTicksUntilClose = 15;
 constexpr size_t kLoggedUserBytesMax = 64;
 constexpr uint64_t kLoginBacklogBytesMax = 2 * limits::kPeerSendQueueBytesMax;
@@ -41,7 +41,7 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
         caller_(std::move(caller)),
         deadline_((net::MonotonicNow() + server_.login_.timeout).nanos()) {}
 
-  // From the accept loop's thread.
+  // Runs on the accept loop's thread.
   void Tick(Instant now);
   [[nodiscard]] net::FrameStream& stream() const { return *caller_.stream; }
   [[nodiscard]] bool carries_calls() const { return purpose_ == TcpPurpose::kCalls && accepted_.load(); }
@@ -63,9 +63,9 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
   Lane& lane_;
   const TcpPurpose purpose_;
   TcpServedCalls::Caller caller_;  // only its principal changes, on the I/O thread
-  std::atomic<int64_t> deadline_;  // for the next login
+  std::atomic<int64_t> deadline_;  // the time by which the next login must succeed
   std::atomic<bool> accepted_{false};
-  std::atomic<bool> got_frame_{false};  // since the last tick
+  std::atomic<bool> got_frame_{false};  // a whole frame has arrived since the last tick
 
   // Only the I/O thread uses these.
   std::unique_ptr<security::SaslServer> exchange_;  // during a login
@@ -189,7 +189,8 @@ void TcpServer::Session::Tick(Instant now) {
   silent_ticks_ = has_received || has_sent || is_held_up ? 0 : silent_ticks_ + 1;
   if (silent_ticks_ >= kSilentTicksUntilClose)
     return stream().Close(absl::DeadlineExceededError("the client is silent"));
-  // The client's ping may be waiting behind a long handler or a large frame, so show unasked that this node is alive.
+  // Send an unsolicited pong to show that this node is alive: the client's ping may be stuck behind a long handler or a
+  // large frame.
   const bool got_frame = got_frame_.exchange(false, std::memory_order_relaxed);
   if (unsent == 0 && (is_held_up || (has_received && !got_frame))) stream().Send(EncodeFrame(FrameType::kPong));
 }
@@ -298,7 +299,7 @@ void TcpServer::AwaitNoSessions(Instant deadline) {
 
 void TcpServer::Remove(const Session* session) {
   const MutexLock lock(mutex_);
-  sessions_.erase(session);  // its stream still holds it
+  sessions_.erase(session);  // safe under the lock: the stream still owns the session
   if (sessions_.empty()) none_left_.NotifyAll();
 }
 
@@ -312,7 +313,7 @@ void TcpServer::Log(const std::string& kind, absl::string_view address, absl::st
 
 namespace {
 
-// A connection isn't read while responses wait, but the calls in flight may still add to them.
+// Caps a connection's unsent responses. Reading pauses while responses wait, but calls in flight may still add more.
 constexpr uint64_t kUnsentResponseBytesMax = 8 * limits::kRpcMessageBytesMax;
 
 }  // namespace
@@ -332,7 +333,7 @@ class TcpServedCalls::Reply {
 
  private:
   std::shared_ptr<TcpServedCalls> calls_;
-  const net::FrameStream* stream_;  // only a key
+  const net::FrameStream* stream_;  // used only as a map key
   uint64_t serial_;
 };
 

@@ -52,7 +52,7 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
 
   explicit TcpServedCalls(absl::Duration timeout_max) : timeout_max_(timeout_max) {}
 
-  // Before the first call. `handler` outlives all connections.
+  // Call it before the first request arrives. `handler` must outlive all connections.
   void Handle(std::string method, RpcHandler* handler) { handlers_[std::move(method)] = handler; }
   // Runs the handler, or responds with the refusal. `share` is held until the call ends.
   void Begin(const Caller& caller, const RequestBody& request, net::BudgetShare share);
@@ -69,7 +69,7 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
   class Reply;
   struct Entry {
     std::shared_ptr<net::FrameStream> stream = {};
-    uint64_t id = 0;  // the caller's
+    uint64_t id = 0;  // the id that the caller gave its request
     Instant deadline = {};
     net::BudgetShare share = {};
   };
@@ -85,8 +85,9 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
   Mutex mutex_;
   CondVar idle_;
   uint64_t last_serial_ QUORATE_GUARDED_BY(mutex_) = 0;
-  std::map<const net::FrameStream*, Entries> calls_ QUORATE_GUARDED_BY(mutex_);  // without empty ones
-  int responding_ QUORATE_GUARDED_BY(mutex_) = 0;  // taken from calls_, and not yet given to their streams
+  // Has no entry for a stream without calls.
+  std::map<const net::FrameStream*, Entries> calls_ QUORATE_GUARDED_BY(mutex_);
+  int responding_ QUORATE_GUARDED_BY(mutex_) = 0;  // responses taken from calls_ and not yet passed to their streams
 };
 
 // ---- Server ---------------------------------------------------------------------------------------------------------
@@ -102,20 +103,20 @@ class TcpServer {
   explicit TcpServer(const TcpListenerOptions& options);
   ~TcpServer();
 
-  // `handler` lives until AwaitStop has returned.
+  // `handler` must stay valid until AwaitStop has returned.
   void Handle(std::string method, RpcHandler* handler) { calls_->Handle(std::move(method), handler); }
-  // The port then refuses gRPC, which has no SASL login.
+  // Requires a SASL login. The port then refuses gRPC, which has none.
   void RequireLogin(Login login) { login_ = std::move(login); }
-  // Connections are closed at once, as by a release without this protocol.
+  // Makes the server close connections at once, as a release without this protocol does.
   void Disable() { enabled_ = false; }
   [[nodiscard]] bool requires_login() const { return login_.accounts != nullptr; }
   // Null on a plain port.
   [[nodiscard]] const std::shared_ptr<net::TlsContext>& tls() const { return tls_; }
-  // Routes the port's peers, of whichever protocol.
+  // Routes the port's inbound peer streams, both TCP and gRPC.
   [[nodiscard]] const std::shared_ptr<PeerDoor>& door() const { return door_; }
 
   void OnConnection(net::Connection connection);
-  // About once a second.
+  // Call it about once a second.
   void Tick(Instant now);
   // Refuses new calls, and ends all peer streams, which would never end by themselves.
   void BeginStop();
