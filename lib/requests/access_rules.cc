@@ -21,8 +21,8 @@ using controller::CreateTopicsRequest;
 using controller::DeleteTopicsRequest;
 using security::Resource;
 
-// Splits a request whose response has one result for each item, in order. `judge` gives an item's result, whose status
-// is OK if the item may pass.
+// Authorizes each item of a request whose response has one result per item, in order. `judge` returns an item's result,
+// with an OK status if the item is allowed.
 template <typename Request, typename Item, typename Response, typename Result, typename Judge>
 Verdict EachItem(const Petition& petition, std::vector<Item> Request::*items, std::vector<Result> Response::*results,
                  Judge judge) {
@@ -71,7 +71,7 @@ std::optional<TopicInfo> FindToDelete(const MetadataImage& image, const DeleteTo
   return topic.id.has_value() ? image.FindTopic(*topic.id) : image.FindTopic(topic.name.value_or(""));
 }
 
-// The result names the topic of an id only to a client that may describe it.
+// For a topic given by id, the result reveals the name only to a client that may describe the topic.
 controller::DeleteTopicsResponse::Topic JudgeDeletion(const Petition& p, const DeleteTopicsRequest::Topic& topic) {
   controller::DeleteTopicsResponse::Topic result{topic.name.value_or(""), topic.id.value_or(TopicId()), {}};
   if (topic.name.has_value() == topic.id.has_value()) {
@@ -132,7 +132,7 @@ Verdict OnCluster(const Petition& p) {
 
 Verdict JudgeDescribeCluster(const Petition& p) { return p.on_controller_listener ? OnCluster<kAlter>(p) : Verdict(); }
 
-// The response leaves out the topics without DESCRIBE, and the configurations without DESCRIBE_CONFIGS.
+// Allows every request. The handler filters its own response: topics need DESCRIBE, and configs DESCRIBE_CONFIGS.
 Verdict Filtered(const Petition& /*p*/) { return {}; }
 
 constexpr std::pair<absl::string_view, Rule> kRules[] = {

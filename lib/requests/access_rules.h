@@ -1,7 +1,8 @@
 // File: requests/access_rules.h
 //
 // The right that each request needs, over any protocol. Both the node that receives a request and the controller to
-// which it is forwarded apply the rule, to the client's principal and address. A row without a rule isn't served.
+// which it is forwarded apply the rule, to the client's principal and address. A request type (rows.h) without a rule
+// isn't served.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_REQUESTS_ACCESS_RULES_H_
@@ -19,10 +20,11 @@
 namespace quorate::requests {
 
 struct Verdict {
-  absl::Status refusal = absl::OkStatus();  // of the whole request
-  // Set if some items are refused. It adds their results to the response to `rest`, or to an empty response.
+  absl::Status refusal = absl::OkStatus();  // not OK if the whole request is refused
+  // Set if only some items are refused. It adds their errors to the response for `rest` (an empty response if `rest` is
+  // null).
   std::function<AnyResponse(AnyResponse)> merge = {};
-  AnyRequest rest = {};  // with `merge`: the allowed items, or null if there are none
+  AnyRequest rest = {};  // if `merge` is set: a request with the allowed items, or null if there are none
 
   [[nodiscard]] bool allows_all() const { return refusal.ok() && merge == nullptr; }
 };
@@ -35,11 +37,11 @@ struct Petition {
 };
 
 using Rule = Verdict (*)(const Petition& petition);
-// Null: there is none.
+// Returns null if the method has no rule.
 Rule FindRule(absl::string_view method);
 
-// The partitions that a request creates or deletes, for controller_mutation_rate. With a `response`, only its
-// successful items count. `image` is from before the request, and `file` the node's configuration.
+// Counts the partitions that a request creates or deletes, for controller_mutation_rate. If `response` is given, only
+// its successful items count. `image` is from before the request, and `file` is the node's static configuration.
 double CountMutations(const Row& row, const void* request, const void* response, const MetadataImage& image,
                       const config::Values& file);
 

@@ -32,7 +32,8 @@ std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request) {
     to->set_name(topic.name);
     to->set_partitions(topic.partitions);
     to->set_replication_factor(topic.replication_factor);
-    // Release 0.1 accepts only lists in partition order. A list with gaps is refused anyway.
+    // Sort the assignments, because release 0.1 accepts them only in partition order. A list with gaps is refused
+    // anyway.
     std::vector<controller::CreateTopicsRequest::Assignment> partitions = topic.assignments;
     std::stable_sort(partitions.begin(), partitions.end(),
                      [](const auto& a, const auto& b) { return a.partition < b.partition; });
@@ -91,7 +92,7 @@ std::string EncodeDeleteTopics(const controller::DeleteTopicsRequest& request) {
   v1::DeleteTopicsRequest out;
   const bool by_name = !HasIds(request);
   for (const controller::DeleteTopicsRequest::Topic& topic : request.topics) {
-    if (by_name) {  // release 0.1 knows only this
+    if (by_name) {  // release 0.1 can delete only by name
       out.add_names(topic.name.value_or(""));
       continue;
     }

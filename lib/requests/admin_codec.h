@@ -25,7 +25,7 @@
 namespace quorate::requests {
 
 // ---- Requests --------------------------------------------------------------------------------------
-// Serialized requests are marked as forwarded by the forwarder.
+// The encoders don't set the `forwarded` field; the forwarder appends it.
 
 std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request);
 absl::StatusOr<controller::CreateTopicsRequest> DecodeCreateTopics(absl::string_view bytes, bool* forwarded);
@@ -46,7 +46,7 @@ std::string EncodeUpdateFeatures(const controller::UpdateFeaturesRequest& reques
 absl::StatusOr<controller::UpdateFeaturesRequest> DecodeUpdateFeatures(absl::string_view bytes, bool* forwarded);
 
 struct DescribeTopicsCall {
-  std::optional<std::vector<std::string>> names;  // nullopt: all, after `after`
+  std::optional<std::vector<std::string>> names;  // nullopt: all topics whose names follow `after`
   std::string after;
   bool with_elr = false;
 };
@@ -60,7 +60,7 @@ struct ListTopicsCall {
 std::string EncodeListTopics(const ListTopicsCall& call);
 absl::StatusOr<ListTopicsCall> DecodeListTopics(absl::string_view bytes);
 
-// A request without a field.
+// DescribeCluster has no fields, so its request is only validated.
 absl::Status CheckDescribeCluster(absl::string_view bytes);
 absl::StatusOr<DescribeQuorumRequest> DecodeDescribeQuorum(absl::string_view bytes, bool* forwarded);
 
@@ -73,7 +73,7 @@ absl::StatusOr<TransferLeadershipRequest> DecodeTransferLeadership(absl::string_
 
 // ---- Responses -------------------------------------------------------------------------------------
 
-// A response may repeat parts of its request.
+// Some encoders also take the request, because the response repeats parts of it.
 std::string EncodeCreated(const controller::CreateTopicsResponse& response,
                           const controller::CreateTopicsRequest& requested);
 absl::StatusOr<controller::CreateTopicsResponse> DecodeCreated(absl::string_view bytes);
@@ -93,17 +93,18 @@ absl::StatusOr<controller::UpdateFeaturesResponse> DecodeFeaturesUpdated(absl::s
 std::string EncodeTopicNames(const MetadataImage& image, const ListTopicsCall& call, bool stale,
                              const std::shared_ptr<const TopicFilter>& visible = nullptr);
 struct TopicNamesPage : TopicList {
-  std::string continue_after;  // empty: complete
+  std::string continue_after;  // empty on the last page
 };
 absl::StatusOr<TopicNamesPage> DecodeTopicNames(absl::string_view bytes);
 
-// Encodes as many topics as fit into one response. `shared`: non-default values that apply to topics without their own.
+// Encodes as many topics as fit into one response. `shared` has the non-default configs that apply unless a topic
+// overrides them.
 std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& call, bool stale,
                          const config::Values& shared = {}, const std::shared_ptr<const TopicFilter>& visible = nullptr,
                          const std::shared_ptr<const TopicFilter>& with_configs = nullptr);
 struct TopicsPage {
   std::vector<TopicDescription> topics;
-  std::string continue_after;  // empty: complete
+  std::string continue_after;  // empty on the last page
 };
 absl::StatusOr<TopicsPage> DecodeTopics(absl::string_view bytes);
 
@@ -113,7 +114,7 @@ absl::StatusOr<ClusterDescription> DecodeCluster(absl::string_view bytes);
 std::string EncodeQuorum(const QuorumDescription& quorum);
 absl::StatusOr<QuorumDescription> DecodeQuorum(absl::string_view bytes);
 
-// For the three quorum changes, whose response is only a status.
+// Decodes the empty response of AddController, RemoveController and TransferLeadership.
 absl::StatusOr<Nothing> DecodeNothing(absl::string_view bytes);
 
 // ---- UnregisterBroker ------------------------------------------------------------------------------

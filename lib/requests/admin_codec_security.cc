@@ -13,7 +13,8 @@
 namespace quorate::requests {
 namespace {
 
-// Kafka's numbers have eight bits. Others become 0, which is no valid value, instead of wrapping around to one.
+// Kafka's enum codes have eight bits. A number out of range becomes the invalid code 0, so that it can't wrap around to
+// a valid code.
 template <typename Enum>
 Enum EnumFromWire(int32_t number) {
   return static_cast<Enum>(number >= 0 && number <= INT8_MAX ? number : 0);

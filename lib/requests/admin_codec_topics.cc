@@ -96,7 +96,7 @@ absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes)
 
 namespace {
 
-// Returns the encoded size. `shared`: non-default values that apply to topics without their own.
+// Returns the encoded size. `shared` has the non-default configs that apply unless the topic overrides them.
 size_t ConfigsToWire(const ConfigMap& own, const config::Values& shared, v1::TopicState* out) {
   size_t bytes = 0;
   const auto add = [&](const std::string& key, const std::string& value) {

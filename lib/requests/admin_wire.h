@@ -27,16 +27,16 @@ inline void ToWire(const Endpoint& endpoint, SecurityProtocol security, v1::Node
   out->set_security_protocol(static_cast<int32_t>(security));
 }
 
-// For showing: of a port that can't be one, the nearest that can.
+// The result is only displayed, so a port above 65535 is clamped instead of refused.
 inline Endpoint FromWire(const v1::NodeAddress& address) {
   return Endpoint{address.listener(), address.host(), static_cast<uint16_t>(std::min(address.port(), 65535u))};
 }
 
-// What happened to one thing of several.
+// These two convert the error of one item in a response.
 void ToWire(const absl::Status& status, v1::ErrorInfo* out);
 absl::Status FromWire(const v1::ErrorInfo& error);
 
-// Bounds of what one request may name.
+// These two check a request's name lengths and topic count against the limits.
 absl::Status CheckName(const std::string& name, absl::string_view what = "a topic name");
 absl::Status CheckTopicCount(int count);
 

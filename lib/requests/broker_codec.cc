@@ -23,8 +23,8 @@ void UuidToWire(const Uuid& uuid, v1::WireId* out) {
 }
 Uuid UuidFromWire(const v1::WireId& id) { return Uuid(id.high(), id.low()); }
 
-// 0 stands for "none" on the wire, because it is what an absent number reads as; real epochs are offsets > 0
-// (the first record of a log is the quorum's own).
+// On the wire, 0 means "no epoch", because an absent field reads as 0. A real epoch is an offset above 0, because the
+// quorum itself writes the log's first record.
 int64_t EpochToWire(BrokerEpoch epoch) { return epoch == kNoBrokerEpoch ? 0 : epoch.value(); }
 BrokerEpoch EpochFromWire(int64_t epoch) { return epoch <= 0 ? kNoBrokerEpoch : BrokerEpoch(epoch); }
 

@@ -49,7 +49,7 @@ absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view 
 std::string EncodeLogsReported(const controller::ReportLogsResponse& response);
 absl::StatusOr<controller::ReportLogsResponse> DecodeLogsReported(absl::string_view bytes);
 
-// The bytes that precede a forwarded request.
+// Returns the prefix of a forwarded request, which identifies the original client.
 std::string EncodeEnvelope(const CallContext& client);
 // Removes the envelope from `bytes`. Nullopt: the request has none.
 absl::StatusOr<std::optional<CallContext>> TakeEnvelope(absl::string_view* bytes);

@@ -189,8 +189,8 @@ ChangeLister FindLister(const void* tag) {
 
 // ---- The controller's decisions ----
 
-// No warning: a broker that leads nothing is fenced at once when it shuts down gracefully. If it stays away, that is a
-// problem (node/monitor.h).
+// Fencing is logged as info, not as a warning, because a graceful shutdown fences a broker too. node/monitor.h reports
+// a broker that stays away.
 DecisionLine DescribeFencing(const metadata::BrokerRegistrationChangeRecord& change) {
   const char* state = "shutting_down";
   if (change.fenced.has_value()) state = *change.fenced ? "fenced" : "unfenced";

@@ -20,7 +20,7 @@ namespace quorate::requests {
 
 // Whether requests with this tag (TagOf) change topics, configurations, security or the quorum.
 bool IsLoggedChange(const void* tag);
-// A line for each thing that such a request has changed, up to a limit. Each ends with the client.
+// Returns a log line for each change that the request made, up to a limit. Each line ends with the client's identity.
 std::vector<std::string> DescribeAdminChanges(const void* tag, const void* request, const void* response,
                                               const CallContext& client);
 

@@ -1,10 +1,10 @@
 // File: requests/decided_images.h
 //
-// Keeps the images that the active controller built for its decisions until their records are committed. Its own node
-// reuses them instead of decoding and applying the same records again. Only decisions that create topics or change
-// partitions are kept, because only those come by the million.
+// Keeps the images that the active controller built for its decisions until their records are committed. The
+// controller's node reuses them instead of decoding and applying the same records again. Only decisions that create
+// topics or change partitions are kept, because only those can have millions of records.
 //
-// Bounded by the proposals that aren't committed yet. Belongs to the strand.
+// The uncommitted proposals bound its size. Use it only on the engine's strand.
 #ifndef QUORATE_REQUESTS_DECIDED_IMAGES_H_
 #define QUORATE_REQUESTS_DECIDED_IMAGES_H_
 
@@ -26,7 +26,7 @@ namespace quorate::requests {
 
 class DecidedImages {
  public:
-  // `records` went into the log, and `image` ends with them.
+  // Call it after proposing `records`. `image` is the result of applying them.
   void Add(absl::Span<const metadata::Record> records, MetadataImagePtr image) {
     Decision decision;
     decision.begin = image->provenance().end - static_cast<int64_t>(records.size());
@@ -54,12 +54,12 @@ class DecidedImages {
     delta.base = base;
     for (; !decisions_.empty() && decisions_.front().begin < end.end; decisions_.pop_front()) {
       Decision& next = decisions_.front();
-      if (next.begin != built.image->provenance().end) continue;  // it lies after a gap, as do all later ones
+      if (next.begin != built.image->provenance().end) continue;  // this decision and all later ones follow a gap
       built.image = std::move(next.image);
       std::move(next.topics_created.begin(), next.topics_created.end(), std::back_inserter(delta.topics_created));
       delta.partitions.insert(delta.partitions.end(), next.partitions.begin(), next.partitions.end());
     }
-    // Two logs that have a record of the same epoch at one offset are the same up to there.
+    // By Raft's log matching property, the same end offset and epoch mean that the image has the committed records.
     const MetadataProvenance reached = built.image->provenance();
     if (reached.end != end.end || reached.epoch != end.epoch) return std::nullopt;
     metadata::SortUnique(delta.partitions);

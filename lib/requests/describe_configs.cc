@@ -46,7 +46,8 @@ std::vector<ConfigState> OfTopic(const std::vector<std::string>& keys, const con
   return configs;
 }
 
-// `name` and its broker synonyms of lower precedence: log.retention.ms, log.retention.minutes, log.retention.hours.
+// Returns `name` and its synonyms of lower precedence, such as log.retention.ms, log.retention.minutes,
+// log.retention.hours.
 std::vector<absl::string_view> NamesFrom(absl::string_view name) {
   std::vector<absl::string_view> names;
   for (const config::Key& key : config::Keys(config::Resource::kTopic)) {
@@ -77,7 +78,7 @@ std::vector<ConfigState> OfBroker(const std::vector<std::string>& keys, const co
         settings.push_back({std::string(name), std::string(*known->value), config::Source::kDefault});
       }
     }
-    // A synonym's value has another unit, so it isn't this key's value.
+    // Report a value only if it was set under this key's own name, because a synonym has another unit.
     std::optional<std::string> value;
     if (!settings.empty() && settings.front().name == key.name) value = settings.front().value;
     configs.push_back(StateOf(key, std::move(value), std::move(settings)));

@@ -23,7 +23,7 @@ namespace quorate::requests {
 struct DescribeConfigsRequest {
   struct Resource {
     metadata::ConfigResource resource;
-    std::vector<std::string> keys = {};  // none: all
+    std::vector<std::string> keys = {};  // empty: all keys
     // For a topic, in process only: describe it as if it had these settings. The topic needn't exist yet.
     std::optional<config::Values> as_if = {};
   };
@@ -45,17 +45,17 @@ struct DescribeConfigsResponse {
   struct Resource {
     metadata::ConfigResource resource;
     absl::Status status;
-    std::vector<ConfigState> configs;  // by key; unknown keys are left out
+    std::vector<ConfigState> configs;  // sorted by key; unknown keys are left out
   };
   std::vector<Resource> resources;  // one for each requested resource, in request order
-  bool stale = false;               // as FreshImage's
+  bool stale = false;               // see FreshImage::stale
 };
 
 // `file` is the static configuration of node `self`, with broker keys.
 DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, const MetadataImage& image, NodeId self,
                                         const config::Values& file);
 
-// The non-default values that apply on this node to a topic without its own, with topic keys.
+// Returns the non-default configs that apply on this node unless a topic overrides them, under their topic-level names.
 config::Values SharedTopicConfigs(const MetadataImage& image, NodeId self, const config::Values& file);
 
 // Appends read-only configs, such as the validity of certificates, if `described` is this node.

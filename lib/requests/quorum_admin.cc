@@ -97,7 +97,7 @@ class Core {
       status.ok() ? std::move(reply)(row.encode_response(&nothing, request.get()))
                   : std::move(reply)(std::move(status));
     };
-    std::unique_lock<std::mutex> lock(mutex_);  // safe, because no call below runs its callback in place
+    std::unique_lock<std::mutex> lock(mutex_);  // safe to hold, because no call below runs its callback inline
     if (node_ == nullptr) {
       lock.unlock();
       return done(Stopped());

@@ -7,7 +7,7 @@
 //
 //   controller::CreateTopicsRequest request = …;
 //   requests->Call(std::move(request), context, [](absl::StatusOr<controller::CreateTopicsResponse> answer) {
-//     // Of the request as a whole: KafkaErrorOf(answer.status()); of each topic: answer->topics[i].status
+//     // The whole request's error: KafkaErrorOf(answer.status()). Each topic's: answer->topics[i].status
 //   });
 //
 //   requests->FreshImage(context, [](absl::StatusOr<requests::FreshImage> now) { … now->image->FindTopic(name) … });
@@ -15,8 +15,8 @@
 // The requests are those of controller/requests.h, and the quorum's own below. A call with a
 // request that isn't listed below doesn't compile.
 //
-// Thread-safe. `done` runs exactly once, by the deadline of the context (30 s if that has none), on any thread, perhaps
-// inside the call, and never with a lock held. It must not block: it may run where the quorum does its work.
+// Thread-safe. `done` runs exactly once, by the context's deadline (30 s if it has none), and never with a lock held.
+// It may run on any thread, even inside the call. It must not block, because it may run on the quorum's strand.
 #ifndef QUORATE_REQUESTS_REQUESTS_H_
 #define QUORATE_REQUESTS_REQUESTS_H_
 
@@ -49,7 +49,7 @@ struct DescribeQuorumRequest {};  // the response is a QuorumDescription
 
 struct AddControllerRequest {
   Voter voter;           // its key and endpoints
-  bool dry_run = false;  // only say whether it could be done now
+  bool dry_run = false;  // only check whether the change is possible now
 };
 
 struct RemoveControllerRequest {
@@ -58,7 +58,7 @@ struct RemoveControllerRequest {
 };
 
 struct TransferLeadershipRequest {
-  std::optional<NodeId> to;  // nullopt: the voter that is best prepared
+  std::optional<NodeId> to;  // nullopt: the leader chooses the best candidate
 };
 
 // ---- The response type of each request ---------------------------------------------------------------------
@@ -122,7 +122,7 @@ struct ResponseTypeOf<TransferLeadershipRequest> : Is<Nothing> {};
 template <typename Request>
 using ResponseTo = typename ResponseTypeOf<Request>::type;
 
-// One address for each type of request, by which its row is found.
+// Returns an address that is unique to the request type, and serves as the key of its row.
 template <typename Request>
 const void* TagOf() {
   static constexpr char kTag = 0;
@@ -155,7 +155,7 @@ class Requests {
          });
   }
 
-  // The same for an admin method whose request and response are encoded as in proto/quorate/v1/admin.proto.
+  // Like Call, for an admin method whose request and response are encoded as in proto/quorate/v1/admin.proto.
   virtual void CallEncoded(absl::string_view /*method*/, absl::string_view /*request*/, const CallContext& /*context*/,
                            Done<std::string> done) {
     std::move(done)(absl::UnimplementedError("this node serves no encoded requests"));
@@ -163,7 +163,7 @@ class Requests {
 
   // This node's current image. It suffices for responses that may lag a little, such as Kafka's Metadata.
   [[nodiscard]] virtual MetadataImagePtr Image() const = 0;
-  // For callers that must see every acknowledged change. Fails if the node is stopping, has halted, or has no metadata
+  // Gets an image that has every acknowledged change. Fails if the node is stopping, has halted, or has no metadata
   // yet.
   virtual void FreshImage(const CallContext& context, Done<requests::FreshImage> done) = 0;
   // The quorum's leader, as far as this node knows.

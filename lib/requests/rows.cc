@@ -75,7 +75,7 @@ Row Make(const char* method, const Codec<Request>& codec, Decide<Request> decide
   return row;
 }
 
-// Handled by the node that receives the request.
+// Builds the row of a request that the receiving node handles itself.
 template <typename Request>
 Row ByAnyNode(const char* method, const Codec<Request>& codec,
               ResponseTo<Request> (*serve)(const ImageView&, const Request&)) {
@@ -87,7 +87,7 @@ Row ByAnyNode(const char* method, const Codec<Request>& codec,
   return row;
 }
 
-// Decided by the active controller.
+// Builds the row of a request that the active controller decides.
 template <typename Request>
 Row ByController(const char* method, const Codec<Request>& codec,
                  absl::StatusOr<controller::Decision<ResponseTo<Request>>> (Controller::*decide)(
@@ -106,7 +106,7 @@ Row OfBrokers(Row row) {
   row.repeatable = [](const void*) { return true; };
   return row;
 }
-// Validates a request by encoding and decoding it. For requests that are rare and small.
+// Makes the row validate a request by encoding and decoding it. That is slow, so use it only for rare, small requests.
 Row Checked(Row row) {
   row.check = [encode = row.encode, decode = row.decode](const void* request) {
     bool forwarded = false;
@@ -114,12 +114,12 @@ Row Checked(Row row) {
   };
   return row;
 }
-// For requests that release 0.1 doesn't know.
+// Makes the row require quorate.version 1, because release 0.1 doesn't know the request.
 Row FromLevel1(Row row) {
   row.level = [](const void*) { return int16_t{1}; };
   return row;
 }
-// For requests that release 0.2 doesn't know.
+// Makes the row require quorate.version 3, because release 0.2 doesn't know the request.
 Row FromLevel3(Row row) {
   row.level = [](const void*) { return kQuorateVersionElr; };
   return row;
@@ -137,7 +137,7 @@ absl::StatusOr<Request> Unmarked(absl::string_view bytes, bool* forwarded) {
   *forwarded = false;
   return kDecode(bytes);
 }
-// Most responses are encoded without their request.
+// Adapts an encoder that doesn't need the request.
 template <typename Request, std::string (*kEncode)(const ResponseTo<Request>&)>
 std::string Alone(const ResponseTo<Request>& response, const Request&) {
   return kEncode(response);
@@ -220,7 +220,7 @@ std::vector<Row> TopicRows() {
       {&EncodeAlterReassignments, &DecodeAlterReassignments, &Alone<Reassign, &EncodeReassigned>, &DecodeReassigned},
       &Controller::AlterReassignments));
   rows.back().level = [](const void*) { return metadata::kQuorateVersionReassignments; };
-  // A second cancellation would fail after a successful first one.
+  // A cancellation isn't retried, because it would fail if the first attempt succeeded.
   rows.back().repeatable = [](const void* request) {
     return std::ranges::all_of(static_cast<const Reassign*>(request)->partitions,
                                [](const Reassign::Partition& partition) { return partition.replicas.has_value(); });
@@ -262,7 +262,7 @@ std::vector<Row> ConfigRows() {
   };
   rows[1] = Repeatable(std::move(rows[1]));
   for (Row& row : rows) row = Checked(std::move(row));
-  // Not Checked: an in-process request may name any number of resources.
+  // This row skips Checked, because an in-process request may name more resources than the decoder allows.
   rows.push_back(ByAnyNode<DescribeConfigsRequest>(
       kDescribeConfigs,
       {&EncodeDescribeConfigs, &DecodeDescribeConfigs, &Alone<DescribeConfigsRequest, &EncodeConfigs>, &DecodeConfigs},
@@ -280,7 +280,7 @@ std::vector<Row> SecurityRows() {
       Repeatable(ByController<Create>(
           kCreateAcls, {&EncodeCreateAcls, &DecodeCreateAcls, &Alone<Create, &EncodeAclsCreated>, &DecodeAclsCreated},
           &Controller::CreateAcls)),
-      // A retry wouldn't report what the first attempt deleted.
+      // DeleteAcls isn't retried, because a retry wouldn't report the ACLs that the first attempt deleted.
       ByController<Delete>(
           kDeleteAcls, {&EncodeDeleteAcls, &DecodeDeleteAcls, &Alone<Delete, &EncodeAclsDeleted>, &DecodeAclsDeleted},
           &Controller::DeleteAcls),
@@ -293,7 +293,7 @@ std::vector<Row> SecurityRows() {
                            &DecodeScramUsersAltered},
                           &Controller::AlterScramUsers),
   };
-  // A second deletion would fail after a successful first one.
+  // A deletion isn't retried, because it would fail if the first attempt succeeded.
   rows.back().repeatable = [](const void* request) {
     return std::ranges::all_of(static_cast<const Users*>(request)->changes,
                                [](const auto& change) { return change.credential.has_value(); });

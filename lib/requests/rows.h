@@ -38,18 +38,19 @@ struct Deciders {
 struct ImageView {
   const MetadataImage& image;
   ClusterId cluster_id;
-  NodeId controller;  // as far as this node knows
+  NodeId controller;  // the active controller, as far as this node knows
   bool stale = false;
   NodeId self;
   const config::Values& file;                          // this node's static configuration, with broker keys
-  const security::Access& access;                      // the client's; an ImageRow filters its response by it
+  const security::Access& access;                      // the client's rights, which filter an ImageRow's response
   const std::function<config::Values()>& own_configs;  // ServiceParts::own_configs
 };
 
 struct Row {
   absl::string_view method;   // "/quorate.v1.Admin/CreateTopics"
   const void* tag = nullptr;  // TagOf the request's type
-  // Brokers' own requests: served on controllers' listeners only. Brokers find the active controller themselves.
+  // True for brokers' own requests, which only controller listeners serve. Brokers find the active controller
+  // themselves.
   bool of_brokers = false;
   // The checks that need no cluster state, so that the receiving node refuses invalid requests.
   std::function<absl::Status(const void* request)> check;
@@ -66,7 +67,7 @@ struct Row {
   std::function<std::string(const void* response, const void* request)> encode_response;
   std::function<absl::StatusOr<AnyResponse>(absl::string_view bytes)> decode_response;
 
-  // Either `decide` or `answer` is set. `decide` runs on the node that believes it leads; the decider checks that.
+  // Either `decide` or `serve` is set. `decide` runs on the node that believes it leads; the decider checks that.
   // `timeout` is the time that remains.
   std::function<void(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout,
                      Done<AnyResponse> done)>
@@ -76,7 +77,7 @@ struct Row {
 };
 
 absl::Span<const Row> Rows();
-// Null: there is none.
+// Both return null if there is no such row.
 const Row* FindRow(const void* tag);
 const Row* FindMethod(absl::string_view method);
 

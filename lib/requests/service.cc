@@ -19,15 +19,15 @@ constexpr absl::Duration kFreshnessWaitMax = absl::Seconds(2);
 // For a caller without a deadline.
 constexpr absl::Duration kTimeoutDefault = absl::Seconds(30);
 
-// The part of a caller's timeout that is left for the work. The response has to travel back, and "no leader is known"
-// must arrive before the caller times out with an unknown outcome.
+// Returns the part of a caller's timeout that is left for the work. The rest is for the response's way back, so that
+// "no leader is known" arrives before the caller times out with an unknown outcome.
 absl::Duration WithoutWayBack(absl::Duration timeout) {
   return timeout - std::min(timeout / 10, absl::Milliseconds(200));
 }
 
-// Whether an image may be served after the read barrier returned `read`. Without a quorum it may, marked stale. It may
-// not if this node has halted, is stopping or is overloaded, because another node is then a better choice; nor if the
-// image is still empty, because "there are no topics" would be untrue.
+// Returns OK if `image` may be served after the read barrier returned `read`. Without a quorum the image is served,
+// marked stale. It isn't served if this node has halted, is stopping or is overloaded, because another node is then a
+// better choice. An empty image isn't served either, because "there are no topics" would be untrue.
 absl::Status WhyNot(const absl::Status& read, const MetadataImage& image) {
   if (read.ok()) return absl::OkStatus();
   if (ReasonOf(read) != Reason::kDeadlineExceeded) return read;
@@ -108,7 +108,7 @@ void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeou
   const Verdict verdict = ApplyRule(row.method, {access, *Image(), request.get(), client.on_controller_listener});
   if (verdict.allows_all()) return Execute(row, std::move(request), timeout, client, std::move(reply));
   if (client.forwarded) return Authorize(row, std::move(request), timeout, client, std::move(reply));
-  // The client may have been given the right a moment ago, through another node.
+  // Check again on a fresh image before refusing: the client may just have been granted the right through another node.
   ReadFresh(timeout, [this, &row, request = std::move(request), deadline = parts_.clock->Now() + timeout, client,
                       reply = std::move(reply)](const absl::StatusOr<requests::FreshImage>& now) mutable {
     if (!now.ok()) return std::move(reply)(now.status());
@@ -335,7 +335,8 @@ absl::Status Service::Unwrap(const Row& row, absl::string_view* bytes, CallConte
 void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Duration timeout, CallContext client,
                             RpcReply reply) {
   if (absl::Status refusal = Unwrap(row, &bytes, &client); !refusal.ok()) return std::move(reply)(std::move(refusal));
-  // Anyone could otherwise store ACLs in an open cluster, which would take effect once it is secured.
+  // Without an authorizer, refuse ACL changes. Otherwise any client could plant ACLs that take effect once the cluster
+  // is secured.
   if (parts_.authorizer == nullptr && !client.forwarded && (row.method == kCreateAcls || row.method == kDeleteAcls)) {
     return std::move(reply)(
         MakeKafkaError(kafka_errors::kSecurityDisabled, "No Authorizer is configured on the broker"));
@@ -346,7 +347,8 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
     std::move(reply)(request.status());
     return;
   }
-  // An earlier release forwards requests without an envelope, so they would run with that node's rights.
+  // Refuse a forwarded request without an envelope, as earlier releases send it: it would run with the forwarding
+  // node's rights.
   if (forwarded && !client.forwarded && parts_.authorizer != nullptr) {
     return std::move(reply)(
         RefuseForwarded("it doesn't name its client; the node that forwarded it needs the authorizer"));
@@ -361,7 +363,7 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
       std::move(reply)(std::move(response->bytes));
     }
   };
-  // Brokers look for the active controller themselves.
+  // A broker's request is never forwarded, because brokers find the active controller themselves.
   client.forwarded |= forwarded || row.of_brokers;
   Dispatch(row, *std::move(request), WithoutWayBack(timeout), client, std::move(responded));
 }

@@ -6,9 +6,9 @@
 //                                                                  -> remote: bytes over RPC -> response in bytes
 //
 // The receiving node serves metadata reads itself, once it has caught up with everything that was committed when the
-// request arrived (thesis 6.4). So a client that creates a topic through one node finds it through another. Kafka's
-// brokers respond from whatever they have. Here that is only the fallback while there is no quorum, and the response is
-// then marked "stale".
+// request arrived (Raft thesis, 6.4). So a client that creates a topic through one node finds it through another.
+// Kafka's brokers respond from metadata that may lag. quorate does so only while there is no quorum, and then marks the
+// response "stale".
 //
 // Thread-safe, except Attach. It never blocks.
 #ifndef QUORATE_REQUESTS_SERVICE_H_
@@ -30,7 +30,8 @@
 
 namespace quorate::requests {
 
-// The service's dependencies. Pointers outlive the service and its last response.
+// The service's dependencies. The pointers must stay valid until the service is destroyed and its last response is
+// sent.
 struct ServiceParts {
   NodeId self = kNoNode;
   ClusterId cluster_id;
@@ -39,11 +40,11 @@ struct ServiceParts {
   Executor* executor = nullptr;
   RpcClient* client = nullptr;
   ActiveController* controller = nullptr;
-  size_t waiting_max = 0;  // requests that wait for a leader
+  size_t waiting_max = 0;  // the limit on requests that wait for a leader
   std::function<MetadataImagePtr()> image;
   std::function<Leadership()> leadership;
   config::Values file;                          // this node's static configuration, with broker keys
-  std::function<config::Values()> own_configs;  // read-only configs that change while it runs; may be null
+  std::function<config::Values()> own_configs;  // read-only configs that change at run time; may be null
   std::shared_ptr<LogSink> log_sink = NullLogSink();
   std::shared_ptr<security::Authorizer> authorizer = {};  // null: everything is allowed
   std::shared_ptr<security::Quotas> quotas = {};
@@ -53,7 +54,7 @@ class Service final : public Requests {
  public:
   explicit Service(ServiceParts parts);
 
-  // Before the engine starts.
+  // Call it before the engine starts.
   void Attach(quorum::Engine* engine) { engine_ = engine; }
   // Register the methods of a port: the admin service on every port, and the brokers' requests on controller ports.
   void ServeAdmin(RpcServer* server, bool is_controller_listener);
@@ -111,9 +112,9 @@ class Service final : public Requests {
   ControllerReply Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply);
   // Passes a committed change's response on once this node's image has the change.
   void AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply);
-  // From this node's image.
+  // Serves the request from this node's image.
   void Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
-  // On the node that leads.
+  // Runs the row's `decide` on the node that leads.
   void Decide(ControllerCall call, ControllerReply reply);
   // Counts the call against controller_mutation_rate, and makes `done` refund the items that fail.
   absl::Status ChargeMutations(const Row& row, const ControllerCall& call, Done<AnyResponse>* done);
