@@ -12,8 +12,8 @@
 
 namespace quorate::security {
 
-// Writes a line for each refusal. Within a period a line appears once, and both a principal's lines and all lines are
-// limited, so that one client can neither flood the log nor crowd the others out. The next line counts those left out.
+// Logs each refusal. Within one period, a repeated line is dropped, and lines are limited per principal and in total.
+// So one client can neither flood the log nor crowd out the others. The next line written says how many were dropped.
 class AuditLog {
  public:
   AuditLog(Clock* clock, std::shared_ptr<LogSink> sink)
@@ -41,7 +41,7 @@ class AuditLog {
   static constexpr int kLinesOfPrincipalMax = 50;
   static constexpr size_t kTextBytesMax = 300;
 
-  // Returns the number of lines left out since the last one; nullopt: this one is left out, too.
+  // Returns how many lines were dropped since the last written line, or nullopt if this line must be dropped, too.
   std::optional<uint64_t> Admit(const std::string& principal, const std::string& line) {
     const Instant now = clock_->Now();
     const MutexLock lock(mutex_);
@@ -304,7 +304,7 @@ bool AclIndex::AllowsOnSome(absl::string_view principal, absl::string_view host,
   const auto concerns = [&](const Pattern& pattern) {
     return !pattern.for_everyone.empty() || pattern.by_principal.contains(principal);
   };
-  // Appended to a prefix, this gives a name that the prefix covers, but in practice no literal name or longer prefix.
+  // Appending this to a prefix gives a name that the prefix matches, and that in practice no other pattern names.
   constexpr absl::string_view kOtherName = "\x01";
   const OfType& patterns = types_[static_cast<size_t>(type)];
   return allows(kOtherName) ||

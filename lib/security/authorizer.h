@@ -36,8 +36,8 @@ namespace quorate::security {
 
 // ---- ACL index ------------------------------------------------------------------------------------------------------
 //
-// Matches a set of ACLs as Kafka's StandardAuthorizer does. A lookup hashes the resource's name once for each distinct
-// length of a prefix, and the principal once for each pattern that matches. The number of ACLs doesn't matter.
+// Matches a set of ACLs as Kafka's StandardAuthorizer does. A lookup's cost doesn't depend on the number of ACLs. It
+// hashes the resource name once per distinct prefix length, and the principal once per matching pattern.
 //
 // Immutable; any thread.
 
@@ -75,7 +75,7 @@ class AclIndex {
     Operations operations = 0;
     bool allows = false;
     absl::string_view host = {};
-    std::optional<IpRange> range = {};  // of `host`
+    std::optional<IpRange> range = {};  // `host`, parsed as an address or a range
   };
   struct Pattern {
     absl::flat_hash_map<absl::string_view, std::vector<Entry>> by_principal;
@@ -92,7 +92,7 @@ class AclIndex {
 
   void Add(const AclBinding& acl);
 
-  const AclSource source_;  // owns the texts
+  const AclSource source_;  // owns the strings that the index points into
   std::array<OfType, static_cast<size_t>(AclResourceType::kUser) + 1> types_;
 };
 
@@ -104,7 +104,7 @@ struct AclsInForce;
 // Kafka's error for a refusal on this type of resource, with Kafka's message.
 absl::Status AuthorizationError(AclResourceType type);
 
-// The rights of one client under the ACLs of one moment. It may outlive its authorizer.
+// One client's rights under a snapshot of the ACLs. It may outlive its authorizer.
 class Access {
  public:
   static Access Unrestricted() { return {}; }
@@ -114,7 +114,7 @@ class Access {
   // A retriable error while the node hasn't applied the committed log. Nothing is allowed then.
   [[nodiscard]] absl::Status readiness() const;
 
-  // Logs no refusal. As in Kafka, it is for filters and for rights that have an alternative.
+  // These three log no refusal. As in Kafka, use them for filters, and where another right could allow the request.
   [[nodiscard]] bool Allows(AclOperation operation, Resource resource) const {
     return (OperationsOn(resource) & BitOf(operation)) != 0;
   }
@@ -149,12 +149,13 @@ class Authorizer {
 
   // Takes constant time: the first request that needs the index builds it.
   void SetAcls(AclSource source);
-  // The node has applied all that was committed at its start. Until then only super users pass (Q41).
+  // Call it once the node has applied everything that was committed at its start. Until then only super users pass
+  // (Q41).
   void SetReady();
 
-  // `api` names the request in the audit log, and is a constant.
+  // `api` names the request in the audit log. The Access keeps a view of it, so pass a constant.
   [[nodiscard]] Access AccessOf(const CallContext& context, absl::string_view api) const;
-  // For a connection without a context, such as a peer's, which needs kClusterAction.
+  // Checks a right on the cluster for a connection without a CallContext, such as a peer's, which needs kClusterAction.
   [[nodiscard]] absl::Status CheckCluster(absl::string_view principal, absl::string_view address,
                                           AclOperation operation, absl::string_view api) const;
 

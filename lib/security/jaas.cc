@@ -164,7 +164,7 @@ class JaasParser {
   }
 
   const absl::string_view text_;
-  absl::string_view rest_;  // after the token
+  absl::string_view rest_;  // the text after the current token
   Kind kind_ = Kind::kEnd;
   std::string token_;
   size_t token_at_ = 0;

@@ -22,13 +22,13 @@
 namespace quorate::security {
 
 struct LoginModule {
-  std::string name = {};  // of the Java class
+  std::string name = {};  // the module's Java class name
   std::map<std::string, std::string> options = {};
 };
 
 using JaasSections = std::map<std::string, std::vector<LoginModule>>;
 
-// Exactly one module.
+// Parses a value of sasl.jaas.config, which must have exactly one module.
 absl::StatusOr<LoginModule> ParseJaasValue(absl::string_view text);
 absl::StatusOr<JaasSections> ParseJaasFile(absl::string_view text);
 

@@ -14,9 +14,9 @@ constexpr absl::string_view kQuotaKeys[] = {kProducerByteRate, kConsumerByteRate
                                             kControllerMutationRate, kConnectionCreationRate};
 
 constexpr absl::Duration kThrottleMax = absl::Milliseconds(INT32_MAX);  // the range of ThrottleTimeMs
-// The cap is Kafka's. A long pause of the process looks like request time, and must not mute a client for long.
+// Kafka has the same cap. A long pause of the process looks like request time, and must not mute a client for long.
 constexpr absl::Duration kRequestThrottleMax = absl::Seconds(1);
-constexpr absl::Duration kConnectionDelayMax = absl::Seconds(5);  // within the time for a login
+constexpr absl::Duration kConnectionDelayMax = absl::Seconds(5);  // shorter than the login timeout
 constexpr absl::Duration kSweepInterval = absl::Seconds(10);
 
 absl::Duration WaitOf(double seconds) {
@@ -33,7 +33,8 @@ size_t BudgetKey(const Parts&... parts) {
 
 // ---- Budgets -------------------------------------------------------------------------------------------------
 
-// Kafka's (rate - limit) / limit * window, where the window is the ten full samples and the part of the newest.
+// Computes the throttle time as Kafka does: (rate - limit) / limit * window. The window is ten full samples plus the
+// elapsed part of the newest.
 absl::Duration Quotas::Budget::Add(Instant now, double amount, double limit) {
   const double age = std::max(absl::ToDoubleSeconds(now - origin), static_cast<double>(second));
   const auto current = static_cast<int64_t>(age);
@@ -138,7 +139,7 @@ absl::Duration Quotas::Record(QuotaKind kind, const CallContext& client, double 
   if (found.budget == nullptr) return absl::ZeroDuration();
   const absl::Duration wait = found.budget->Add(now, amount, found.limit);
   if (kind != QuotaKind::kRequestTime) return Counted(kind, wait);
-  // Request time is known only after a request, and delays the next one.
+  // Request time is known only after a request, so recording it returns no wait; the next request is delayed instead.
   return amount > 0 ? absl::ZeroDuration() : Counted(kind, std::min(wait, kRequestThrottleMax));
 }
 
@@ -158,7 +159,8 @@ Quotas::FetchVerdict Quotas::RecordFetch(const CallContext& client, uint64_t byt
   if (found.budget == nullptr || bytes == 0) return {};
   const auto amount = static_cast<double>(bytes);
   const absl::Duration wait = Counted(QuotaKind::kFetch, found.budget->Add(now, amount, found.limit));
-  // A batch that is larger than a whole window would otherwise never be sent.
+  // Send despite the wait if this response is alone in the window. Otherwise a batch larger than a whole window's quota
+  // would never be sent.
   if (wait == absl::ZeroDuration() || found.budget->Sum() <= amount) return {wait, true};
   found.budget->Add(now, -amount, found.limit);
   return {std::min(wait, absl::Seconds(kSamples)), false};  // the window is empty by then

@@ -1,7 +1,8 @@
 // File: security/quotas.h
 //
-// A node's budgets under the client quotas, with Kafka's lookup order and arithmetic (Q45 to Q48). Each function
-// returns how long the client has to wait. A kind for which no quota is set costs one atomic load.
+// Enforces the client quotas on one node, with Kafka's lookup order and arithmetic (Q45 to Q48). A budget tracks the
+// usage under one quota. The functions return how long the client has to wait. A kind of quota that isn't set costs one
+// atomic load.
 //
 // Thread-safe.
 #ifndef QUORATE_SECURITY_QUOTAS_H_
@@ -36,7 +37,7 @@ enum class QuotaKind : uint8_t { kProduce, kFetch, kRequestTime, kMutations, kCo
 
 class Quotas {
  public:
-  // Beyond this number of budgets in use, further clients share one for each kind and limit.
+  // Once this many budgets are in use, further clients share one budget per kind and limit.
   static constexpr size_t kBudgetsMax = 50'000;
 
   // `connection_rate_max`: max.connection.creation.rate, or nullopt.
@@ -47,10 +48,10 @@ class Quotas {
     return (kinds_.load(std::memory_order_relaxed) >> static_cast<int>(kind) & 1) != 0;
   }
 
-  // For kProduce and kRequestTime. An amount of 0 only queries the wait.
+  // Records usage of kProduce or kRequestTime. An amount of 0 only queries the wait.
   absl::Duration Record(QuotaKind kind, const CallContext& client, double amount);
 
-  // The most that one Fetch can return within the client's quota; nullopt: it has none.
+  // The most bytes that one Fetch can return within the client's quota; nullopt if the client has no fetch quota.
   [[nodiscard]] std::optional<double> FetchBytesMax(const CallContext& client);
   struct FetchVerdict {
     absl::Duration wait = absl::ZeroDuration();
@@ -61,7 +62,7 @@ class Quotas {
   // Counts the partitions unless the budget is already overdrawn. So a result above zero means that nothing was
   // counted.
   absl::Duration TakeMutations(const CallContext& client, double partitions);
-  // Returns a part of what TakeMutations took. The result is the time until the budget is no longer overdrawn.
+  // Refunds a part of what TakeMutations counted. Returns the time until the budget is no longer overdrawn.
   absl::Duration ReturnMutations(const CallContext& client, double partitions);
 
   // False: the address is over its quota, and the connection wasn't counted.
@@ -74,15 +75,16 @@ class Quotas {
 
  private:
   static constexpr size_t kKinds = 5;
-  static constexpr int64_t kSamples = 11;  // of one second each
+  static constexpr int64_t kSamples = 11;  // each sample covers one second
 
-  // Bytes, time and connections are summed over a sliding window. Mutations are a debt that shrinks at their rate.
+  // Bytes, time and connections are summed over a sliding window. Mutations add to a debt that is repaid at the quota's
+  // rate.
   struct Budget {
-    Instant origin = {};  // of the samples' seconds; for a debt, of its last update
-    int64_t second = 0;   // of the newest sample
+    Instant origin = {};  // the start of second 0; for a debt, the time of its last update
+    int64_t second = 0;   // the newest sample's second, counted from `origin`
     std::array<double, kSamples> samples = {};
     double debt = 0;
-    Instant idle_at = {};  // from then on it equals a new budget
+    Instant idle_at = {};  // from this time on the budget is empty, and can be dropped
 
     // Returns the wait that the window's sum causes.
     absl::Duration Add(Instant now, double amount, double limit);
@@ -110,7 +112,7 @@ class Quotas {
   std::array<absl::flat_hash_map<Entity, double>, kKinds> limits_ QUORATE_GUARDED_BY(mutex_);
   std::map<IpAddress, double> address_limits_ QUORATE_GUARDED_BY(mutex_);
   std::optional<double> default_address_limit_ QUORATE_GUARDED_BY(mutex_);
-  // By a hash of the names, because a client id may have 32 KiB.
+  // Keyed by a hash of the names, because a client id may be 32 KiB long.
   absl::flat_hash_map<size_t, Budget> budgets_ QUORATE_GUARDED_BY(mutex_);
   Instant next_sweep_ QUORATE_GUARDED_BY(mutex_);
   Budget connections_ QUORATE_GUARDED_BY(mutex_);

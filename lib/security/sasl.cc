@@ -68,7 +68,7 @@ const ListenerSecurity& NodeSecurity::Of(absl::string_view listener) const {
 namespace quorate::security {
 namespace {
 
-// A cluster has one salt for a user, or two while its password changes.
+// A small cache suffices: a user has one salt in a cluster, or two while the password changes.
 constexpr size_t kCachedSaltsMax = 4;
 
 absl::Status LoginRefused(absl::string_view why) {
@@ -92,7 +92,7 @@ class PlainServer final : public SaslServer {
     const auto& passwords = accounts_->options().plain_accounts;
     const auto account = passwords.find(user_);
     const bool is_known = account != passwords.end();
-    // An unknown user takes as long as a wrong password.
+    // Compare even for an unknown user, so that the timing doesn't reveal whether the user exists.
     if (!SecretsEqual(parts[2], is_known ? account->second : user_) || !is_known) {
       return LoginRefused("Authentication failed: Invalid username or password");
     }

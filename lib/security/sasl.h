@@ -32,7 +32,7 @@
 
 namespace quorate::security {
 
-// Whether the other side, or this one, refused a login. A retry with the same credentials is unlikely to succeed.
+// Whether either side refused a login. A retry with the same credentials is unlikely to succeed.
 [[nodiscard]] bool IsLoginFailure(const absl::Status& status);
 
 class SaslServer {
@@ -70,7 +70,7 @@ class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
   [[nodiscard]] std::vector<std::string> mechanism_names() const;
   [[nodiscard]] const SaslServerOptions& options() const { return options_; }
 
-  // For an unknown user, a credential that no password matches.
+  // Returns the user's credential. An unknown user gets a fake credential that no password matches.
   [[nodiscard]] ScramCredential CredentialOf(SaslMechanism mechanism, absl::string_view user) const;
 
  private:

@@ -33,7 +33,7 @@ namespace {
 
 constexpr size_t kSecretLetters = 25;  // 129 bits, and as long as Kafka's salts
 constexpr size_t kScramMessageBytesMax = 64u << 10;
-// A server must not be able to make a client compute for long. This is well above what Kafka lets a user have.
+// The cap keeps a server from making a client compute for long. It is well above Kafka's maximum for a user.
 constexpr int32_t kClientIterationsMax = 4 * kScramIterationsMax;
 
 const unsigned char* UnsignedBytes(absl::string_view text) {
@@ -149,7 +149,7 @@ class ScramServer final : public SaslServer {
 
   absl::StatusOr<std::string> OnFirst(absl::string_view token) {
     absl::string_view rest = token;
-    // "y": the client could bind the channel, and has seen that this server can't.
+    // "y" is accepted too: the client supports channel binding, but believes that this server doesn't.
     if (!absl::ConsumePrefix(&rest, "n,") && !absl::ConsumePrefix(&rest, "y,")) return Malformed();
     const std::optional<absl::string_view> acts_as = TakeAttribute("a=", &rest);
     if (!acts_as.has_value() && !absl::ConsumePrefix(&rest, ",")) return Malformed();
@@ -189,9 +189,10 @@ class ScramServer final : public SaslServer {
     rest = token.substr(proof_at + 1);
     const std::optional<std::string> proof = TakeBase64("p=", &rest);
     if (!binding.has_value() || !nonce.has_value() || !proof.has_value() || !rest.empty()) return Malformed();
-    // Kafka's Java client always claims the header "n,,".
+    // Accept "n,," in place of the real header, because Kafka's Java client always sends that here.
     if (*binding != header_ && (*binding != "n,," || header_.front() != 'n')) return Malformed();
-    // librdkafka before 2.6.1 repeats its own nonce. The proof covers the server's first message either way.
+    // Accept a repeated client nonce, as librdkafka before 2.6.1 sends it. That is safe, because the proof covers the
+    // server's first message either way.
     const std::string both = absl::StrCat(client_nonce_, server_nonce_);
     if (*nonce != both && *nonce != absl::StrCat(client_nonce_, both)) return WrongCredentials();
 
@@ -199,8 +200,8 @@ class ScramServer final : public SaslServer {
     const std::string client_key = ExclusiveOr(*proof, ScramHmac(digest, credential_.stored_key, transcript_));
     const bool matches = SecretsEqual(ScramHash(digest, client_key), credential_.stored_key);
     if (!matches || client_key.empty() || credential_.stored_key.empty()) return WrongCredentials();
-    // The user may have been deleted since the first message. Changed keys are no reason to refuse, because a new
-    // cluster's nodes replace their formatted salts with the log's while they log in.
+    // Refuse a user who was deleted since the first message. Changed keys are accepted, because a new cluster's nodes
+    // log in while the credentials from the metadata log replace those from formatting.
     if (accounts_->CredentialOf(mechanism_, user_).stored_key.empty()) return WrongCredentials();
     state_ = State::kDone;
     return absl::StrCat("v=", absl::Base64Escape(ScramHmac(digest, credential_.server_key, transcript_)));
@@ -341,7 +342,7 @@ ScramCredential MakeScramCredential(SaslMechanism mechanism, absl::string_view s
   ScramCredential credential;
   credential.salt = std::move(salt);
   credential.iterations = iterations;
-  // Anyone could derive the keys of an empty salted password, which a failed SaltPassword returns.
+  // A failed SaltPassword returns an empty string. Leave the keys empty then, because anyone could derive them from it.
   if (salted_password.empty()) return credential;
   const EVP_MD* const digest = security::DigestOf(mechanism);
   credential.stored_key = security::ScramHash(digest, security::ScramHmac(digest, salted_password, "Client Key"));

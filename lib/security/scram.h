@@ -25,7 +25,8 @@ size_t ScramKeyBytes(SaslMechanism mechanism);
 // A salt that looks like a RandomSecret(), and depends only on the arguments.
 std::string DeriveSalt(absl::string_view key, SaslMechanism mechanism, absl::string_view user);
 
-// The time depends only on the lengths, and not on where the texts differ or on whether they are equally long.
+// Compares two secrets. The time depends only on their lengths, and reveals neither where they differ nor whether the
+// lengths match.
 [[nodiscard]] bool SecretsEqual(absl::string_view a, absl::string_view b);
 
 }  // namespace quorate::security
