@@ -26,7 +26,7 @@ inline constexpr size_t kPooledBytesMin = 32u << 10;
 template <typename Buffer>
 class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
  public:
-  // The buffers that have been idle for longest are freed beyond `idle_bytes_max`.
+  // When idle buffers exceed `idle_bytes_max`, the pool frees the oldest ones.
   explicit BufferPool(size_t idle_bytes_max) : idle_bytes_max_(idle_bytes_max) {
     idle_.reserve(idle_bytes_max / kPooledBytesMin);  // so that returning a buffer can't fail
   }
@@ -59,7 +59,7 @@ class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
  private:
   using Buffers = std::vector<std::unique_ptr<Buffer>>;
 
-  // The newest one that fits, since it is the most likely to be in the processor's cache.
+  // Takes the newest idle buffer that fits, since it is the most likely to be in the processor's cache.
   std::unique_ptr<Buffer> TakeIdle(size_t bytes) {
     std::unique_ptr<Buffer> unwanted;  // freed without the lock
     const MutexLock lock(mutex_);
@@ -67,7 +67,7 @@ class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
       return idle->capacity() >= bytes && idle->capacity() - bytes <= bytes / 8;
     });
     if (found != idle_.rend()) return Remove(std::next(found).base());
-    // When the sizes change, the old buffers make way for the new ones.
+    // No buffer fits, so free the oldest. When the requested sizes change, this makes space for the new sizes.
     if (idle_bytes_ > idle_bytes_max_ / 4) unwanted = Remove(idle_.begin());
     return nullptr;
   }
@@ -80,7 +80,7 @@ class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
   }
 
   void Keep(std::unique_ptr<Buffer> buffer) {
-    // Its user may have replaced its memory.
+    // Check the capacity again, because the buffer's user may have reallocated it.
     if (buffer->capacity() < kPooledBytesMin || buffer->capacity() > idle_bytes_max_) return;
     while (true) {
       std::unique_ptr<Buffer> oldest;  // freed without the lock

@@ -4,7 +4,7 @@
 // consumers as slices, without being copied. A slice is in memory, or is a range of a file that the kernel can send
 // directly.
 //
-// Plain values; thread-safe as their owner is.
+// Plain values. A slice is as thread-safe as its `owner`.
 #ifndef QUORATE_BASE_BUFFER_SLICE_H_
 #define QUORATE_BASE_BUFFER_SLICE_H_
 

@@ -16,8 +16,8 @@
 
 namespace quorate {
 
-// The topics that a client may use, for requests whose topics only the handler finds out: listings, fetch sessions and
-// regular expressions. Thread-safe.
+// Selects the topics that a client may use. It serves requests whose topics only the handler can determine: listings,
+// fetch sessions and regular expressions. Thread-safe.
 struct TopicFilter {
   std::function<bool(absl::string_view topic)> allows = {};
   uint64_t version = 0;  // changes with the ACLs

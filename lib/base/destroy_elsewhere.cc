@@ -13,7 +13,7 @@
 namespace quorate {
 namespace {
 
-// Counts the threads. Static, so that the end of the process waits for them.
+// Counts the destroying threads. The instance is static, so that its destructor makes the process's exit wait for them.
 class Leftovers {
  public:
   Leftovers() {

@@ -42,7 +42,7 @@ inline int ErrnoOf(const absl::Status& error) {
   return absl::SimpleAtoi(text.substr(0, text.find(')')), &number) ? number : 0;
 }
 
-// The call failed before it touched the disk, and can be repeated.
+// Whether the call failed for lack of descriptors. It didn't touch the disk then, and can be repeated.
 inline bool IsOutOfDescriptors(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return number == EMFILE || number == ENFILE;

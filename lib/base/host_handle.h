@@ -1,8 +1,8 @@
 // File: base/host_handle.h
 //
 // The application's handle to an object that calls it back, and whose destructor waits for those callbacks. The
-// application may release the handle anywhere, even inside a callback, where the destructor would deadlock. It may also
-// do so while another thread's call is in flight, because that call's callback may run before the call returns.
+// application may release the handle anywhere, even inside a callback, where the destructor would deadlock. The release
+// may also overlap another thread's call into the object, because a callback may run before its call returns.
 //
 //   HostHandle<Engine> engine(std::make_unique<Engine>(…));
 //   engine->Run();   // counted until it returns
@@ -40,7 +40,7 @@ class HostHandle {
     int calls = 0;  // in flight; guarded by mutex
   };
 
-  // Lives for as long as the call.
+  // Counts one call as in flight while this object lives.
   class Call {
    public:
     explicit Call(Held* held) : held_(held) {

@@ -13,8 +13,8 @@
 // Invariants are always checked, so a condition may cost only a few instructions. A condition that walks a whole list
 // needs QUORATE_COSTLY_INVARIANT, which is skipped if NDEBUG is defined.
 //
-// To stop the node, the code that drives a core puts an InvariantScope around its events, and halts on a broken
-// invariant before any output of the event leaves. Strands have a scope already (quorum/strand.h).
+// To stop the node, the code that drives a state machine puts an InvariantScope around each event. It halts on a broken
+// invariant before any output of that event leaves. Strands have a scope already (quorum/strand.h).
 //
 //   InvariantScope invariants;
 //   partition.Step(event);
@@ -23,7 +23,7 @@
 // Outside any scope the macro only returns its value. In tests the first broken invariant ends the program
 // (tests/support/catch_main.cc installs the hook).
 //
-// Threads: a scope belongs to the thread that made it. SetInvariantHook from any.
+// Threads: a scope belongs to the thread that made it. Any thread may call SetInvariantHook.
 #ifndef QUORATE_BASE_INVARIANT_H_
 #define QUORATE_BASE_INVARIANT_H_
 
@@ -45,8 +45,8 @@ class InvariantScope {
   InvariantScope(const InvariantScope&) = delete;
   InvariantScope& operator=(const InvariantScope&) = delete;
 
-  // The first invariant that broke in the innermost scope since the last call (kHalted, with file, line, condition and
-  // context); OK when all held, or without a scope.
+  // Returns the first invariant that broke in the innermost scope since the last call, as kHalted with file, line,
+  // condition and context. Returns OK if none broke, or if there is no scope.
   static absl::Status Take() {
     if (innermost_ == nullptr || innermost_->broken_.ok()) return absl::OkStatus();
     return std::exchange(innermost_->broken_, absl::OkStatus());

@@ -41,7 +41,7 @@ class LatencyHistogram {
     buckets_[bucket].Add();
     sum_nanos_.Add(static_cast<uint64_t>(nanos));
   }
-  // In seconds. The sum may lack observations that the buckets have already.
+  // Returns the histogram in seconds. During concurrent updates, the sum may lag behind the buckets.
   [[nodiscard]] MetricSample Sample() const;
 
  private:

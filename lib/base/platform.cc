@@ -29,8 +29,8 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length) {
                            SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
 }
 
-// syncfs flushes the device's cache on ext4 and XFS, and reports write errors from Linux 5.8 on. Without
-// sync_file_range, a failed write-out of a single file shows only in that file's own sync.
+// Uses syncfs only where it is reliable: it flushes the device's cache on ext4 and XFS, and reports write errors from
+// Linux 5.8 on. It also needs sync_file_range; otherwise only a file's own sync reports that its write-out failed.
 int SyncFileSystem(int directory) {
   struct statfs info;
   struct utsname system;
@@ -46,7 +46,7 @@ int SyncFileSystem(int directory) {
   return -1;
 }
 
-// A request of at most 256 bytes is never cut short.
+// getrandom never returns a partial result for up to 256 bytes, so the loop only repeats after an error.
 uint64_t Entropy() {
   uint64_t value = 0;
   while (::getrandom(&value, sizeof(value), 0) != static_cast<ssize_t>(sizeof(value))) {
@@ -142,7 +142,7 @@ bool HasSentAll(int) { return false; }
 
 namespace quorate::platform {
 
-// A full pipe refuses the write, and wakes its reader anyway.
+// A failed write is harmless: the pipe is full, so its reader wakes anyway.
 void Wake(const Wakeup& wakeup) {
   const uint64_t one = 1;
   while (::write(wakeup.write, &one, sizeof(one)) < 0 && errno == EINTR) {

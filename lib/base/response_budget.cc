@@ -25,7 +25,7 @@ class ResponseBudget::PinnedFile {
 };
 
 void ResponseBudget::Charge::Set(uint64_t bytes) {
-  // The difference wraps around when the charge falls, and so does the sum.
+  // If the charge falls, the unsigned difference wraps around, and adding it subtracts the right amount.
   if (budget_ != nullptr && bytes != bytes_) budget_->used_.fetch_add(bytes - bytes_, std::memory_order_relaxed);
   bytes_ = bytes;
 }

@@ -30,7 +30,7 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
   class Holder {
    public:
     virtual ~Holder() = default;
-    // Called with the budget's lock held, so it takes no lock.
+    // The budget calls this with its lock held, so it must take no lock.
     [[nodiscard]] virtual Instant last_progress() const = 0;
     // Releases all of the holder's bytes before it returns, and closes the connection.
     virtual void Evict() = 0;

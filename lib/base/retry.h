@@ -27,11 +27,11 @@ namespace quorate {
 enum class RetryCondition : uint8_t {
   kNone,              // the call itself must change
   kOtherNode,         // another node must be tried, or the same one after an election
-  kNeverThisNode,     // likewise, but this node will never accept it in this epoch
-  kQueueSpace,        // space in a full queue
+  kNeverThisNode,     // another node must be tried; this one won't accept it in this epoch
+  kQueueSpace,        // a full queue must drain
   kPendingOperation,  // an operation in flight must end first, and does so by itself
-  kLongerTimeout,     // a longer timeout
-  kFreshMetadata,     // fresher metadata on the node that received the call
+  kLongerTimeout,     // the call needs a longer timeout
+  kFreshMetadata,     // the node that received the call needs fresher metadata
   kOperator,          // an operator must act: start a node, free disk space
   kConnection,        // there was no response: the connection itself failed
 };
@@ -87,7 +87,7 @@ constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
     case kafka_errors::kNetworkException:
     case kafka_errors::kCoordinatorNotAvailable:
     case kafka_errors::kNotCoordinator:
-    case kafka_errors::kKafkaStorageError:  // a broker whose disk fails hands over
+    case kafka_errors::kKafkaStorageError:  // a broker whose disk fails gives up its leadership
     case kafka_errors::kFencedLeaderEpoch:
     case kafka_errors::kUnknownLeaderEpoch:
       return RetryCondition::kOtherNode;
@@ -107,8 +107,8 @@ constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
   }
 }
 
-// Whether the caller couldn't connect to the node. A leader that can't reach a controller that is to be added returns
-// the same reason, but that is a decision, and so it carries a Kafka error code.
+// Whether the caller couldn't connect to the node. A leader also returns kUnreachable if it can't reach a controller
+// that it is asked to add. That error has a Kafka error code, which tells the two cases apart.
 inline bool WasNotReached(const absl::Status& error) {
   return ReasonOf(error) == Reason::kUnreachable && KafkaErrorOf(error) == 0;
 }

@@ -36,8 +36,8 @@ namespace quorate {
 
 class Strand {
  public:
-  // All tasks posted to `relief` must have run before the strand is destroyed. `flush` may be empty. `on_turn`, which
-  // may be empty too, is called before (true) and after each task and each flush.
+  // All tasks posted to `relief` must have run before the strand is destroyed. `on_turn` is called with true before
+  // each task and each flush, and with false afterwards. `flush` and `on_turn` may be empty.
   Strand(Executor* relief, absl::AnyInvocable<void()> flush, absl::AnyInvocable<void(bool)> on_turn = nullptr,
          absl::AnyInvocable<std::shared_ptr<const void>()> owner = nullptr)
       : relief_(relief), flush_(std::move(flush)), on_turn_(std::move(on_turn)), owner_(std::move(owner)) {}
@@ -80,9 +80,9 @@ class Strand {
   std::mutex mutex_;
   std::vector<Task> queue_;  // guarded by mutex_
   bool running_ = false;     // guarded by mutex_; true: queue_ will be checked again
-  bool parked_ = false;      // guarded by mutex_; running_, but no runner: the thread that clears this continues
+  bool parked_ = false;      // guarded by mutex_; running_ without a runner: the thread that clears it takes over
   std::condition_variable changed_;  // signals parked_, or that an awaited task has run
-  std::vector<Task> round_;          // the runner's; kept to reuse its memory
+  std::vector<Task> round_;          // the tasks of the current round; a member, to reuse its memory
   std::atomic<std::thread::id> runner_{};
 };
 

@@ -21,7 +21,7 @@ size_t LengthByFirstByte(uint8_t first) {
 
 bool IsHalfOfPair(uint32_t code) { return code >= 0xD800 && code < 0xE000; }
 
-// 0 to 0x1f, 0x7f, and U+0080 to U+009f, which terminals obey, too.
+// Whether this is a control character: 0 to 0x1f, 0x7f, or U+0080 to U+009f, which terminals also interpret.
 bool IsControl(absl::string_view character) {
   const auto first = static_cast<uint8_t>(character[0]);
   if (character.size() == 1) return first < 0x20 || first == 0x7F;

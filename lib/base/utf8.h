@@ -24,7 +24,7 @@ std::string Utf8FromLatin1(absl::string_view text);
 
 // Escapes text for a message: printable characters stay; control characters and invalid bytes become escapes like \x0a.
 std::string ReadableText(absl::string_view text);
-// The same between quotes, as one value of a log line.
+// Like ReadableText, but quoted, for use as one value of a log line.
 std::string QuotedText(absl::string_view text);
 
 }  // namespace quorate

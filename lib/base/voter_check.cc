@@ -55,7 +55,7 @@ bool IsOwnMachine(absl::string_view host) {
   if (IsAnyAddress(host)) return true;
   host = WithoutMapping(host);
   if (absl::StrContains(host, ':')) {
-    // "::1": all is zero but the last digit.
+    // Match every spelling of "::1": all digits are zero except the last.
     return host.back() == '1' && ConsistsOf(host.substr(0, host.size() - 1), "0:");
   }
   if (absl::StartsWith(host, "127.")) return ConsistsOf(host, "0123456789.");

@@ -7,8 +7,9 @@
 // on the machine where they were typed: "0.0.0.0" and "localhost" lead every caller to its own machine. They work as
 // long as all voters run on one machine.
 //
-// A finding is the rest of a sentence, to append to the name of the input ("voter 3 " + …); empty if nothing is wrong.
-// Stored values and values from peers are only checked against limits.h, because they were accepted once.
+// A finding is an error message without its subject; the caller puts the input's name in front ("voter 3 " + …). It is
+// empty if nothing is wrong. Stored values and values from peers are only checked against limits.h, because they were
+// accepted once.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_BASE_VOTER_CHECK_H_
@@ -23,15 +24,16 @@
 
 namespace quorate {
 
-// "0.0.0.0" and "::", however they are spelled: valid for binding, but a connection to them reaches the caller's own
-// machine.
+// Whether `host` is a wildcard address: "0.0.0.0" or "::", in any spelling. It is valid for binding, but a connection
+// to it reaches the caller's own machine.
 bool IsAnyAddress(absl::string_view host);
-// Whether a connection reaches the caller's own machine: an any-address, or a loopback name or address.
+// Whether a connection reaches the caller's own machine: `host` is a wildcard address, or a loopback name or address.
 bool IsOwnMachine(absl::string_view host);
 
 // Checks an address that other nodes connect to. An example finding is "has an endpoint without a host".
 std::string FindAddressFault(const Endpoint& endpoint);
-// Checks one voter, including its endpoints. The caller decides whether it needs any.
+// Checks one voter, including its endpoints. A voter without endpoints passes; the caller decides whether that is
+// allowed.
 std::string FindVoterFault(const Voter& voter);
 // Checks a voter set: its size, duplicate ids, and each voter. Returns all findings.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
@@ -39,7 +41,7 @@ std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
 // node `reader` (kNoNode: any voter) may be unable to reach that voter. The reader's own entry doesn't count. This only
 // warrants a warning, since the other address may be a name of the same machine.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
-// The same, but finds only any-addresses. These warrant an error.
+// Like FindLocalAddress, but finds only wildcard addresses. These warrant an error.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 
 }  // namespace quorate
