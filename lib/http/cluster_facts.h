@@ -1,7 +1,7 @@
 // File: http/cluster_facts.h
 //
-// The facts by which a cluster's health is judged, and the rules. A node gathers the facts from its own state, and
-// CheckHealth through an AdminClient, so both name a fault in the same words.
+// The facts by which a cluster's health is judged, and the rules that judge them. A node gathers the facts from its own
+// state, and CheckHealth gathers them through an AdminClient. Both use these rules, so they report a fault alike.
 //
 // A new kind of problem needs a fact here, a name in kProblemKinds, and a rule in FindProblems.
 //
@@ -24,7 +24,7 @@
 
 namespace quorate::http {
 
-// Gravest first.
+// The kinds of problem, most severe first.
 inline constexpr absl::string_view kProblemKinds[] = {
     "unreachable",  "no_quorum",        "partitions_offline",      "leader_lacks_records", "under_min_isr",
     "disk_offline", "disk_full",        "broker_fenced",           "broker_silent",        "voter_lost",
@@ -39,10 +39,10 @@ struct PartitionFacts {
   struct Tally {
     int64_t count = 0;
     std::vector<std::string> examples = {};  // "orders-3"
-    std::set<NodeId> missing = {};           // the brokers that they wait for
+    std::set<NodeId> missing = {};           // the brokers that these partitions wait for
   };
 
-  // An under-replicated partition whose leader is alone in the ISR, and so can't hand over.
+  // An under-replicated partition whose leader is alone in the ISR, so no other replica can take over.
   struct LoneLeader {
     std::string topic = {};
     int32_t index = 0;
@@ -63,7 +63,7 @@ struct BrokerFacts {
   NodeId id = kNoNode;
   bool fenced = false;
   bool shutting_down = false;
-  absl::Status reached = {};  // why it didn't respond; OK if it did, or wasn't asked
+  absl::Status reached = {};  // OK unless the broker was contacted and didn't respond
 };
 
 struct DiskFacts {
@@ -72,13 +72,13 @@ struct DiskFacts {
 
   NodeId node = kNoNode;
   std::string path = {};
-  absl::Status status = {};  // why it is offline
+  absl::Status status = {};  // not OK if the directory is offline
   int64_t free_bytes = -1;   // -1: unknown
   int64_t total_bytes = -1;
-  int64_t reserve_bytes = 0;  // records are refused when no more than this is free
+  int64_t reserve_bytes = 0;  // writes of records are refused when free space falls to this
 };
 
-// The certificate of a listener's chain that expires first, or the one of its trust store that expires last.
+// The first certificate to expire in a listener's chain, or the last to expire in its trust store.
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};
@@ -91,24 +91,26 @@ struct CertificateFacts {
 inline constexpr absl::Duration kLongTransaction = absl::Minutes(5);
 
 struct ClusterFacts {
-  absl::Status reached = {};                     // why no node responded
-  absl::Status leader = {};                      // why the quorum has no leader
+  absl::Status reached = {};                     // not OK if no node responded
+  absl::Status leader = {};                      // not OK if the quorum has no leader
   std::optional<QuorumDescription> quorum = {};  // as its leader describes it
   std::vector<BrokerFacts> brokers = {};
   std::vector<DiskFacts> disks = {};
   PartitionFacts partitions = {};
   std::vector<PartitionFacts::LoneLeader> damaged_leaders = {};
-  std::vector<PartitionFacts::LoneLeader> refusing_leaders = {};  // they run, and deny that they lead
-  std::vector<std::string> long_transactions = {};                // their transactional ids
+  // Partitions whose leader is running, but responds with NOT_LEADER_OR_FOLLOWER.
+  std::vector<PartitionFacts::LoneLeader> refusing_leaders = {};
+  std::vector<std::string> long_transactions = {};  // transactional ids
   std::vector<CertificateFacts> certificates = {};
-  absl::Time now = {};                            // for the certificates
-  std::vector<std::string> held_partitions = {};  // "orders-3", with a long transaction; one for each leader
+  absl::Time now = {};  // the time against which certificates are checked
+  // Partitions ("orders-3") in which a long transaction holds back consumers; each leader reports one.
+  std::vector<std::string> held_partitions = {};
 };
 
 // Whether the leader hasn't heard from this voter for a few seconds. It compares only times of the leader's clock.
 bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica);
 
-// In the order of kProblemKinds.
+// Returns the problems in the order of kProblemKinds.
 std::vector<HealthProblem> FindProblems(const ClusterFacts& facts);
 
 }  // namespace quorate::http

@@ -53,8 +53,8 @@ struct Listener::Connection {
   size_t sent = 0;
   std::shared_ptr<net::TlsSession> tls;  // null: plain, or the handshake has failed
   net::TlsSession::Step handshake = net::TlsSession::Step::kDone;
-  size_t encrypted = 0;  // of the response
-  std::string records;   // encrypted; `sent` counts in these
+  size_t encrypted = 0;  // response bytes that are encrypted so far
+  std::string records;   // encrypted output; with TLS, `sent` is an offset into it
 };
 
 Listener::Listener(ListenerOptions options, Handler handler, int socket)
@@ -191,7 +191,7 @@ bool Listener::Read(const std::shared_ptr<Connection>& connection) {
   std::string& bytes = connection->bytes;
   bytes.append(buffer.data(), static_cast<size_t>(count));
   if (bytes.front() < 'A' || bytes.front() > 'Z') {
-    connection->Respond(Refusal("400 Bad Request"));  // TLS, or Kafka's protocol
+    connection->Respond(Refusal("400 Bad Request"));  // not HTTP; probably TLS or Kafka's protocol
   } else if (absl::StrContains(bytes, "\n\r\n") || absl::StrContains(bytes, "\n\n")) {
     Dispatch(connection);
   } else if (bytes.size() > options_.request_bytes_max) {
@@ -277,7 +277,8 @@ class MemoryStream final : public httplib::Stream {
   std::string output_;
 };
 
-// A client could multiply a response by repeating a range, or demand Brotli, which takes seconds for a large one.
+// Ignores ranges and all encodings but gzip. A client could otherwise multiply a response by repeating a range, or
+// demand Brotli, which takes seconds for a large response.
 void DropCostlyWishes(httplib::Request& request) {
   request.ranges.clear();
   const bool takes_gzip = absl::StrContains(request.get_header_value("Accept-Encoding"), "gzip");
@@ -293,7 +294,7 @@ class ReadOnlyServer final : public httplib::Server {
                          {"Content-Security-Policy",
                           "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; "
                           "connect-src 'self'; img-src data:"}});
-    // This runs before the library would read a body.
+    // A pre-routing handler runs before the library reads a body, so no body is ever read.
     set_pre_routing_handler([handler = std::move(handler)](const httplib::Request& request, httplib::Response& out) {
       Response response{.status = 405, .body = "This listener is read-only.\n"};
       if (request.method == "GET" || request.method == "HEAD") {
@@ -322,7 +323,8 @@ class ReadOnlyServer final : public httplib::Server {
 }  // namespace
 
 Responder MakeResponder(Handler handler) {
-  // The library's constructor ignores SIGPIPE for the whole process, whose signals belong to the application.
+  // Restore the SIGPIPE action: the library's constructor ignores SIGPIPE for the whole process, but signals belong to
+  // the application.
   struct sigaction before {};
   ::sigaction(SIGPIPE, nullptr, &before);
   const auto server = std::make_shared<ReadOnlyServer>(std::move(handler));

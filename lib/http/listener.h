@@ -4,7 +4,7 @@
 // holds no thread. It also responds to health checks, which therefore never wait behind a scrape; an executor responds
 // to the rest. Connections, the size of a request and the time for each step are bounded.
 //
-// Both threads block signals. Destroy it on any other thread.
+// The I/O thread and the executor's thread block signals. Destroy the listener on any other thread.
 #ifndef QUORATE_HTTP_LISTENER_H_
 #define QUORATE_HTTP_LISTENER_H_
 
@@ -63,7 +63,7 @@ Responder MakeResponder(Handler handler);
 
 struct ListenerOptions {
   Endpoint bind = {};
-  size_t connections_max = 32;  // a further one replaces the oldest
+  size_t connections_max = 32;  // at the limit, a new connection evicts the oldest
   size_t request_bytes_max = 16u << 10;
   absl::Duration request_timeout = absl::Seconds(5);
   absl::Duration response_timeout = absl::Seconds(15);
@@ -106,7 +106,7 @@ class Listener {
   std::unique_ptr<Executor> worker_;
   std::thread thread_;
 
-  // Only on the thread.
+  // Only thread_ uses these.
   std::list<std::shared_ptr<Connection>> connections_;  // oldest first
   Instant accept_again_;
   net::LogThrottle throttle_{absl::Seconds(10)};

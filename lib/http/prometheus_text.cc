@@ -13,7 +13,7 @@ prometheus::MetricType ToPrometheus(MetricType type) {
   return type == MetricType::kCounter ? prometheus::MetricType::Counter : prometheus::MetricType::Gauge;
 }
 
-// The serializer reads only the part that belongs to the family's type.
+// Fills the fields of all metric types; the serializer reads only those of the family's type.
 prometheus::ClientMetric ToPrometheus(const MetricSample& sample) {
   prometheus::ClientMetric metric;
   for (const auto& [name, value] : sample.labels) metric.label.push_back({name, value});

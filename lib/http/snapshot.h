@@ -22,7 +22,7 @@ struct GroupLag {
   std::string id = {};
   std::string state = {};
   NodeId coordinator = kNoNode;
-  std::map<std::string, int64_t> by_topic = {};  // records after the committed offsets
+  std::map<std::string, int64_t> by_topic = {};  // lag by topic: the records after the committed offsets
 };
 
 struct Snapshot {

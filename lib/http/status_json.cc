@@ -14,9 +14,9 @@
 namespace quorate::http {
 namespace {
 
-constexpr size_t kRowsMax = 100;    // of topics, and of groups
-constexpr size_t kOpenedMax = 200;  // partitions of the opened topic
-constexpr int64_t kCellsMax = 60;   // in a topic's strip; with more partitions, a cell shows the worst of several
+constexpr size_t kRowsMax = 100;    // the most topics shown, and the most groups
+constexpr size_t kOpenedMax = 200;  // the most partitions shown of the opened topic
+constexpr int64_t kCellsMax = 60;   // cells in a topic's health bar; beyond it, a cell shows its worst partition
 constexpr size_t kTextBytesMax = 1000;
 
 // ---- JSON values, as text ----
@@ -118,8 +118,8 @@ struct TopicRow {
   TopicInfo topic;
   size_t replicas = 0;
   PartitionHealth worst = PartitionHealth::kOk;
-  std::array<int64_t, 4> counts = {};  // by PartitionHealth
-  std::string cells = {};              // a digit for each: its PartitionHealth
+  std::array<int64_t, 4> counts = {};  // partition counts, indexed by PartitionHealth
+  std::string cells = {};              // one digit per cell: its PartitionHealth
 };
 
 TopicRow RowOf(const Snapshot& snapshot, const TopicInfo& topic) {
