@@ -29,7 +29,7 @@ class DirectoryHold {
   [[nodiscard]] StartLedger& ledger() { return ledger_; }
 
  private:
-  const std::unique_ptr<File> lock_;  // declared first: the ledger's last line is written under it
+  const std::unique_ptr<File> lock_;  // declared first, so the ledger writes its last line while still locked
   const StoreOwner owner_;
   StartLedger ledger_;
 };

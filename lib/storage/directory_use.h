@@ -15,8 +15,8 @@
 
 namespace quorate::storage {
 
-// Takes the lock, which is held while the file is open, and writes the holder into it. Fails with kInUse, naming the
-// holder, if the lock is taken.
+// Locks the directory for as long as the returned file is open, and writes this process's identity into the lock file.
+// Fails with kInUse, naming the holder, if the directory is already locked.
 absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std::string& directory, Clock* clock);
 // Whether any segment of the metadata log was ever written to. If so, the directory isn't a half-finished format.
 absl::StatusOr<bool> HoldsLog(FileSystem* files, const std::string& directory);

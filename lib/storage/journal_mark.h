@@ -1,8 +1,8 @@
 // File: storage/journal_mark.h
 //
-// Whether a data directory has ever had a journal of records (lib/journal). A line in meta.properties records that.
-// Without it, a directory of an earlier release, which needs its first journal, would look like one that lost its
-// journal and must not start afresh (F-D15).
+// Whether a data directory has ever had a journal of records (lib/journal). A line in meta.properties records that. The
+// line tells two directories without a journal apart: one from an earlier release, which needs its first journal, and
+// one that lost its journal and must not start afresh (F-D15).
 //
 // One thread at a time. Call HadJournal before opening the journal, and MarkJournal after creating it.
 #ifndef QUORATE_STORAGE_JOURNAL_MARK_H_
@@ -16,7 +16,7 @@
 namespace quorate::storage {
 
 absl::StatusOr<bool> HadJournal(FileSystem* files, const std::string& directory);
-// Durable once it returned OK. Other lines stay as they are.
+// The mark is durable once this returns OK. The other lines of meta.properties stay unchanged.
 absl::Status MarkJournal(FileSystem* files, const std::string& directory);
 
 }  // namespace quorate::storage

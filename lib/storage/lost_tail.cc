@@ -36,8 +36,8 @@ struct CrcTables {
 };
 constexpr CrcTables kCrc;
 
-// Above this size, a random checksum mismatch too often looks like one corrupt byte. Only a single flipped bit counts
-// there.
+// In a larger batch, a random checksum mismatch too often looks like one corrupt byte, so only a single flipped bit is
+// repaired.
 constexpr size_t kByteRepairBytesMax = 64 << 10;
 
 // Returns true if the sector with the byte `at` holds enough of the batch to prove that the sector was written. An

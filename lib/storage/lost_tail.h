@@ -1,17 +1,18 @@
 // File: storage/lost_tail.h
 //
-// Detects a log's last batch that became corrupt before anything else on the disk recorded that it was durable.
+// Detects that a log's last batch was written completely and corrupted later, even though nothing on disk records that
+// it was durable.
 //
 // Recovery treats a bad frame at the very end as a torn write, and truncates it, since it was never acknowledged
 // . Batches from the last second have no durable mark yet that could prove otherwise. But a write torn by a power
 // cut lacks whole sectors, or has garbage in them. A batch with a single wrong byte was written completely and
-// corrupted later, and it may well have been acknowledged. The CRC distinguishes the two: it shows not only that
-// something is wrong, but also which single byte would explain it, if any.
+// corrupted later, and it may well have been acknowledged. The CRC distinguishes the two, because it shows whether one
+// wrong byte explains the mismatch.
 //
 // The batch is truncated anyway, and other replicas may have it. But the replica must remember that it existed. So
 // before the truncation a small file records where the log had ended. While the log is shorter than that, this replica
-// neither campaigns nor votes for a candidate with less (R-05, raft/lost_records.cc). If the guess is wrong and nothing
-// was acknowledged, the cost is one withheld vote until the other voters can confirm that.
+// neither campaigns nor votes for a candidate whose log ends earlier (R-05, raft/lost_records.cc). If the batch was
+// never acknowledged after all, the only cost is a withheld vote, until the other voters confirm that.
 #ifndef QUORATE_STORAGE_LOST_TAIL_H_
 #define QUORATE_STORAGE_LOST_TAIL_H_
 
