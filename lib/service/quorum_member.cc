@@ -84,7 +84,7 @@ class QuorumMemberImpl final : public QuorumMember {
     return absl::OkStatus();
   }
 
-  // In dependency order.
+  // Each of these depends on the ones above it, so they are destroyed in the right order.
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<TcpListener> listener_;
   std::unique_ptr<QuorumNode> node_;
