@@ -71,7 +71,8 @@ bool DiskFaults::MayLose(int index) {
   Referee& referee = target_.cluster->referee();
   int lost = lost_;
   if (target_.plan.config.static_voters != 0) {
-    // Until the log names a voter's directory, an empty disk with the same node id is mistaken for that voter.
+    // Lose no disk until the log names every voter's directory. Before that, an empty disk with the same node id would
+    // be mistaken for the voter.
     const auto* voters = referee.history().VotersAsOf(referee.history().committed_end());
     if (voters == nullptr) return false;
     lost = 0;  // a static voter that has rejoined no longer counts as lost

@@ -40,7 +40,7 @@ class DiskFaults {
   };
 
   std::vector<Damage> damages_;
-  std::vector<std::optional<SimDisk>> old_disks_;  // by node
+  std::vector<std::optional<SimDisk>> old_disks_;  // saved copies for rollbacks, by node
   std::vector<std::optional<ElectionState>> old_votes_;
   int lost_ = 0;  // disks that were rolled back or replaced
 };

@@ -126,14 +126,15 @@ void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
   replica->heard.clear();
   replica->overdue_since.reset();
   replica->lost_acknowledged.clear();
-  // A candidate that was paused during its election may lead an epoch that others have left behind.
+  // Check only the commits before this epoch: a candidate that was paused during its election may win an epoch that
+  // others have already left.
   const LogEntry* last = evidence_.history.LastCommittedBefore(epoch);
   if (last != nullptr && replica->log.start() <= last->end && replica->log.ChainAt(last->end) != last->chain) {
     evidence_.Fail("I-06", absl::StrCat("node ", replica->node, " leads epoch ", epoch.value(),
                                         " without what was committed before it, up to ", last->end.value(),
                                         "; its log ends at ", replica->log.end().value()));
   }
-  // I-16: elected by a majority of the voters that it knows, each of which has sent it a vote.
+  // I-16: a majority of the voters that the leader knows has sent it a vote.
   size_t votes = 0;
   for (const Voter& voter : replica->voters().voters()) {
     const Replica* granter = evidence_.Find(voter.key);
@@ -212,7 +213,8 @@ void ElectionChecks::Sends(int node, const Message& message) {
   CheckNamedLeader(replica, message);
   replica.incarnation = message.from_incarnation;
   if (const auto* vote = std::get_if<VoteResponse>(&message.body)) {
-    // A vote is granted again whatever the log has become since (M-04), even if only the disk remembers it.
+    // A repeated vote skips the log check: it is granted again even if the log has changed (M-04), also after a
+    // restart.
     const bool repeated =
         !vote->pre_vote && (replica.votes.contains(vote->epoch) || replica.epoch_at_start == vote->epoch);
     if (vote->granted && !vote->pre_vote) NoteVote(&replica, vote->epoch, message.to);

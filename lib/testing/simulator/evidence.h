@@ -39,10 +39,10 @@ struct Replica {
   int node = 0;
   ShadowLog log;
   Offset durable;   // the durable end of `log`, as its store reported
-  Offset on_disk;   // the end on disk, where a requested truncation hasn't happened yet
-  Offset reset_to;  // a snapshot up to here replaces the log, whatever a crash left of it
+  Offset on_disk;   // the end on disk; a requested truncation lowers it only once it is carried out
+  Offset reset_to;  // a snapshot replaced the log up to here, so a crash may lose earlier records
   std::optional<ElectionState> persisted;
-  std::map<Epoch, ReplicaKey> votes;  // granted, each sent at least once
+  std::map<Epoch, ReplicaKey> votes;  // the votes that it granted and sent, by epoch
   Epoch epoch;                        // the highest epoch that it was seen in
   std::vector<std::pair<Offset, raft::VoterSet>> voter_records;
   raft::VoterSet initial_voters;
@@ -55,15 +55,15 @@ struct Replica {
   std::optional<Epoch> leads;  // the epoch that it was seen to lead
   uint64_t truncations = 0;
   IncarnationId incarnation;         // from its latest message
-  uint64_t session = 0;              // of its latest fetch
-  const raft::Core* core = nullptr;  // null until its first step, and after its end
+  uint64_t session = 0;              // the session id of its latest fetch
+  const raft::Core* core = nullptr;  // null before the incarnation's first step, and after it ends
   absl::Duration fetch_timeout;
-  std::pair<Epoch, NodeId> followed{Epoch(-1), kNoNode};  // at the last check
+  std::pair<Epoch, NodeId> followed{Epoch(-1), kNoNode};  // the epoch and leader at the last check
   std::map<uint64_t, LogPosition> asked_votes;            // the log end in each recent vote request, by id
-  // As leader.
+  // The fields below apply while the replica leads.
   Instant leads_since;
   std::map<ReplicaKey, Instant> heard;             // when each replica's latest fetch arrived
-  std::optional<Instant> overdue_since;            // without a majority's fetches for too long
+  std::optional<Instant> overdue_since;            // set while a majority's fetches are overdue
   std::map<ReplicaKey, Offset> lost_acknowledged;  // offsets that rolled-back disks had acknowledged to this leader
 
   [[nodiscard]] const raft::VoterSet& voters() const {
@@ -95,8 +95,8 @@ struct Evidence {
   std::optional<Violation> violation;
   History history;
   std::map<ReplicaKey, std::unique_ptr<Replica>> replicas;
-  std::map<int, Replica*> nodes;        // the disk in each machine
-  std::map<Epoch, ReplicaKey> leaders;  // I-01
+  std::map<int, Replica*> nodes;        // the replica whose disk is in each machine
+  std::map<Epoch, ReplicaKey> leaders;  // the leader of each epoch (I-01)
 };
 
 }  // namespace quorate::testing::simulator

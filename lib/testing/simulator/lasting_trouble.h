@@ -36,7 +36,7 @@ class LastingTrouble {
 
   // Whether this node must know `leader` and serve calls: it is up, and connected to the leader in both directions.
   [[nodiscard]] bool TakesPart(int node, int leader) const;
-  // How much longer everything takes.
+  // The extra time that liveness checks must allow for the slow disks.
   [[nodiscard]] absl::Duration Delay() const;
   // The names of the lasting faults in this run.
   [[nodiscard]] const std::set<std::string>& kinds() const { return kinds_; }

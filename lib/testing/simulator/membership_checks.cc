@@ -60,8 +60,8 @@ void MembershipChecks::CheckNewVoters(const Replica& leader, const raft::Core& c
   }
 }
 
-// I-15. Only a node that could lead can decide, and that requires all committed records. The current configurations of
-// any two such nodes must share a voter in all their majorities.
+// I-15: any two nodes that could become leader must have voter sets whose majorities all intersect. A node could become
+// leader only if it has all committed records.
 void MembershipChecks::CheckMajoritiesIntersect() {
   std::vector<const Replica*> able;
   for (const auto& [key, replica] : evidence_.replicas) {

@@ -45,7 +45,7 @@ SimulatedStorage Stranger::StorageWith(ExecutorFactory* executors, Clock* clock)
   return storage;
 }
 
-// Gives the stranger a log from its own cluster, with a few records of a high epoch.
+// Gives the stranger, a node of another cluster, a log with a few records of a high epoch.
 absl::Status Stranger::Prepare(Epoch epoch) {
   ManualClock clock;
   ManualExecutor executor(&clock);
@@ -167,7 +167,7 @@ bool QuorumFaults::ClaimLeadership(int index) {
   return false;
 }
 
-// F-N09, M-38
+// Makes a node of another cluster contact this one (F-N09, M-38).
 bool QuorumFaults::LetAStrangerCome(const FaultAction& fault) {
   if (stranger_ != nullptr) return false;
   stranger_ = std::make_unique<Stranger>(target_.cluster, target_.plan.seed);
@@ -220,7 +220,7 @@ bool QuorumFaults::ChangeVoters(FaultKind kind, int index) {
     // Take the key from the voter set, because the node may have another disk by now.
     for (const Voter& voter : target_.cluster->referee().At(leader).voters().voters()) {
       if (voter.key.id != node.key.id) continue;
-      // One at a time: CanDoWithout didn't check the loss of two voters.
+      // Remove one voter at a time, because CanDoWithout doesn't check the loss of two.
       ++removals_;
       target_.cluster->At(leader).process->RemoveVoter(voter.key, options, [this](absl::Status) { --removals_; });
     }

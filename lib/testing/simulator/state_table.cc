@@ -21,7 +21,7 @@ std::string Shown(absl::string_view record) {
       record.size() > kBytesShown ? absl::StrCat("\" and ", record.size() - kBytesShown, " bytes more") : "\"");
 }
 
-// The records that only one of two states has.
+// Describes the records that `state` has and `other` lacks.
 std::string Only(const std::string& whose, const std::vector<std::string>& state,
                  const std::vector<std::string>& other) {
   std::vector<std::string> only;
