@@ -17,16 +17,16 @@
 
 namespace quorate::client {
 
-// The identity under which a producer writes to a partition (KIP-98). Without an id: not idempotent.
+// The identity under which a producer writes to a partition (KIP-98). The id is -1 if the producer isn't idempotent.
 struct ProducerStamp {
   int64_t id = -1;
   int16_t epoch = -1;
-  int32_t sequence = -1;  // of the next record
+  int32_t sequence = -1;  // the next record's sequence number
   bool transactional = false;
 };
 
 // Records of one partition that are sent together: encoded as they come, compressed once, and sent as often as needed.
-// The broker keeps the buffer that it is given, since it stores a batch in place, so each retry gets a copy.
+// The broker stores a batch in place and keeps the buffer, so each retry gets a copy.
 class OutgoingBatch {
  public:
   OutgoingBatch(wire::Compression compression, Instant deadline)
@@ -42,30 +42,30 @@ class OutgoingBatch {
   [[nodiscard]] int32_t count() const { return static_cast<int32_t>(done_.size()); }
   [[nodiscard]] size_t size() const { return encoded_ == nullptr ? builder_.size() : size_; }  // before compression
   [[nodiscard]] size_t charge(size_t record) const { return sizes_[record]; }
-  [[nodiscard]] Instant deadline() const { return deadline_; }  // of its oldest record
+  [[nodiscard]] Instant deadline() const { return deadline_; }  // the oldest record's deadline
   [[nodiscard]] Outcome outcome() const { return may_be_stored ? Outcome::kUnknown : Outcome::kNotApplied; }
 
-  // The encoded batch for one attempt. Nothing can be added afterwards.
+  // Returns the encoded batch for one attempt. No record can be added afterwards.
   std::shared_ptr<std::string> Encode(const ProducerStamp& stamp);
-  // The same records in batches of about `size` bytes, at least two if there are two records. This batch can't be used
-  // afterwards.
+  // Divides the records into batches of about `size` bytes. Two or more records always yield at least two batches. This
+  // batch can't be used afterwards.
   std::vector<std::shared_ptr<OutgoingBatch>> Split(size_t size);
   // The records' callbacks, in their order.
   std::vector<Producer::Done>& callbacks() { return done_; }
 
   int attempts = 0;
   Backoff backoff{absl::Milliseconds(5), absl::Milliseconds(100)};  // up to Kafka's retry.backoff.ms
-  bool may_be_stored = false;                                       // by one of the attempts
+  bool may_be_stored = false;                                       // the leader may have stored an attempt
 
  private:
   const wire::Compression compression_;
   const Instant deadline_;
   wire::BatchBuilder builder_;
   std::vector<Producer::Done> done_;
-  std::vector<size_t> sizes_;             // as charged
+  std::vector<size_t> sizes_;             // each record's charge against the budget
   std::shared_ptr<std::string> encoded_;  // null before the first attempt
   size_t size_ = 0;                       // 0 before the first attempt
-  wire::BatchHeader header_;              // of the last attempt, as it was sent
+  wire::BatchHeader header_;              // the header as the last attempt sent it
 };
 
 std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
@@ -116,10 +116,10 @@ std::vector<std::shared_ptr<OutgoingBatch>> OutgoingBatch::Split(size_t size) {
 struct BatchSender::Partition {
   std::string topic;
   int32_t index = 0;
-  std::deque<BatchPtr> waiting;  // the last one accepts records while it has space
+  std::deque<BatchPtr> waiting;  // the last batch accepts records while it has space
   BatchPtr in_flight;
   uint64_t turn = 0;           // counts batches, so that a late response is recognized
-  ProducerStamp stamp;         // of its next record; the id is assigned before the first batch
+  ProducerStamp stamp;         // the next record's stamp; the id is assigned before the first batch
   size_t batch_bytes_max = 0;  // halved when the topic refuses a batch as too large
 };
 
@@ -128,8 +128,8 @@ namespace {
 constexpr absl::Duration kProduceTimeoutMax = absl::Seconds(30);  // request.timeout.ms
 constexpr size_t kBatchBytesMin = 1024;
 
-// The leader's state for this producer differs from the producer's own. So the leader doesn't have the batch, whatever
-// became of earlier attempts at other leaders.
+// Whether the leader's state for this producer differs from the producer's own. If so, the leader doesn't have the
+// batch, even if a former leader stored an earlier attempt.
 bool IsProducerStateMismatch(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kUnknownProducerId;
@@ -179,7 +179,7 @@ BatchSender::Turn BatchSender::Append(const PartitionPtr& partition, const wire:
 }
 
 BatchSender::Turn BatchSender::StartNextLocked(const PartitionPtr& partition) {
-  ++partition->turn;  // even without a next batch, so that a late response for the last one is ignored
+  ++partition->turn;  // also without a next batch, so that a late response to the previous batch is ignored
   if (partition->waiting.empty()) return {};
   partition->in_flight = std::move(partition->waiting.front());
   partition->waiting.pop_front();
@@ -312,7 +312,7 @@ void BatchSender::SetTransactionalProducer(int64_t id, int16_t epoch) {
 
 void BatchSender::BumpEpochLocked(Partition* partition) {
   ProducerStamp& stamp = partition->stamp;
-  if (stamp.id < 0 || stamp.transactional) return;  // the failure aborts the transaction
+  if (stamp.id < 0 || stamp.transactional) return;  // a transaction aborts instead of bumping the epoch here
   if (stamp.epoch < INT16_MAX) {
     stamp = {stamp.id, static_cast<int16_t>(stamp.epoch + 1), 0};
   } else {
@@ -340,7 +340,7 @@ void BatchSender::OnResponse(const Turn& turn, const absl::StatusOr<wire::Produc
 
 void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
                           const wire::ProduceResponse::PartitionProduceResponse& result) {
-  // An error with an offset came after the batch was appended, so the next leader may have it.
+  // An error response that has an offset means that the batch was appended, so the next leader may have it.
   batch->may_be_stored |= result.base_offset >= 0;
   if (IsProducerStateMismatch(result.error_code) && options_.idempotence && options_.transactional_id.empty()) {
     batch->may_be_stored = false;
@@ -360,7 +360,7 @@ void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
   Complete(turn, RecordError(result.error_code, batch->outcome(), message));
 }
 
-// The topic refuses the batch for its size, or for some of its records. The others are stored in the end.
+// Splits a batch that was refused for its size or for some of its records, so that the valid records are still stored.
 void BatchSender::Split(const Turn& turn, bool is_too_large) {
   Turn next;
   {

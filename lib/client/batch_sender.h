@@ -1,14 +1,15 @@
 // File: client/batch_sender.h
 //
-// Collects a producer's records in batches, and sends these to their partitions' leaders. Each partition has one batch
-// in flight at a time. So retries keep the order, and records that arrive meanwhile are batched without any linger.
+// Collects a producer's records in batches, and sends each batch to its partition's leader. A partition has one batch
+// in flight at a time, so retries keep the order. Records that arrive meanwhile form the next batch, without a linger
+// time.
 //
 // A retry carries the same producer id, epoch and sequence, by which the leader detects duplicates. After a batch with
 // an unknown outcome, or when the leader's producer state doesn't match, the partition gets the next epoch, whose
 // sequences begin at 0 (KIP-360).
 //
-// The thread that appends a partition's first record compresses and sends it. The worker compresses later batches,
-// because responses arrive on the journal's thread, which must stay free.
+// The thread that appends a record to an idle partition compresses and sends that batch. The node's worker thread
+// compresses the following batches, because responses arrive on the journal's thread, which must stay free.
 //
 // Thread-safe. The bytes of a batch in flight belong to the thread that has its Turn, and the lock guards the rest. The
 // application is called, and requests are sent, without the lock.
@@ -48,7 +49,7 @@ class BufferBudget {
  private:
   const size_t max_;
   std::atomic<size_t> used_ = 0;
-  std::atomic<size_t> wake_below_ = 0;  // 0: no thread waits
+  std::atomic<size_t> wake_below_ = 0;  // Release wakes the waiters once used_ is below this; 0: no thread waits
   Mutex mutex_;
   CondVar freed_;
 };
@@ -57,10 +58,10 @@ class BufferBudget {
 struct Delivery {
   Producer::Done done;
   absl::StatusOr<RecordPosition> result;
-  BufferBudget* budget = nullptr;  // the producer drains its callbacks before this is destroyed
+  BufferBudget* budget = nullptr;  // stays valid, because the producer drains its callbacks before destroying it
   size_t bytes = 0;
   void operator()() && {
-    // Release first, so that the callback can send a record in this one's place.
+    // Release the bytes first, so that the callback has buffer space to send another record.
     if (budget != nullptr) budget->Release(bytes);
     if (done) std::move(done)(std::move(result));
   }
@@ -83,12 +84,12 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
               std::shared_ptr<CallbackQueue<Delivery>> callbacks)
       : node_(std::move(node)), options_(options), callbacks_(std::move(callbacks)), budget_(options.buffer_bytes) {}
 
-  // The caller charges each record before Append. The record's Delivery releases it.
+  // The caller charges each record to this budget before Append. The record's Delivery releases the charge.
   BufferBudget& budget() { return budget_; }
 
   PartitionPtr AddPartition(absl::string_view topic, int32_t index) QUORATE_EXCLUDES(mutex_);
-  // Encodes the record into the partition's newest batch. `bytes` is its charge. Only the first record
-  // of a batch needs its `deadline`.
+  // Encodes the record into the partition's newest batch. `bytes` is the record's charge against the budget. `deadline`
+  // is called only if the record starts a new batch.
   Turn Append(const PartitionPtr& partition, const wire::NewRecord& record, size_t bytes,
               absl::FunctionRef<Instant()> deadline, Producer::Done&& done) QUORATE_EXCLUDES(mutex_);
   void Send(const Turn& turn) QUORATE_EXCLUDES(mutex_);
@@ -107,12 +108,12 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   // Starts the next batch of a partition that has none in flight.
   Turn StartNextLocked(const PartitionPtr& partition) QUORATE_REQUIRES(mutex_);
   [[nodiscard]] bool IsCurrentLocked(const Turn& turn) const QUORATE_REQUIRES(mutex_);
-  // Null if the turn is over.
+  // Returns null if the turn's batch is no longer in flight.
   BatchPtr BatchOf(const Turn& turn);
   void SendOnWorker(const Turn& turn);
   void RetryLater(const Turn& turn);
   void Produce(const Turn& turn, const BatchPtr& batch, const TopicId& topic, NodeId leader, Instant now);
-  // False: the batch is sent once the producer has an id.
+  // If false, the turn is queued, and its batch is sent once the producer id arrives.
   bool HasProducerId(const Turn& turn);
   void OnProducerId(int64_t id);
   void BumpEpochLocked(Partition* partition) QUORATE_REQUIRES(mutex_);
@@ -132,8 +133,8 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   Mutex mutex_;  // also guards the fields of each Partition
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<PartitionPtr> partitions_ QUORATE_GUARDED_BY(mutex_);
-  int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;  // for partitions that have none
-  int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // likewise
+  int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;  // given to each partition that has no producer id yet
+  int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // the epoch at which those partitions start
   bool requests_id_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<Turn> waiting_for_id_ QUORATE_GUARDED_BY(mutex_);
   bool watched_ QUORATE_GUARDED_BY(mutex_) = false;  // a timer checks for batches that never get a response

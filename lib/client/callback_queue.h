@@ -1,8 +1,8 @@
 // File: client/callback_queue.h
 //
-// A queue of application callbacks that are due. They run one after the other, on the thread for application code.
-// Their owner may be destroyed before their turn comes, together with the objects that they refer to; Drain then runs
-// them at once.
+// A queue of application callbacks that are due. They run one after the other, on the thread for application code. A
+// producer or consumer that is being destroyed calls Drain, which runs the queued callbacks at once, while the objects
+// that they refer to still exist.
 //
 //   struct Callback { void operator()() &&; };   // movable; runs the application's function
 //   auto callbacks = std::make_shared<CallbackQueue<Callback>>(node);
@@ -50,7 +50,7 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
     Schedule();
   }
 
-  // Runs the remaining callbacks here, and returns when none runs on another thread.
+  // Runs the remaining callbacks on this thread, and waits for any callback that is running on another thread.
   void Drain() {
     Run();
     while (!application_.AwaitOthers(absl::Hours(1))) {

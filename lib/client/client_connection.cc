@@ -25,14 +25,15 @@ namespace quorate::client {
 namespace {
 
 constexpr size_t kWaitingCallsMax = 1024;
-// A dying process may accept and reset connections for a while. After a loss, attempts follow each other closely at
-// first, and go on with the usual backoff until one succeeds or is refused, or the time is over.
+// A dying process may accept and reset connections for a while. So after a connection breaks, reconnects are fast for
+// kFastAttemptsAfterLoss, and then use the normal backoff. They end when an attempt succeeds or is refused, or after
+// kAttemptsAfterLoss.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // Every broker from Kafka 2.4 on supports this version.
 constexpr int16_t kApiVersionsVersion = 3;
-// The first response is small. With this limit, a TLS alert doesn't pass for the length of a frame.
+// The first response is small. This limit keeps a TLS alert from being mistaken for a frame's length.
 constexpr size_t kFirstResponseBytesMax = 1u << 20;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
@@ -91,7 +92,7 @@ class ConnectionImpl final : public ClientConnection,
   void AwaitSetupResponseLocked();
   void ConnectLocked();
   void BackOffLocked();
-  // Sends the call. On an error the caller must fail `back`, without the lock.
+  // Sends the call. On an error it moves the call to `back`, which the caller must fail after releasing the lock.
   absl::Status SendLocked(Pending pending, Pending* back);
   void WatchLocked(Instant deadline);
   static void Fail(Calls calls, const absl::Status& why);
@@ -105,8 +106,8 @@ class ConnectionImpl final : public ClientConnection,
   std::shared_ptr<net::Dial> dial_;
   std::shared_ptr<net::FrameStream> stream_;
   std::map<int16_t, Range> ranges_;  // the peer's supported versions, by API
-  Calls waiting_;                    // for the connection
-  Calls in_flight_;                  // in the order of their responses
+  Calls waiting_;                    // calls that wait for a connection or a login
+  Calls in_flight_;                  // sent calls, in the order of their responses
   int32_t last_correlation_id_ = 0;
   Backoff backoff_;
   std::unique_ptr<ClientLogin> login_;  // set during a login; calls wait for its end
@@ -118,7 +119,7 @@ class ConnectionImpl final : public ClientConnection,
   bool gone_ = false;  // the last attempt was refused
   Instant next_attempt_;
   Executor::TimerId attempt_timer_ = Executor::kNoTimer;
-  Instant response_due_ = Instant::Infinite();  // for ApiVersions, or for a login request
+  Instant response_due_ = Instant::Infinite();  // the deadline for an ApiVersions or login response
   Instant check_at_ = Instant::Infinite();
   Executor::TimerId check_timer_ = Executor::kNoTimer;
   std::condition_variable closed_;  // signalled when dial_ or stream_ becomes null
@@ -177,7 +178,7 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
   absl::StatusOr<wire::ResponseFrame> response = absl::InternalError("");
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // The responses of a repeated login follow those of the calls that were in flight when it began.
+    // During reauthentication, the calls that were already in flight get their responses before the login does.
     if (state_ == State::kReady && (login_ == nullptr || !in_flight_.empty())) {
       if (!in_flight_.empty()) {
         const Pending& first = in_flight_.front();
@@ -387,7 +388,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
       state_ = State::kIdle;
       lost_ = options_.on_gone != nullptr;
       lost_at_ = net::MonotonicNow();
-      // A peer that closes right after the handshake may do it again.
+      // Back off after a short-lived connection, because the peer may close the next one just as quickly.
       if (net::MonotonicNow() - stands_since_ < kShortLifetime) {
         BackOffLocked();
       } else {

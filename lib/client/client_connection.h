@@ -36,8 +36,8 @@ namespace quorate::client {
 struct Credentials {
   static Credentials Of(const ClientSecurity& security);
 
-  std::shared_ptr<net::TlsContext> tls = {};              // null: none
-  std::shared_ptr<const security::SaslLogin> login = {};  // likewise
+  std::shared_ptr<net::TlsContext> tls = {};              // null: no TLS
+  std::shared_ptr<const security::SaslLogin> login = {};  // null: no SASL
 };
 
 struct ClientConnectionOptions {
@@ -49,14 +49,14 @@ struct ClientConnectionOptions {
   absl::Duration connect_timeout = absl::Seconds(2);
   absl::Duration backoff_min = absl::Milliseconds(10);
   absl::Duration backoff_max = absl::Milliseconds(500);
-  // The request bounds its response, and memory is taken only as the bytes arrive.
+  // The default is no limit: each request limits its own response, and memory is allocated only as bytes arrive.
   size_t response_bytes_max = INT32_MAX;
 };
 
 struct ClientCall {
   const wire::Api* api = nullptr;
   int16_t oldest = 0;          // the peer must support this version or a newer one
-  int16_t newest = INT16_MAX;  // a limit for a request that newer versions read differently
+  int16_t newest = INT16_MAX;  // set it if newer versions give the request another meaning
   absl::Duration timeout;
   // Encodes the whole frame, in the version that the header names. Runs once, unless the call fails first.
   absl::AnyInvocable<std::vector<BufferSlice>(const wire::RequestHeader&) &&> encode;
@@ -77,7 +77,7 @@ struct ClientCall {
 class ClientConnection {
  public:
   static std::shared_ptr<ClientConnection> Make(net::IoThread* thread, ClientConnectionOptions options);
-  virtual ~ClientConnection() = default;  // after Stop
+  virtual ~ClientConnection() = default;  // call Stop first
   virtual void Call(ClientCall call) = 0;
   // Connects after the delay, unless already connected, because even an idle connection detects a dead broker. If the
   // broker is known to be gone and still refuses connections, `on_gone` runs again.

@@ -27,8 +27,8 @@ class ClientLogin {
 
   // Returns the first request.
   std::vector<BufferSlice> Start();
-  // Takes a response without its length, and returns the next request. An empty result means that the login has
-  // succeeded. A refusal satisfies security::IsLoginFailure.
+  // Takes a response frame without its length prefix, and returns the next request. An empty result means that the
+  // login has succeeded. If the server refuses the login, the error satisfies security::IsLoginFailure.
   absl::StatusOr<std::vector<BufferSlice>> OnResponse(absl::string_view frame);
 
   // Zero: the session doesn't expire.
@@ -42,7 +42,7 @@ class ClientLogin {
   const std::shared_ptr<const security::SaslLogin> login_;
   const std::unique_ptr<security::SaslClient> exchange_;
   const int16_t version_;
-  wire::RequestHeader header_;  // of the request in flight
+  wire::RequestHeader header_;  // the header of the request in flight
   absl::Duration session_lifetime_;
 };
 

@@ -26,7 +26,8 @@ constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // even if
 // With less than this left (or a quarter of the timeout), a caller that already has an error doesn't retry, because the
 // retry would only time out.
 constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
-// An election takes less time. A partition that has no leader for longer is offline, and mustn't hold up the others.
+// An election takes less than this. A partition that stays leaderless for longer counts as offline, so that it doesn't
+// hold up the other partitions.
 constexpr absl::Duration kLeaderWaitMax = absl::Seconds(5);
 constexpr size_t kKeysPerBatchMax = 5000;
 constexpr int8_t kControllerEndpoints = 2;  // EndpointType of DescribeCluster
@@ -35,7 +36,7 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
   using enum RetryCondition;
   if (IsSecurityFailure(error)) return false;
   if (ReasonOf(error) == Reason::kRefused) {
-    // Brokers and coordinators return these codes before they act.
+    // Brokers and coordinators return these codes before they change anything, so a retry is safe.
     const int16_t code = KafkaErrorOf(error);
     const RetryCondition condition = RetryConditionOfKafkaError(code);
     return condition == kOtherNode || condition == kPendingOperation || code == wire::kNotController;
@@ -44,7 +45,7 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
   // A dry run reports the obstacle instead of waiting for it to clear.
   if (effect == Effect::kNone) return false;
   if (MayTryAgain(error, effect == Effect::kIdempotent, {kPendingOperation})) return true;
-  // Only one attempt timed out; a change may take longer than the longest attempt.
+  // An idempotent change is retried after a timeout, because it may need more time than a single attempt allows.
   return effect == Effect::kIdempotent && RetryConditionOf(error) == kLongerTimeout;
 }
 
@@ -56,7 +57,7 @@ absl::Status Explain(const Endpoint& server, const absl::Status& error) {
   return MakeError(DetailOf(error).value_or(StatusDetail()), absl::StrCat(error.message(), hint));
 }
 
-// A connection reports a refused certificate as kUnreachable, although the server runs.
+// A connection reports a refused certificate as kUnreachable. Report kRefused instead, because the server is running.
 absl::Status ExplainRefusal(const Endpoint& server, const absl::Status& error) {
   if (security::IsLoginFailure(error)) return WithContext(server.Address(), error);
   const absl::Status refusal = MakeError(Reason::kRefused, Outcome::kNotApplied, error.message());
@@ -169,7 +170,7 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
         ++unsuitable;
         continue;
       }
-      // Another server may yet accept the certificate or the login, but none is asked twice.
+      // Try the next server, which may accept the certificate or the login. Give up once all servers have refused.
       if (IsSecurityFailure(server.status())) {
         errors[i] = ExplainRefusal(endpoints[i], server.status());
         ++unsuitable;
@@ -189,7 +190,7 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
       failed_before = true;
     }
     if (!route.retries || unsuitable == endpoints.size()) return GiveUp(errors, deadline, false);
-    // All servers were tried, so something has to change first.
+    // Every server has failed, so back off before the next round.
     WaitUntil(std::min(SystemClock()->Now() + delay, deadline.at));
   }
 }
@@ -199,7 +200,7 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
                                                                     Locate locate, SendBatch<Key> send) {
   const Deadline deadline = NewDeadline();
   const Instant leader_deadline = SystemClock()->Now() + kLeaderWaitMax;
-  // A read is repeated after an attempt that timed out, as an idempotent change is.
+  // Treat a read as an idempotent change, so that MayRepeat retries it after a timeout.
   if (effect == Effect::kNone) effect = Effect::kIdempotent;
   Statuses<Key> statuses;
   std::set<Key> pending(keys.begin(), keys.end());
@@ -211,7 +212,7 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
       const absl::Status status = !outcomes.ok()            ? outcomes.status()
                                   : outcomes->contains(key) ? outcomes->at(key)
                                                             : MismatchedResponse();
-      // The metadata has the partition, so its leader will soon know it.
+      // The metadata lists the partition, so UNKNOWN_TOPIC_OR_PARTITION means that its leader lags. Retry it.
       const bool is_new = KafkaErrorOf(status) == wire::kUnknownTopicOrPartition;
       if (status.ok() || !(is_new || MayRepeat(status, effect))) pending.erase(key);
       statuses[key] = status;
@@ -237,7 +238,7 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
     for (const auto& [id, batch] : batches) {
       if (!batch.second.empty()) send_batch(batch.first, batch.second);
     }
-    // Any transient error triggers another attempt. Each key keeps its own status.
+    // This error only makes Retry run another attempt. Each key's real status is in `statuses`.
     return pending.empty() ? absl::OkStatus() : KafkaStatus(wire::kLeaderNotAvailable);
   };
   if (pending.empty()) return statuses;
@@ -268,7 +269,7 @@ absl::StatusOr<Server> ClusterClient::Resolve(const Route& route, const Server& 
     case Route::Kind::kAnyBroker:
       break;
     case Route::Kind::kController:
-      // Every node of quorate forwards requests, and so does every broker of Kafka.
+      // Every quorate node and every Kafka broker forwards requests to the active controller.
       if (bootstrap.is_quorate || bootstrap.is_broker) break;
       return FindActiveController(bootstrap);
     case Route::Kind::kBroker: {

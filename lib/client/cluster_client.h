@@ -5,8 +5,8 @@
 //
 //   auto response = cluster->Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), Effect::kIdempotent);
 //
-// Each attempt starts at one of the bootstrap servers, in turn, and looks its route up there. So no metadata is cached,
-// and a retry always follows a leader that has moved.
+// Each attempt starts at the next bootstrap server, and resolves the route there. No metadata is cached, so a retry
+// always finds a leader that has moved.
 //
 // Thread-safe. Calls block.
 #ifndef QUORATE_CLIENT_CLUSTER_CLIENT_H_
@@ -51,7 +51,7 @@ struct Route {
     return {.kind = Kind::kCoordinator, .key_type = type, .key = std::move(key)};
   }
 
-  // Allows a server that needs_rpc, for calls that earlier releases serve only over gRPC.
+  // Also accepts a server whose needs_rpc() is true. Use it for calls that earlier releases serve only over gRPC.
   [[nodiscard]] Route OrRpc() && {
     accepts_rpc = true;
     return std::move(*this);
@@ -67,7 +67,7 @@ struct Route {
   TopicPartition partition = {};
   CoordinatorType key_type = CoordinatorType::kGroup;
   std::string key = {};
-  std::vector<Endpoint> servers = {};  // instead of the bootstrap servers
+  std::vector<Endpoint> servers = {};  // if not empty, replaces the bootstrap servers
   bool accepts_rpc = false;
   bool retries = true;
 };
@@ -103,7 +103,7 @@ class ClusterClient {
     });
   }
 
-  // The same for an attempt that sends several requests, or that finds errors deeper in a response.
+  // Like Send, but the caller supplies the attempt, which may send several requests or check nested error codes.
   absl::Status Retry(const Route& route, Effect effect, const Deadline& deadline,
                      absl::FunctionRef<absl::Status(const Server&)> attempt);
   template <typename Result>
@@ -125,10 +125,10 @@ class ClusterClient {
   absl::StatusOr<Statuses<std::string>> SendToCoordinators(CoordinatorType type, const std::vector<std::string>& keys,
                                                            Effect effect, SendBatch<std::string> send);
 
-  // One Metadata request, for these topics or all. It creates none.
+  // Sends one Metadata request for `topics`, or for all topics if nullopt. It never auto-creates a topic.
   absl::StatusOr<wire::MetadataResponse> FetchMetadata(const Server& server,
                                                        const std::optional<std::vector<std::string>>& topics);
-  // The unfenced brokers that `server` knows, by id. They aren't probed.
+  // Returns the unfenced brokers that `server` knows, by id. They aren't probed, so their capability flags are unset.
   absl::StatusOr<std::map<NodeId, Server>> FetchBrokers(const Server& server);
 
  private:

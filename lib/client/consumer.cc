@@ -1,6 +1,6 @@
-// The implementation of Consumer. Read is one fetch whose response is decoded on the thread for application code. Poll
-// takes records from the Prefetcher. With a subscription it first handles the GroupMember's events, so partitions
-// change hands only between the application's batches.
+// The implementation of Consumer. Read sends one fetch, and decodes the response on the thread for application code.
+// Poll takes records from the Prefetcher. With a subscription, Poll first handles the GroupMember's events, so the
+// assignment never changes while the application is processing records.
 #include "quorate/consumer.h"
 
 #include <algorithm>
@@ -28,7 +28,7 @@
 namespace quorate::client {
 namespace {
 
-constexpr absl::Duration kReadGrace = absl::Seconds(35);  // beyond a read's wait, because its lookups may take a while
+constexpr absl::Duration kReadGrace = absl::Seconds(35);  // added to a read's wait_max, to allow for slow lookups
 constexpr absl::Duration kFindOffsetWait = absl::Seconds(5);
 constexpr absl::Duration kLeaveWait = absl::Seconds(5);
 
@@ -76,7 +76,7 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   ConsumerOffsets& offsets() { return *offsets_; }
   Prefetcher& prefetcher() { return *prefetcher_; }
   void Close(const absl::Status& cause) override;
-  // After Close: no callback runs from here on.
+  // Call it after Close. No callback runs once it returns.
   void Drain() { calls_->Drain(); }
 
  private:
@@ -86,7 +86,7 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   };
   using SubscriptionPtr = std::shared_ptr<const Subscription>;
 
-  // Handles the member's events, and commits if that is due.
+  // Handles the group member's events, and auto-commits if the interval has passed.
   absl::Status ServeGroup(const SubscriptionPtr& subscription);
   absl::Status OnAssigned(const SubscriptionPtr& subscription, const GroupEvent& event);
   absl::Status OnRevoked(const SubscriptionPtr& subscription, bool lost);
@@ -101,11 +101,11 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   const std::shared_ptr<Prefetcher> prefetcher_;
   std::atomic<bool> woken_ = false;
 
-  Mutex mutex_;                                     // taken before the prefetcher's
+  Mutex mutex_;                                     // lock it before the prefetcher's mutex
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the consumer is closed
   SubscriptionPtr subscription_ QUORATE_GUARDED_BY(mutex_);
-  // The membership under which the application got its latest partitions. After a rebalance the coordinator refuses
-  // commits that carry it.
+  // The member id and generation under which the application got its latest partitions. Commits carry them, so the
+  // coordinator refuses a stale commit after a rebalance.
   Membership membership_ QUORATE_GUARDED_BY(mutex_);
   bool owns_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // from on_assigned until on_revoked begins
   bool serves_group_ QUORATE_GUARDED_BY(mutex_) = false;     // a thread is inside ServeGroup
@@ -216,7 +216,7 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
     membership_ = {};
     prefetcher_->Assign({});
   }
-  // Releasing the token wakes this thread, also if a node that stops drops the task.
+  // Releasing the token wakes this thread. That also happens if a stopping node drops the task without running it.
   const auto left = std::make_shared<std::promise<void>>();
   const std::future<void> future = left->get_future();
   std::shared_ptr<void> token(nullptr, [left](void*) { left->set_value(); });
@@ -228,7 +228,7 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
 // ---- Poll ----------------------------------------------------------------------------------------------
 
 absl::StatusOr<Consumer::Polled> ConsumerCore::Poll(absl::Duration timeout) {
-  // A blocking call waits in real time.
+  // Use the system clock instead of the node's, because this call really blocks the thread.
   const Instant until = SystemClock()->Now() + std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24));
   while (true) {
     SubscriptionPtr subscription;

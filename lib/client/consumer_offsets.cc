@@ -13,7 +13,7 @@ namespace {
 
 constexpr absl::Duration kCoordinatorRetryInterval = absl::Milliseconds(10);
 constexpr absl::Duration kCoordinatorAttemptMax = absl::Seconds(10);
-constexpr absl::Duration kLastAttemptMax = absl::Seconds(15);  // beyond the deadline
+constexpr absl::Duration kLastAttemptMax = absl::Seconds(15);  // time for the last attempt, after the deadline
 
 template <typename Topics>
 wire::ErrorCode FirstPartitionError(const Topics& topics) {
@@ -35,7 +35,7 @@ wire::ErrorCode FirstError(const wire::OffsetFetchResponse& response) {
   return response.error_code;
 }
 
-// Whether this node knows all topics of the commit. If so, a coordinator that lacks one will soon learn of it.
+// Whether this node knows all topics of the commit. If so, UNKNOWN_TOPIC_ID only means that the coordinator lags.
 bool KnowsTopics(LocalNode& node, const wire::OffsetCommitRequest& request) {
   const std::optional<NodeView> view = node.View();
   return view.has_value() && std::all_of(request.topics.begin(), request.topics.end(), [&](const auto& topic) {
@@ -66,7 +66,7 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Requ
   void OnResponse(Response response) {
     const wire::ErrorCode error = FirstError(response);
     const RetryCondition condition = RetryConditionOfKafkaError(error);
-    // For a group, an unknown topic is a final error.
+    // An unknown topic is a final error here, unless this node knows the topic.
     const bool is_transient = condition != RetryCondition::kNone && condition != RetryCondition::kFreshMetadata;
     if (!is_transient && !(error == wire::kUnknownTopicId && KnowsTopics(*node_, request_))) {
       return std::move(done_)(std::move(response));
@@ -178,7 +178,7 @@ void ConsumerOffsets::AutoCommit(const Positions& positions, const Membership& m
 void ConsumerOffsets::Enqueue(QueuedCommit commit, const Positions& positions, const Membership& member,
                               const TopicIds& topics) {
   const std::optional<NodeView> view = node_->View();
-  if (!view.has_value()) return;  // a node that stops has failed the call
+  if (!view.has_value()) return;  // the stopping node has already failed the call
   commit.deadline = view->now + options_.commit_timeout;
   commit.request.group_id = options_.group_id;
   commit.request.generation_id_or_member_epoch = member.generation;

@@ -24,7 +24,8 @@ namespace quorate::client {
 
 using Membership = GroupMembership;
 
-// The topics that positions refer to. A position in a deleted topic must not be stored for its successor.
+// The topic ids that positions refer to. They keep a position in a deleted topic from being committed for a new topic
+// of the same name.
 using TopicIds = std::map<std::string, TopicId>;
 
 // `done` runs once, on any thread, unless the node stops first.
@@ -37,7 +38,8 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
       : node_(std::move(node)), options_(std::move(options)), calls_(std::move(calls)) {}
 
   void Commit(const Positions& positions, const Membership& member, const TopicIds& topics, Consumer::CommitDone done);
-  // A commit without a callback, which goes on after Close. The next one makes up for a failure.
+  // Commits without a callback, and continues even after Close. A failure is ignored, because the next commit repairs
+  // it.
   void AutoCommit(const Positions& positions, const Membership& member, const TopicIds& topics);
   // Runs `task` once the earlier commits have ended, on any thread, unless the node stops first.
   void AfterCommits(Task task);
@@ -48,7 +50,7 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
 
  private:
   struct QueuedCommit {
-    uint64_t id = 0;  // of the pending call; 0: it has none
+    uint64_t id = 0;  // the id in PendingCalls; 0 for an auto-commit or a task
     wire::OffsetCommitRequest request;
     Instant deadline;
     Consumer::CommitDone done;  // may be null

@@ -29,7 +29,7 @@ Reason ReasonFor(wire::ErrorCode error) {
   }
 }
 
-// For the errors that admin requests get without a message.
+// Supplies a message for an error code that arrives in an admin response without one.
 absl::string_view Explanation(wire::ErrorCode error) {
   switch (error) {
     case wire::kUnknownTopicOrPartition:

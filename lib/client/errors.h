@@ -17,7 +17,7 @@
 
 namespace quorate::client {
 
-// The status for an error of a partition or a coordinator. `text` names the subject, and any detail beyond the code.
+// The status for an error of a partition or a coordinator. `text` says what failed; the error's name is appended.
 absl::Status RecordError(wire::ErrorCode error, Outcome outcome, absl::string_view text);
 
 // The status for an error code in an admin response; OK for NONE. Without a message, it explains the code.

@@ -18,7 +18,7 @@ namespace {
 constexpr char kConsumerProtocolType[] = "consumer";
 constexpr absl::Duration kMemberRetryBackoff = absl::Milliseconds(50);
 constexpr absl::Duration kRefusedJoinBackoff = absl::Seconds(1);
-constexpr absl::Duration kMemberRequestTimeout = absl::Seconds(10);  // of Heartbeat and LeaveGroup
+constexpr absl::Duration kMemberRequestTimeout = absl::Seconds(10);  // for Heartbeat and LeaveGroup requests
 
 template <typename Response>
 wire::ErrorCode ErrorOf(const absl::StatusOr<Response>& response) {
@@ -87,7 +87,7 @@ LocalNode::Done<Result> GroupMember::Then(void (GroupMember::*handle)(const absl
   return [self = shared_from_this(), attempt = attempt_, handle](absl::StatusOr<Result> result) {
     self->node_->Post([self, attempt, handle, result = std::move(result)] {
       if (self->attempt_ == attempt) return ((*self).*handle)(result);
-      // This member has left. Release the id that arrived too late, or the next rebalance would wait for it.
+      // If the member left during its JoinGroup, release the new member id, or the next rebalance waits for it.
       if constexpr (std::is_same_v<Result, wire::JoinGroupResponse>) {
         if (self->has_left_ && result.ok()) self->SendLeave(result->member_id, Instant(), nullptr);
       }
@@ -180,7 +180,7 @@ void GroupMember::FetchOffsets() {
   const std::optional<NodeView> view = node_->View();
   if (!view.has_value()) return;
   if (partitions_.empty()) return OnOffsets(Positions());
-  // Offsets are requested by topic id. The group's leader may know a topic before this node does.
+  // OffsetFetch needs the topic ids. The group's leader may know a topic before this node does, so wait for it.
   const auto is_unknown = [&](const TopicPartition& each) { return !view->image->FindTopic(each.topic).has_value(); };
   if (std::any_of(partitions_.begin(), partitions_.end(), is_unknown)) {
     return After(kMemberRetryBackoff, &GroupMember::FetchOffsets);
@@ -221,7 +221,7 @@ void GroupMember::SendHeartbeat() {
   wire::HeartbeatRequest request;
   request.generation_id = membership_.generation;
   Send(std::move(request), std::min(session_left, kMemberRequestTimeout), &GroupMember::OnHeartbeat);
-  // The leader starts a rebalance when topics come, go or grow.
+  // The group's leader starts a rebalance when a topic is created, deleted or given more partitions.
   const auto has_changed = [&](const auto& topic) { return ShapeOf(*view->image, topic.first) != topic.second; };
   if (std::any_of(assigned_from_.begin(), assigned_from_.end(), has_changed)) Rebalance(false);
 }
@@ -339,7 +339,7 @@ std::map<std::string, std::vector<TopicPartition>> AssignPartitions(
     const std::map<std::string, int32_t>& topics) {
   std::map<std::string, std::vector<TopicPartition>> assigned;
   for (const auto& [member, subscribed] : members) assigned.try_emplace(member);
-  auto turn = members.begin();  // of the round robin, which continues from topic to topic
+  auto turn = members.begin();  // the round robin's next member; it carries over from topic to topic
   for (const auto& [topic, count] : topics) {
     std::vector<std::string> takers;
     for (const auto& [member, subscribed] : members) {
@@ -353,7 +353,8 @@ std::map<std::string, std::vector<TopicPartition>> AssignPartitions(
       }
       continue;
     }
-    // Each member gets a contiguous range. The first ones get one more if the partitions don't divide evenly.
+    // Each member gets a contiguous range. If the division leaves a remainder, the first members get an extra
+    // partition.
     const auto size = static_cast<int32_t>(takers.size());
     for (int32_t i = 0; i < size; ++i) {
       const int32_t end = next + count / size + (i < count % size ? 1 : 0);

@@ -8,7 +8,7 @@
 // After kRevoked the member goes on sending heartbeats until the consumer has committed and calls Join again. So no
 // other member gets a partition that the application still works on.
 //
-// Thread-safe. The protocol runs on the node's worker, which alone uses the fields that have no lock.
+// Thread-safe. The protocol runs on the node's worker thread; only that thread uses the unguarded fields.
 #ifndef QUORATE_CLIENT_GROUP_MEMBER_H_
 #define QUORATE_CLIENT_GROUP_MEMBER_H_
 
@@ -35,7 +35,7 @@ struct GroupEvent {
   enum class Kind : uint8_t { kAssigned, kRevoked, kLost, kError };
   Kind kind = Kind::kError;
   Membership membership = {};  // for kAssigned
-  Positions positions = {};    // likewise: the committed offsets, or kNoOffset
+  Positions positions = {};    // for kAssigned: the committed offsets, or kNoOffset
   absl::Status error = {};     // for kError; the member keeps trying
 };
 
@@ -49,16 +49,16 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
         topics_(topics.begin(), topics.end()),
         on_event_(std::move(on_event)) {}
 
-  // Call it first, and once after each kRevoked or kLost.
+  // Call it once at the start, and once after each kRevoked or kLost.
   void Join();
   // Ends the membership for good. Releases `token` once the coordinator has responded or the member has given up.
   void Leave(std::shared_ptr<void> token);
-  // The application is still polling.
+  // Records that the application has polled, which restarts max_poll_interval.
   void OnPoll();
   std::optional<GroupEvent> TakeEvent();
 
  private:
-  // The id and the number of partitions of each topic; zero for a missing one.
+  // Each topic's id and partition count. Both are zero for a missing topic.
   using TopicShapes = std::map<std::string, std::pair<TopicId, int32_t>>;
   using Step = void (GroupMember::*)();
 
@@ -93,8 +93,8 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   std::vector<TopicPartition> partitions_;
   bool owns_ = false;          // kAssigned was reported, and Join hasn't been called since
   bool revokes_ = false;       // kRevoked or kLost was reported since the last Join
-  TopicShapes assigned_from_;  // of a leader: the metadata behind its assignment
-  Instant last_response_;      // the last response that kept the session alive
+  TopicShapes assigned_from_;  // the metadata that this member used, as leader, for the assignment
+  Instant last_response_;      // the time of the last response that kept the session alive
 
   Mutex mutex_;
   std::deque<GroupEvent> events_ QUORATE_GUARDED_BY(mutex_);  // at most one of each kind
@@ -115,7 +115,7 @@ std::string EncodeSubscription(const std::set<std::string>& topics);
 // A subscription that can't be parsed has no topics.
 std::set<std::string> DecodeSubscription(absl::string_view bytes);
 std::string EncodeAssignment(const std::vector<TopicPartition>& partitions);
-// No bytes mean no partitions. Nullopt: it can't be parsed.
+// Empty input means no partitions. Returns nullopt if the bytes can't be parsed.
 std::optional<std::vector<TopicPartition>> DecodeAssignment(absl::string_view bytes);
 
 // Takes each member's topics and each topic's number of partitions. Returns each member's partitions, sorted.

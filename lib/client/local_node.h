@@ -64,7 +64,8 @@ class LocalNode {
   [[nodiscard]] virtual bool auto_creates_topics() const = 0;
   virtual std::optional<NodeView> View() = 0;
   virtual std::optional<Instant> Now() = 0;
-  // Cheaper than View, for each record. A client may use these two only while it keeps its own Close from completing.
+  // These two are cheaper than View, for use on every record. The node may be gone once the client's Close returns, so
+  // the client must block its Close while it uses them.
   virtual Clock& clock() = 0;
   virtual MetadataImagePtr image() = 0;
 
@@ -72,7 +73,7 @@ class LocalNode {
   virtual void Post(Task task) = 0;
   virtual void PostAt(Instant when, Task task) = 0;
   virtual void PostAfter(absl::Duration delay, Task task) = 0;
-  // Runs application code on its thread, or in place once the node has stopped.
+  // Runs `call` on the thread for application code, or on the calling thread once the node has stopped.
   virtual void CallApplication(Task call) = 0;
   [[nodiscard]] virtual bool IsInApplication() = 0;
   // Whether the node certainly makes progress while the calling thread blocks: it has threads of its own, and the
@@ -88,8 +89,8 @@ class LocalNode {
                        Instant deadline, Done<wire::ProduceResponse> done) = 0;
   virtual void Fetch(NodeId broker, wire::FetchRequest request, Done<wire::FetchResponse> done) = 0;
   virtual void ListOffsets(NodeId broker, wire::ListOffsetsRequest request, Done<wire::ListOffsetsResponse> done) = 0;
-  // These go to the coordinator of the request's only group, and name each topic by name and id. They fail with
-  // COORDINATOR_NOT_AVAILABLE while the group has no coordinator, and have __consumer_offsets created if it is missing.
+  // These go to the coordinator of the request's only group. The request must give each topic's name and id. They fail
+  // with COORDINATOR_NOT_AVAILABLE while the group has no coordinator, and trigger the creation of __consumer_offsets.
   virtual void ToCoordinator(std::shared_ptr<const wire::OffsetCommitRequest> request, absl::Duration timeout,
                              Done<wire::OffsetCommitResponse> done) = 0;
   virtual void ToCoordinator(std::shared_ptr<const wire::OffsetFetchRequest> request, absl::Duration timeout,
@@ -102,7 +103,8 @@ class LocalNode {
                              Done<wire::HeartbeatResponse> done) = 0;
   virtual void ToCoordinator(std::shared_ptr<const wire::LeaveGroupRequest> request, absl::Duration timeout,
                              Done<wire::LeaveGroupResponse> done) = 0;
-  // The same for a transactional producer, under transaction.version 2. The first two go to the coordinator of its id.
+  // The same for a transactional producer, under transaction.version 2. InitProducerId and EndTxn go to the transaction
+  // coordinator.
   virtual void ToCoordinator(std::shared_ptr<const wire::InitProducerIdRequest> request, absl::Duration timeout,
                              Done<wire::InitProducerIdResponse> done) = 0;
   virtual void ToCoordinator(std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,
@@ -111,7 +113,7 @@ class LocalNode {
                              Done<wire::TxnOffsetCommitResponse> done) = 0;
 };
 
-// The implementations of Producer::Create and Consumer::Create. `node` is null on a node that is no broker.
+// The implementations of Producer::Create and Consumer::Create. `node` is null if this node isn't a broker.
 absl::StatusOr<std::unique_ptr<Producer>> NewProducer(std::shared_ptr<LocalNode> node, const ProducerOptions& options);
 absl::StatusOr<std::unique_ptr<Consumer>> NewConsumer(std::shared_ptr<LocalNode> node, const ConsumerOptions& options);
 

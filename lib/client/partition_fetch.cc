@@ -40,7 +40,7 @@ class PartitionFetch : public std::enable_shared_from_this<PartitionFetch> {
     if (params_.from.kind() == ReadFrom::Kind::kOffset) offset_ = params_.from.offset();
   }
 
-  // `at_leader`: even if this node has a replica.
+  // With `at_leader`, fetches from the leader even if this node has a replica.
   void Attempt(bool at_leader = false);
 
  private:
@@ -98,7 +98,7 @@ void PartitionFetch::Attempt(bool at_leader) {
     self->Attempt();
   };
   ListOffset(TimestampOf(params_.from), [self = shared_from_this(), start_at](Offset found) {
-    // If no record is that new, start at the log end.
+    // If no record has that timestamp or a later one, start at the log end.
     found != kNoOffset ? start_at(found) : self->ListOffset(wire::kLatestTimestamp, start_at);
   });
 }
@@ -110,7 +110,7 @@ void PartitionFetch::RetryLater(absl::Status cause) {
   node_->PostAt(std::min(*now + kFetchRetryInterval, deadline_), [self = shared_from_this()] { self->Attempt(); });
 }
 
-// The leader may be dead, and have a successor soon.
+// Reports a retriable error, because the leader may be dead and a new one may be elected soon.
 void PartitionFetch::OnUnreachable(const absl::Status& cause) {
   Fail(wire::kNetworkException,
        absl::StrCat("its leader, broker ", leader_.value(), ", can't be reached: ", cause.message()));
@@ -169,7 +169,7 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
     return Fail(wire::kNotLeaderOrFollower, "it is being closed");
   }
   wire::FetchResponse::PartitionData& data = response.responses[0].partitions[0];
-  // A follower may lag or have lost a range, so only the leader can say that an offset doesn't exist.
+  // The local follower may lag or have lost some records, so ask the leader before reporting a missing offset.
   const bool lacks_offset = data.error_code == wire::kOffsetOutOfRange || data.error_code == wire::kNotLeaderOrFollower;
   if (lacks_offset && is_local_ && leader_ != node_->id()) return Attempt(true);
   if (data.error_code == wire::kUnknownTopicId || data.error_code == wire::kInconsistentTopicId) {
@@ -187,8 +187,8 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
 
 // ---- Decoding ------------------------------------------------------------------------------------------
 
-// Determines for each batch whether its transaction was aborted. The response lists where each aborted transaction
-// begins; its marker ends it.
+// Determines for each batch whether its transaction was aborted. The fetch response lists the first offset of each
+// aborted transaction. The producer's next transaction marker ends it.
 class AbortedTransactions {
  public:
   explicit AbortedTransactions(const wire::FetchResponse::PartitionData& data) {
@@ -203,7 +203,7 @@ class AbortedTransactions {
     return batch.is_transactional() && producers_.contains(batch.producer_id);
   }
   void OnMarker(const wire::BatchHeader& marker) {
-    AdvanceTo(marker);  // the response may have nothing of the transaction but its marker
+    AdvanceTo(marker);  // the marker may be the transaction's only batch in this response
     producers_.erase(marker.producer_id);
   }
 

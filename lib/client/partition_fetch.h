@@ -25,15 +25,15 @@ struct FetchParams {
   int32_t bytes_max = 0;
   absl::Duration wait_max;
   bool read_committed = false;
-  // The topic that `from` refers to; zero: whichever has the name. If it was re-created since, the fetch begins at
-  // offset 0 of the new topic, or fails with OFFSET_OUT_OF_RANGE if `follows_new_topic` is false.
+  // The id of the topic that `from` refers to, or zero for any topic of that name. If the topic has been re-created,
+  // the fetch begins at offset 0 of the new topic, or fails with OFFSET_OUT_OF_RANGE if `follows_new_topic` is false.
   TopicId topic = {};
   bool follows_new_topic = true;
   bool offset_only = false;                                // look up the first offset, and fetch no records
   absl::Duration missing_wait = absl::InfiniteDuration();  // shortens wait_max for a partition that IsMissing
 };
 
-// The response as it came. It is cheap to keep, because the bytes are the journal's.
+// An undecoded fetch response. It is cheap to keep, because it shares the journal's buffers.
 struct RawRecords {
   Offset from;  // the requested offset; the first batch may begin before it
   wire::FetchResponse::PartitionData data;

@@ -34,7 +34,7 @@ class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
   [[nodiscard]] bool IsPending(uint64_t id);
   // Fails all current and later calls.
   void Close(const absl::Status& cause);
-  // After Close: no callback runs from here on.
+  // Call it after Close. No callback runs once it returns.
   void Drain() { callbacks_->Drain(); }
 
  private:

@@ -13,8 +13,8 @@
 namespace quorate::client {
 namespace {
 
-constexpr absl::Duration kPrefetchWait = absl::Seconds(5);  // of one fetch, which is then repeated
-// A topic may have been created a moment ago, through another node.
+constexpr absl::Duration kPrefetchWait = absl::Seconds(5);  // an empty fetch is repeated after this long
+// How long to wait for an unknown topic, which may just have been created through another node.
 constexpr absl::Duration kMissingWait = absl::Milliseconds(500);
 constexpr absl::Duration kLookupWait = absl::Seconds(2);
 constexpr absl::Duration kTransientErrorBackoff = absl::Milliseconds(50);
@@ -27,7 +27,7 @@ absl::Status NotAssigned(const TopicPartition& partition) {
                    absl::StrCat(NameOf(partition), " isn't assigned to this consumer"));
 }
 
-// Whether the position would move if it were looked up later.
+// Whether the position is an End or a Time, whose offset depends on when it is looked up.
 bool DependsOnPresent(const std::optional<ReadFrom>& from) {
   return from.has_value() && (from->kind() == ReadFrom::Kind::kEnd || from->kind() == ReadFrom::Kind::kTime);
 }
@@ -54,7 +54,7 @@ std::optional<ReadFrom> ResetOf(OffsetReset policy) {
 
 Prefetcher::Assigned Prefetcher::StartLocked(const std::optional<NodeView>& view, const TopicPartition& partition,
                                              std::optional<ReadFrom> from) {
-  // Committed returns kNoOffset for a partition that the group has never read.
+  // Apply offset_reset to kNoOffset, which Committed returns for a partition without a committed offset.
   if (from.has_value() && from->kind() == ReadFrom::Kind::kOffset && from->offset() < Offset(0)) {
     from = ResetOf(options_.offset_reset);
   }
@@ -67,7 +67,8 @@ Prefetcher::Assigned Prefetcher::StartLocked(const std::optional<NodeView>& view
     assigned.topic = topic->id;
     assigned.awaited = view->serves_records && DependsOnPresent(from);
   } else if (from.has_value() && from->kind() == ReadFrom::Kind::kEnd) {
-    // The partition may get records before this node learns of it. Starting at the current time includes them.
+    // The partition is unknown here, but may get records before this node learns of it. Start at the current time
+    // instead of the log end, so that those records aren't skipped.
     assigned.from = ReadFrom::Time(view->wall_time);
   }
   return assigned;
@@ -239,7 +240,7 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
   }
   if (closed_.ok() && !interrupted_ && wait > absl::ZeroDuration()) changed_.WaitFor(mutex_, wait);
   if (!closed_.ok()) return closed_;
-  // The caller first handles the cause of an interruption, which may end the assignment.
+  // Return nothing after an interruption, because its cause may revoke these partitions.
   std::vector<Taken> taken;
   if (std::exchange(interrupted_, false) && wait > absl::ZeroDuration()) return taken;
   Assigned* failed = nullptr;
@@ -259,7 +260,8 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
     failed->backoff_until = now + kErrorBackoff;
     return error;
   }
-  // Each response has a whole batch at least, so together they may exceed the buffer.
+  // Each response has at least one whole batch, so together they may exceed buffer_bytes. The excess stays for the next
+  // Take.
   size_t bytes = 0;
   auto next = assigned_.lower_bound(std::exchange(first_to_take_, {}));
   for (size_t i = 0; i < assigned_.size(); ++i, ++next) {
@@ -289,7 +291,7 @@ absl::StatusOr<Consumer::Polled> Prefetcher::Take(absl::Duration wait) {
     if (assigned == nullptr) continue;
     changed_.NotifyAll();
     if (!records.ok()) {
-      assigned->ready.emplace(records.status());  // for the next Take
+      assigned->ready.emplace(records.status());  // the next Take returns the error
       continue;
     }
     assigned->from = ReadFrom::At(records->next);

@@ -25,12 +25,12 @@
 
 namespace quorate::client {
 
-// Where the policy begins to read; nullopt for kError.
+// The position at which `policy` starts reading; nullopt for kError.
 std::optional<ReadFrom> ResetOf(OffsetReset policy);
 
 class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
  public:
-  // A partition without a start reports an error until Seek gives it one.
+  // A partition whose start is nullopt reports an error until Seek gives it a position.
   using Starts = std::vector<std::pair<TopicPartition, std::optional<ReadFrom>>>;
 
   Prefetcher(std::shared_ptr<LocalNode> node, ConsumerOptions options)
@@ -38,7 +38,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
 
   // Sends nothing, so the caller may hold a lock. Call LookUpPositions afterwards.
   void Assign(const Starts& starts);
-  // Requests the offsets of the positions that depend on the present, and waits briefly for them if it may block.
+  // Resolves End and Time positions to offsets. Waits briefly for the results if the calling thread may block.
   void LookUpPositions();
   absl::Status Seek(const TopicPartition& partition, ReadFrom from);
   absl::Status SetPaused(const std::vector<TopicPartition>& partitions, bool paused);
@@ -57,11 +57,11 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
 
  private:
   struct Assigned {
-    std::optional<ReadFrom> from;  // the next fetch
+    std::optional<ReadFrom> from;  // the position of the next fetch
     TopicId topic;                 // the topic of `from`; zero: not known yet
     uint64_t generation = 0;       // changes with Assign and Seek; responses of earlier generations are dropped
     bool paused = false;
-    bool fetching = false;                            // until the response is taken
+    bool fetching = false;                            // stays set until the response is taken
     bool awaited = false;                             // LookUpPositions waits for its offset
     std::optional<absl::StatusOr<RawRecords>> ready;  // an error is passed to the application
     Instant backoff_until;
@@ -74,7 +74,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
 
   Assigned StartLocked(const std::optional<NodeView>& view, const TopicPartition& partition,
                        std::optional<ReadFrom> from) QUORATE_REQUIRES(mutex_);
-  // Null if the partition has been given another position since.
+  // Returns null if Assign or Seek has replaced the position of that generation.
   Assigned* FindLocked(const TopicPartition& partition, uint64_t generation) QUORATE_REQUIRES(mutex_);
   void StartFetches(bool lookups_only) QUORATE_EXCLUDES(mutex_);
   void OnFetched(const TopicPartition& partition, uint64_t generation, absl::StatusOr<RawRecords> raw);
@@ -90,7 +90,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   uint64_t last_generation_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool interrupted_ QUORATE_GUARDED_BY(mutex_) = false;
   TopicPartition first_to_take_ QUORATE_GUARDED_BY(mutex_);  // the partition that didn't fit into the last Take
-  // Errors and records take turns, so that neither hides the other.
+  // Take alternates between errors and records, so that neither starves the other.
   bool records_first_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

@@ -33,19 +33,19 @@ constexpr absl::Duration kUnknownTopicWait = absl::Seconds(5);
 constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(10);
 // The charge per record besides its bytes: lengths, deltas, its callback, and their bookkeeping.
 constexpr size_t kRecordOverhead = 96;
-// A blocked sender checks this often whether its record fits already, or the producer was closed.
+// A blocked SendOrWait checks this often whether its record fits or the producer has been closed.
 constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
 // The callbacks of refused records take memory, too. Beyond this many, Send slows down.
 constexpr size_t kQueuedRefusalsMax = 4096;
 constexpr absl::Duration kRefusalDelay = absl::Milliseconds(1);
-// The key of the records that wait for their topic, among those that wait for a partition.
+// The key in Topic::held for records whose topic is unknown. The other keys are partition indexes.
 constexpr int32_t kWholeTopic = -1;
 
 // ---- Partitions are chosen as by Kafka's clients, so that one key has one partition, whichever client sends it ----
 
 uint32_t ByteAt(absl::string_view bytes, size_t at) { return static_cast<unsigned char>(bytes[at]); }
 
-// Kafka's variant, with its seed.
+// Kafka's variant of MurmurHash2, with Kafka's seed.
 uint32_t Murmur2(absl::string_view bytes) {
   constexpr uint32_t kSeed = 0x9747b28c;
   constexpr uint32_t kFactor = 0x5bd1e995;
@@ -110,7 +110,7 @@ size_t ChargeOf(const ProducerRecord& record) {
   return bytes;
 }
 
-// A time before 1970 means none, as -1 does in Kafka. The difference of two results fits into 64 bits.
+// A time before 1970 becomes -1, Kafka's "no timestamp". The upper limit keeps timestamp deltas from overflowing.
 int64_t MillisOf(absl::Time time) { return std::clamp<int64_t>(absl::ToUnixMillis(time), -1, INT64_MAX - 1); }
 
 std::optional<std::string> Owned(const std::optional<absl::string_view>& bytes) {
@@ -144,7 +144,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   // Without a transactional id, fails `done` and returns null.
   TransactionManager* TransactionsFor(Producer::TransactionDone* done);
   void Close(const absl::Status& cause) override;
-  // After Close: no callback runs from here on.
+  // Call it after Close. No callback runs once it returns.
   void Drain() { callbacks_->Drain(); }
 
  private:
@@ -163,12 +163,12 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   };
   struct HeldQueue {
     std::deque<HeldRecord> records;
-    // How long the records wait for their topic or partition; nullopt before the first check.
+    // The time at which the records stop waiting for their topic or partition; nullopt before the first check.
     std::optional<Instant> unknown_until;
   };
   struct Topic {
     std::optional<TopicInfo> info;
-    Offset info_as_of = kNoOffset;  // the end of the metadata in which `info` was looked up
+    Offset info_as_of = kNoOffset;  // the metadata offset at which `info` was looked up
     StickyPartitioner sticky;
     std::map<int32_t, BatchSender::PartitionPtr> partitions;
     std::map<int32_t, HeldQueue> held;  // by partition, or kWholeTopic; no queue is empty
@@ -181,7 +181,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
       QUORATE_REQUIRES(mutex_);
   const BatchSender::PartitionPtr& PartitionLocked(absl::string_view topic, Topic* state, int32_t partition)
       QUORATE_REQUIRES(mutex_);
-  // Appends the held records whose partitions exist by now.
+  // Passes held records to the BatchSender if their partitions now exist.
   std::vector<Turn> ReleaseHeldLocked(const MetadataImage& image, const TopicInfo& info, Topic* state)
       QUORATE_REQUIRES(mutex_);
   void RetryHeld(const std::string& topic);
@@ -196,10 +196,10 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   const std::shared_ptr<CallbackQueue<Delivery>> callbacks_;
   const std::shared_ptr<BatchSender> sender_;
   const std::shared_ptr<TransactionManager> transactions_;  // null without a transactional id
-  const absl::Status full_;                                 // all refusals share its memory
+  const absl::Status full_;                                 // built once, so that a refusal doesn't allocate
   BufferBudget refusals_{kQueuedRefusalsMax};               // counts callbacks, not bytes
 
-  Mutex mutex_;                                     // taken before the sender's
+  Mutex mutex_;                                     // lock it before the BatchSender's mutex
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the producer is closed
   std::map<std::string, Topic, std::less<>> topics_ QUORATE_GUARDED_BY(mutex_);
   Xoshiro random_ QUORATE_GUARDED_BY(mutex_);
@@ -224,7 +224,7 @@ void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
   absl::Status refused = TrySend(record, &done);
   if (!refused.ok() && transactions_ != nullptr) transactions_->OnRecordLost(refused);
   if (refused.ok() || done == nullptr) return;
-  // The wait is short, because the caller may hold a lock that a callback needs.
+  // Slow down a caller with many queued refusals, but only briefly: it may hold a lock that a callback needs.
   if (!refusals_.Fits(1) && node_->MayBlock() && !IsInCallback()) refusals_.AwaitSpace(1, kRefusalDelay);
   refusals_.Charge(1);
   callbacks_->Add(Delivery{std::move(done), std::move(refused), &refusals_, 1});
@@ -245,7 +245,7 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
   const size_t bytes = ChargeOf(record);
   Turn turn;
   {
-    const MutexLock lock(mutex_);  // the node outlives it, unless the producer is closed
+    const MutexLock lock(mutex_);  // blocks Close, so the node's clock() and image() stay valid
     if (absl::Status refused = AdmitLocked(record, bytes); !refused.ok()) return refused;
     if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done);
         !refused.ok()) {
@@ -260,10 +260,10 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
     const MetadataImagePtr image = node_->image();
     if (std::exchange(state.info_as_of, image->provenance().end) != image->provenance().end) {
       state.info = image->FindTopic(record.topic);
-      if (state.info.has_value()) state.info->name = known->first;  // outlives the image
+      if (state.info.has_value()) state.info->name = known->first;  // the map's key outlives the image
     }
     const std::optional<TopicInfo>& info = state.info;
-    // A record queues behind the held ones that may share its partition.
+    // To keep the order, a record queues behind any held records that may go to the same partition.
     const int32_t partition = info.has_value() && !state.held.contains(kWholeTopic)
                                   ? ChooseLocked(*image, *info, &state, record.partition, record.key, bytes)
                                   : kWholeTopic;
@@ -346,7 +346,7 @@ void ProducerCore::RetryHeld(const std::string& topic) {
       turns = ReleaseHeldLocked(*view->image, *info, &state);
     }
     for (auto queue = state.held.begin(); queue != state.held.end();) {
-      // Only a record that was sent to a missing topic creates it.
+      // Auto-create only a missing topic, not a topic that merely lacks the partition.
       const absl::Status failed =
           CheckHeld(*view, topic, &queue->second, queue->first == kWholeTopic ? &create : nullptr);
       if (!failed.ok()) FailHeldLocked(&queue->second, failed);
@@ -371,7 +371,7 @@ void ProducerCore::RetryHeld(const std::string& topic) {
 absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& topic, HeldQueue* queue,
                                      bool* create) const {
   const std::optional<TopicInfo> info = view.image->FindTopic(topic);
-  // A topic can't be created while all brokers are fenced, as they are just after a start.
+  // Keep waiting while this broker is fenced, as it is just after a start: a topic needs an unfenced broker.
   const BrokerInfo* const broker = view.image->FindBroker(node_->id());
   const bool knows_cluster = info.has_value() || (view.serves_records && broker != nullptr && !broker->fenced);
   const bool is_late = view.now >= queue->records.front().deadline;
@@ -411,7 +411,7 @@ void ProducerCore::OnTopicCreated(const std::string& topic, const absl::Status& 
     if (status.ok() || KafkaErrorOf(status) == wire::kTopicAlreadyExists) {
       queue.unknown_until = *now + kUnknownTopicWait;
     } else if (IsRetriable(status)) {
-      queue.unknown_until.reset();  // the creation is retried
+      queue.unknown_until.reset();  // makes CheckHeld retry the creation
     } else {
       FailHeldLocked(&queue, status);
       state->second.held.erase(kWholeTopic);
@@ -427,7 +427,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
                      "Flush was called by a callback, and would wait for that to return");
   }
-  // The last callbacks that Flush waits for share a token. Releasing its last reference wakes this thread.
+  // The callbacks that Flush waits for share a token. Releasing its last reference wakes this thread.
   auto flushed = std::make_shared<std::promise<void>>();
   std::future<void> future = flushed->get_future();
   std::shared_ptr<void> token(nullptr, [flushed](void*) { flushed->set_value(); });

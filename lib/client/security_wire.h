@@ -24,7 +24,7 @@
 
 namespace quorate::client {
 
-// `Resource` has the fields of a pattern, `Entry` the others. They may be one type.
+// `Resource` has the resource's type and name; `Entry` has the ACL's other fields. They may be the same type.
 template <typename Resource, typename Entry>
 AclBinding AclOf(const Resource& resource, int8_t pattern_type, const Entry& entry) {
   return {static_cast<AclResourceType>(resource.resource_type),

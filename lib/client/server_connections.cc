@@ -21,7 +21,7 @@ namespace {
 constexpr absl::Duration kProgressInterval = absl::Milliseconds(500);
 // The backoff is short, because calls wait for the next attempt and ClusterClient has its own backoff.
 constexpr absl::Duration kReconnectBackoffMax = absl::Milliseconds(40);
-// No server has this method. Its refusal proves that the server speaks gRPC, and needs no quorum.
+// No server has this method. An UNIMPLEMENTED response proves that the server speaks gRPC, even without a quorum.
 constexpr char kProbeMethod[] = "/quorate.v1.Admin/Probe";
 
 absl::Duration TimeLeft(const Server& server) {
@@ -77,7 +77,8 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     }
   }
   absl::StatusOr<Server> server = Server{.endpoint = endpoint, .deadline = deadline, .speaks_kafka = true};
-  // The handshake's ApiVersions is too old to list quorate.version, whose levels begin at 0, so send a newer one.
+  // The handshake uses ApiVersions v3, which omits features whose lowest level is 0, such as quorate.version. So send
+  // the request again in a newer version.
   const absl::StatusOr<wire::ApiVersionsResponse> apis = ApiVersions(*server);
   if (apis.ok()) {
     const auto offers = [&](wire::ApiKey key) {
@@ -108,7 +109,7 @@ absl::StatusOr<Server> ServerConnections::ProbeRpc(Server server, const absl::St
   return server;
 }
 
-// The server may come back as another release.
+// Drops the cached probe result, because the server may restart with another release.
 void ServerConnections::ForgetIfGone(const Endpoint& endpoint, const absl::Status& status) {
   if (!WasNotReached(status) && ReasonOf(status) != Reason::kUnsupportedVersion) return;
   const MutexLock lock(mutex_);
@@ -168,7 +169,8 @@ absl::StatusOr<ClientCall::Response> ServerConnections::ExchangeBytes(const Serv
     call.api = &wire::ApiOf(key);
     call.oldest = versions.oldest;
     call.newest = versions.newest;
-    call.encode = encode;  // the connection encodes before it completes the call, so the caller's request is alive
+    // The reference stays valid, because the connection encodes the request before it completes the call.
+    call.encode = encode;
     call.done = std::move(done);
     Start(server, std::move(call));
   });
@@ -193,7 +195,7 @@ void ServerConnections::StartMethod(const Server& server, const char* method, co
   }
   if (!server.has_quorate_admin)
     return Rpc()->Call(server.endpoint, method, payload, TimeLeft(server), std::move(done));
-  // The server subtracts the response's travel time itself.
+  // Send all the remaining time, because the server itself subtracts a margin for the response.
   const int64_t timeout_ms = std::min<int64_t>(absl::ToInt64Milliseconds(TimeLeft(server)), INT32_MAX);
   ClientCall call;
   call.api = &wire::ApiOf(wire::ApiKey::kQuorateAdmin);
@@ -223,7 +225,7 @@ absl::StatusOr<std::string> ServerConnections::CallMethod(const Server& server, 
     if (call->responded.WaitFor(call->mutex, kProgressInterval) || !on_progress) continue;
     const std::optional<PendingVoterChange> progress = std::exchange(call->progress, std::nullopt);
     const bool request_progress = !std::exchange(call->progress_in_flight, true);
-    lock.Unlock();  // the callbacks below may run in place
+    lock.Unlock();  // the callbacks below may run on this thread
     if (progress.has_value()) on_progress(*progress);
     if (request_progress) {
       Server same = server;

@@ -1,8 +1,8 @@
 // File: client/server_connections.h
 //
-// The admin client's connections, and single attempts on them. Probe finds out what a server speaks: Kafka's protocol,
-// with or without quorate's own API, or only gRPC. Only a server that lacks the API is ever called over gRPC: with the
-// same TLS, and never in place of a SASL login.
+// The admin client's connections, and single attempts on them. Probe finds out whether a server speaks Kafka's
+// protocol, with or without the QuorateAdmin API, or only gRPC. The client uses gRPC only if the server lacks
+// QuorateAdmin. gRPC uses the same TLS settings, and is never used if a SASL login is configured.
 //
 // A server handles one request of a connection at a time, so each concurrent call takes a connection of its own.
 //
@@ -39,13 +39,13 @@ struct Server {
   bool speaks_kafka = false;
   bool is_broker = false;  // the port serves clients
   bool is_quorate = false;
-  bool has_quorate_admin = false;  // it offers QuorateAdmin, and the exact status of failed requests
+  bool has_quorate_admin = false;  // it offers QuorateAdmin, and sends a failed request's full status
 
   // Whether this server is an earlier release, which serves admin.proto's methods only over gRPC.
   [[nodiscard]] bool needs_rpc() const { return is_quorate && !has_quorate_admin; }
 };
 
-// The versions in which a request means what its sender intends.
+// The range of API versions in which a request has the meaning that its sender intends.
 struct Versions {
   int16_t oldest = 0;
   int16_t newest = INT16_MAX;
@@ -59,8 +59,9 @@ class ServerConnections {
   ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout, const ClientSecurity& security);
   ~ServerConnections();
 
-  // Connects if necessary. The result is cached until the server can't be reached. Without `accepts_rpc` it insists on
-  // Kafka's protocol, which a broker that is starting or at its connection limit doesn't serve for a while.
+  // Finds out what the server supports, and caches the result until the server can't be reached. Without `accepts_rpc`
+  // it fails unless the server speaks Kafka's protocol. A broker that is starting or at its connection limit fails this
+  // check for a while.
   absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc);
 
   // Sends a request once. It fills in the request's timeout_ms, and returns a top-level error_code as a status.

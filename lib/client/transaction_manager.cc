@@ -46,7 +46,7 @@ absl::Status Restated(const absl::Status& cause, Outcome outcome, absl::string_v
 template <typename Response, typename Request>
 void TransactionManager::Call(Request request, LocalNode::Done<Response> done) {
   const std::optional<Instant> now = node_->Now();
-  if (!now.has_value()) return;  // the node closes the producer
+  if (!now.has_value()) return;  // the node has stopped, and Close fails the pending call
   Call<Response>(std::make_shared<const Request>(std::move(request)), {.deadline = *now + options_.delivery_timeout},
                  std::move(done));
 }

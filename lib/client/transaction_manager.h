@@ -5,8 +5,8 @@
 //
 //   idle → beginning → open → ending: waits for the records, commits the offsets, sends EndTxn → idle
 //
-// If a record or the offsets fail, a commit becomes an abort. If EndTxn fails, the next Begin sends InitProducerId with
-// the present epoch, which settles the transaction or finds this producer fenced.
+// If a record or the offset commit fails, a commit becomes an abort. If EndTxn fails, the next Begin sends
+// InitProducerId with the current epoch, which either ends the old transaction or reports that this producer is fenced.
 //
 // Thread-safe. Requests are sent, and the application is called, without the lock.
 #ifndef QUORATE_CLIENT_TRANSACTION_MANAGER_H_
@@ -34,9 +34,9 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
   void Begin(Producer::TransactionDone done) QUORATE_EXCLUDES(mutex_);
   void End(bool commit, TransactionOffsets offsets, Producer::TransactionDone done) QUORATE_EXCLUDES(mutex_);
 
-  // Counts a record into the open transaction, and makes `done` report its result here. Fails if none is open.
+  // Adds a record to the open transaction, and wraps `done` to track its result. Fails if no transaction is open.
   absl::Status Admit(Producer::Done* done) QUORATE_EXCLUDES(mutex_);
-  // The open transaction lacks a record that the application has sent.
+  // Reports that a record was refused, so the open transaction can no longer commit.
   void OnRecordLost(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
   // Queues the pending callback with `cause`; the caller schedules it.
   void Close(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);

@@ -1,4 +1,4 @@
-// The implementation of AdminClient. A call of one request is written here; the larger ones are in calls.h.
+// The implementation of AdminClient. Calls that send a single request are here; calls.h declares the larger ones.
 #include "quorate/admin_client.h"
 
 #include <memory>
@@ -103,7 +103,7 @@ class KafkaAdminClient final : public AdminClient {
       request.feature_updates.push_back(
           {change.name, change.level, change.allow_downgrade, change.allow_downgrade ? kSafeDowngrade : kUpgrade});
     }
-    // Version 0 has no validate_only.
+    // Require version 1, because version 0 has no validate_only.
     const auto response =
         cluster_.Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), Effect::kIdempotent, {.oldest = 1});
     if (!response.ok()) return response.status();
@@ -198,7 +198,7 @@ absl::StatusOr<std::unique_ptr<AdminClient>> AdminClient::Create(AdminClientOpti
 
 // ---- Forwards -------------------------------------------------------------------------------------------------------
 //
-// MaintenanceClient, InspectionClient and DescribeBrokerVersions: released subsets of AdminClient.
+// MaintenanceClient, InspectionClient and DescribeBrokerVersions are public subsets of AdminClient, and forward to it.
 
 namespace {
 

@@ -73,7 +73,7 @@ Results<ResourceResult> AlterConfigs(ClusterClient& cluster, const std::vector<R
 
 // cluster.cc
 absl::StatusOr<ClusterDescription> DescribeCluster(ClusterClient& cluster);
-// One attempt with Kafka's DescribeCluster. A controller's port lists the controllers.
+// Sends Kafka's DescribeCluster once. On a controller's port, the response lists controllers instead of brokers.
 absl::StatusOr<wire::DescribeClusterResponse> DescribeEndpoints(ClusterClient& cluster, const Server& server);
 Results<BrokerVersions> DescribeBrokerVersions(ClusterClient& cluster);
 Results<BrokerLogDirs> DescribeLogDirs(ClusterClient& cluster, const std::optional<std::vector<NodeId>>& ids);
@@ -81,7 +81,7 @@ Results<FeatureDescription> DescribeFeatures(ClusterClient& cluster);
 
 // quorum.cc
 absl::StatusOr<QuorumDescription> DescribeQuorum(ClusterClient& cluster);
-// One attempt with Kafka's DescribeQuorum, whose response lacks the cluster id.
+// Sends Kafka's DescribeQuorum once. The result has no cluster id, because the response lacks it.
 absl::StatusOr<QuorumDescription> DescribeKafkaQuorum(ClusterClient& cluster, const Server& server);
 absl::Status AddController(ClusterClient& cluster, const Voter& voter, const QuorumChangeOptions& options);
 absl::Status RemoveController(ClusterClient& cluster, const ReplicaKey& key, const QuorumChangeOptions& options);

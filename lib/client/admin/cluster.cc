@@ -20,7 +20,7 @@ namespace {
 
 using wire::ApiKey;
 
-// Only brokers and controllers use these APIs, so a broker that doesn't offer them to clients lacks nothing.
+// Only brokers and controllers send these requests, so CompareVersions doesn't report them as missing.
 constexpr ApiKey kBetweenNodes[] = {ApiKey::kVote,
                                     ApiKey::kBeginQuorumEpoch,
                                     ApiKey::kEndQuorumEpoch,
@@ -89,7 +89,7 @@ Results<wire::MetadataResponse::Broker> ListBrokersOnce(ClusterClient& cluster) 
   return std::move(metadata->brokers);
 }
 
-// Each broker gets the whole timeout, so that one that hangs doesn't hide the others.
+// Each broker gets the whole timeout, so that a hanging broker leaves time for the others.
 Server ServerOf(const wire::MetadataResponse::Broker& broker, const ClusterClient& cluster) {
   return {.endpoint = {"", broker.host, static_cast<uint16_t>(broker.port)},
           .id = NodeId(broker.node_id),
@@ -103,7 +103,8 @@ absl::StatusOr<ClusterDescription> DescribeKafkaCluster(ClusterClient& cluster, 
   if (!id.ok()) return id.status();
   ClusterDescription description;
   description.cluster_id = *id;
-  // A controller's port lists no brokers, and a broker names a random broker as the controller.
+  // A controller's port names the active controller, but lists no brokers. A broker names a random broker as the
+  // controller, so DescribeQuorum below finds the real one.
   if (!server.is_broker) {
     description.controller = NodeId(response->controller_id);
     return description;

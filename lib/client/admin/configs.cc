@@ -22,7 +22,7 @@ std::string BrokerOf(const ConfigResource& resource) {
   return resource.type == ConfigResource::Type::kBroker ? resource.name : "";
 }
 
-// Finds a resource's part of a response. Apache Kafka returns them in any order.
+// Finds a resource's part of a response. Tries the index `likely` first, but Apache Kafka may use any order.
 template <typename Part>
 const Part* FindPart(const std::vector<Part>& parts, const ConfigResource& resource, size_t likely) {
   const auto matches = [&](const Part& part) {
@@ -123,7 +123,7 @@ Results<ResourceResult> AlterAt(ClusterClient& cluster, const Server& server,
   return results;
 }
 
-// Only the broker itself can check such a change, because it has the files.
+// Only the broker itself can check a change to a listener's TLS keys, because the certificate files are on its disk.
 bool HasListenerTlsKey(const ResourceChange& resource) {
   return std::any_of(resource.changes.begin(), resource.changes.end(), [](const ConfigChange& change) {
     return absl::StartsWith(change.key, "listener.name.") && absl::StrContains(change.key, ".ssl.");

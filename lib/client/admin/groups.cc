@@ -67,7 +67,7 @@ GroupDescription DescriptionOf(const wire::DescribeGroupsResponse::DescribedGrou
   return group;
 }
 
-// Each group protocol has its own request, which doesn't find the groups of the other.
+// ConsumerGroupDescribe finds only groups on the consumer protocol, so the remaining names go to DescribeGroups.
 absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, const Server& coordinator,
                                                     const std::vector<std::string>& names, GroupsByName* found) {
   GroupStatuses statuses;
@@ -103,7 +103,8 @@ absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, cons
   return statuses;
 }
 
-// Gives each offset its partition's status. A coordinator error, which all partitions share, fails the attempt.
+// Gives each offset its partition's status. A retriable coordinator error affects all partitions, so it fails the whole
+// attempt.
 template <typename Topics>
 Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, const Topics& topics) {
   std::map<TopicPartition, absl::Status> statuses;
@@ -124,7 +125,8 @@ Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, cons
 }  // namespace
 
 Results<GroupListing> ListGroups(ClusterClient& cluster) {
-  // Each broker lists its own groups. If one fails, its groups may move, so the next attempt asks all brokers again.
+  // Each broker lists the groups that it coordinates. A failed broker's groups may move, so a retry asks all brokers
+  // again.
   const auto attempt = [&](const Server& bootstrap) -> Results<GroupListing> {
     const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
     if (!brokers.ok()) return brokers.status();
@@ -228,7 +230,7 @@ Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::s
   wire::OffsetDeleteRequest request;
   request.group_id = group;
   for (const auto& [topic, indexes] : ByTopic(partitions)) {
-    // OffsetDelete has no version with long strings.
+    // Check the length here, because no version of OffsetDelete can encode a very long string.
     if (topic.size() > limits::kTopicNameBytesMax) {
       return MakeKafkaError(wire::kInvalidTopicException,
                             absl::StrCat("a topic name has at most ", limits::kTopicNameBytesMax, " bytes"));

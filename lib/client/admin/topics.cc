@@ -28,7 +28,7 @@ Results<TopicResult> FromRpc(const absl::StatusOr<Response>& response) {
   return requests::ToResults(*response);
 }
 
-// Kafka's responses have any order, and one result for a name that was given twice.
+// Puts the results in the order of `names`. Kafka responds in any order, and only once for a repeated name.
 Results<TopicResult> InOrderOf(const std::vector<std::string>& names, const std::map<std::string, TopicResult>& found) {
   std::vector<TopicResult> results;
   for (const std::string& name : names) {
@@ -90,7 +90,7 @@ absl::StatusOr<TopicsByName> DescribeKafkaPartitions(ClusterClient& cluster, con
     if (!page->next_cursor.has_value()) return topics;
     request.cursor = {page->next_cursor->topic_name, page->next_cursor->partition_index};
   }
-  // Kafka has DescribeTopicPartitions from 3.8 on.
+  // Kafka before 3.8 lacks DescribeTopicPartitions, so fall back to Metadata.
   const absl::StatusOr<wire::MetadataResponse> metadata = cluster.FetchMetadata(server, names);
   if (!metadata.ok()) return metadata.status();
   for (const auto& topic : metadata->topics) AddPartitions(topic, &topics[topic.name.value_or("")]);
@@ -262,7 +262,7 @@ Results<ElectionResult> ElectLeaders(ClusterClient& cluster, Election election,
     }
     return results;
   };
-  // Electing the current leader again changes nothing.
+  // The request is idempotent, because electing the current leader again changes nothing.
   return cluster.Run<std::vector<ElectionResult>>(Route::Controller().OrRpc(), Effect::kIdempotent,
                                                   cluster.NewDeadline(), attempt);
 }
@@ -288,7 +288,7 @@ absl::StatusOr<TopicList> ListTopics(ClusterClient& cluster) {
         Decoded(FetchPage(cluster, requests::kListTopics, requests::EncodeListTopics(call), deadline),
                 &requests::DecodeTopicNames);
     if (!page.ok()) {
-      // A server of the first releases doesn't paginate. Start over, and request all names at once.
+      // An older server refuses pagination. Start over, and request all names at once.
       if (!call.in_pages || ReasonOf(page.status()) != Reason::kInvalidArgument) return page.status();
       call = {};
       all = {};
@@ -314,7 +314,7 @@ Results<TopicDescription> DescribeTopics(ClusterClient& cluster, const std::opti
     absl::StatusOr<requests::TopicsPage> page =
         Decoded(FetchPage(cluster, requests::kDescribeTopics, requests::EncodeDescribeTopics(call), deadline),
                 &requests::DecodeTopics);
-    // A server of an earlier release refuses the field.
+    // An older server refuses with_elr, so retry without it.
     if (ReasonOf(page.status()) == Reason::kInvalidArgument && std::exchange(call.with_elr, false)) continue;
     if (!page.ok()) return page.status();
     std::move(page->topics.begin(), page->topics.end(), std::back_inserter(all));

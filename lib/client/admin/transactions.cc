@@ -27,7 +27,8 @@ Results<TransactionListing> ListTransactions(ClusterClient& cluster, const Trans
   const auto attempt = [&](const Server& bootstrap) -> Results<TransactionListing> {
     const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
     if (!brokers.ok()) return brokers.status();
-    std::map<std::string, TransactionListing> by_id;  // two brokers list an id whose coordinator is just moving
+    // A map, because two brokers may list a transactional id while its coordinator moves.
+    std::map<std::string, TransactionListing> by_id;
     for (const auto& [id, broker] : *brokers) {
       const auto response = cluster.connections().Exchange<wire::ListTransactionsResponse>(broker, request, versions);
       if (!response.ok()) {
@@ -120,7 +121,7 @@ absl::Status AbortTransaction(ClusterClient& cluster, const TopicPartition& part
                              false,
                              {{partition.topic, {partition.partition}}},
                              std::max(producer.coordinator_epoch, 0)});
-  // A repeated marker could abort the producer's next transaction.
+  // Use kOnce, because a repeated marker could abort the producer's next transaction.
   return cluster.Retry(Route::Leader(partition), Effect::kOnce, cluster.NewDeadline(), [&](const Server& leader) {
     const auto response = cluster.connections().Exchange<wire::WriteTxnMarkersResponse>(leader, request);
     if (!response.ok()) return response.status();
