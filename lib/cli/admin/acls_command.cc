@@ -37,7 +37,7 @@ struct AclsArgs {
   bool producer = false, consumer = false, idempotent = false;
 };
 
-// A resource pattern, or a filter of such.
+// A resource pattern, or a filter for resource patterns.
 struct AclPattern {
   AclResourceType type = AclResourceType::kUnknown;
   std::string name = {};
@@ -130,7 +130,7 @@ absl::StatusOr<std::vector<AclOperation>> NamedOperations(const AclsArgs& args, 
   return operations;
 }
 
-// Without principals, each pattern has no bindings.
+// Returns the bindings that the arguments name, by pattern. Without principals, each pattern's set is empty.
 absl::StatusOr<AclsByPattern> WantedAcls(const AclsArgs& args) {
   AclsByPattern wanted;
   for (const AclPattern& pattern : PatternsOf(args)) {
@@ -186,7 +186,8 @@ std::string AclsMisuse(const AclsArgs& args) {
     return absl::StrCat("A '--resource-pattern-type' value of '", AclName(args.pattern_type),
                         "' is not valid when adding acls");
   }
-  // Kafka's tool would remove all ACLs of the resource, whatever operations are named.
+  // Require a principal here. Without one, Kafka's tool removes all ACLs of the resource, whatever operations are
+  // named.
   if (!has_principal && (args.add || has_role || !args.operations.empty())) {
     return "You must specify one of: --allow-principal, --deny-principal";
   }

@@ -40,7 +40,8 @@ std::string StateOf(const BrokerDescription& broker) {
   return broker.fenced ? "fenced" : "running";
 }
 
-// Only a broker itself describes its configuration. One that hangs or refuses mustn't hold the list up, or fail it.
+// Each broker must be asked for its own configuration. The timeout is short and errors are ignored, so that a hanging
+// or refusing broker can't delay or fail the listing.
 std::set<NodeId> FindCordoned(const Context& context, AdminClientOptions options, const ClusterDescription& cluster) {
   options.timeout = std::min(options.timeout, absl::Seconds(2));
   const auto admin = context.make_admin(std::move(options));

@@ -32,7 +32,7 @@ std::vector<absl::string_view> QuotaKeysOf(const ClientQuotaEntity& entity) {
   return {kProducerByteRate, kConsumerByteRate, kRequestPercentage, kControllerMutationRate};
 }
 
-// Unlike ParseAddedConfigs it keeps the brackets within a value, which may be a password's.
+// Unlike ParseAddedConfigs, this keeps brackets inside a value, because they may be part of a password.
 absl::StatusOr<std::vector<ConfigChange>> ParseClientConfigs(absl::string_view text) {
   std::vector<ConfigChange> changes;
   while (!text.empty()) {
@@ -149,7 +149,7 @@ absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& cont
   for (const ConfigChange& config : configs.value_or(std::vector<ConfigChange>())) {
     status.Update(AddClientConfigChange(entity, config, &changes));
   }
-  // The text that an error would quote may be part of the password.
+  // Replace the error, because it may quote part of the password.
   if (!status.ok() && absl::StrContains(absl::AsciiStrToLower(*text), "password")) {
     return Bad(absl::StrCat("the settings can't be read; a credential is written ", kCredentialForm));
   }
@@ -167,7 +167,7 @@ absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& cont
 
 absl::Status AlterClientConfigs(AdminClient& admin, const ClientQuotaEntity& entity,
                                 const ClientConfigChanges& changes) {
-  // A request may name a user only once.
+  // Send one request per credential, because a request may name a user only once.
   for (const ScramUserChange& credential : changes.credentials) {
     if (absl::Status status = FirstFailure(admin.AlterScramUsers({credential})); !status.ok()) return status;
   }

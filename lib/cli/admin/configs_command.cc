@@ -29,7 +29,7 @@ struct ConfigsArgs {
   std::optional<std::string> name, topic, broker;
   bool entity_default = false, broker_defaults = false;
   std::string add, add_file, remove;
-  // Users, clients and ips, in the order of the arguments. Without a name: all of the type.
+  // Users, clients and ips, in the order of the arguments. An entry without a name selects all entities of its type.
   std::vector<std::pair<std::string, QuotaName>> clients;
 };
 

@@ -17,14 +17,14 @@ namespace quorate::cli {
 
 // --add-config: "retention.ms=1000,cleanup.policy=[compact,delete]". A value with commas is in square brackets.
 absl::StatusOr<std::vector<ConfigChange>> ParseAddedConfigs(absl::string_view text);
-// One KEY=VALUE, to be set. `where` begins the error.
+// Parses one KEY=VALUE into a change that sets the key. An error message begins with `where`.
 absl::StatusOr<ConfigChange> ParseConfig(absl::string_view pair, absl::string_view where);
-// --add-config-file: a line for each, KEY=VALUE.
+// --add-config-file: one KEY=VALUE per line.
 absl::StatusOr<std::vector<ConfigChange>> ParseConfigFile(absl::string_view text, absl::string_view path);
 // --delete-config: keys with commas between them.
 std::vector<ConfigChange> ParseDeletedConfigs(absl::string_view text);
 
-// "topic orders", "broker 1"; for all brokers "" .
+// Returns "topic orders" or "broker 1"; an empty string for the defaults of all brokers.
 std::string ShownResource(const ConfigResource& resource);
 
 // `all`: also print the values that the resource inherits.

@@ -74,7 +74,7 @@ absl::Status ChangeThrottles(AdminClient& admin, const std::vector<ResourceChang
   return absl::OkStatus();
 }
 
-// A throttle slows only replicas outside the ISR, so * can stand in for a list that is too long.
+// If the list is too long, "*" replaces it. That is safe, because a throttle slows only replicas outside the ISR.
 ConfigChange ThrottledReplicas(const char* key, const std::set<std::string>& replicas) {
   const std::string list = absl::StrJoin(replicas, ",");
   return {key, ConfigChange::Operation::kSet, list.size() > limits::kConfigValueBytesMax ? "*" : list};
@@ -107,7 +107,7 @@ bool HasCordon(const ResourceDescription& broker) {
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin) {
   ClusterPlacement placement;
   if (absl::Status read = ReadBrokers(admin, &placement); !read.ok()) return OfRead(read);
-  // Reassignments are read first, so that one that completes between the two calls has the same target in both.
+  // Read the reassignments before the topics. If one completes between the two calls, both still show the same target.
   absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return OfRead(ongoing.status());
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);

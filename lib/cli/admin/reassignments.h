@@ -27,10 +27,10 @@ struct ClusterPlacement {
 };
 
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin);
-// Whether a broker's configuration has the cordon.
+// Whether the broker is cordoned, which means that it gets no new replicas.
 bool HasCordon(const ResourceDescription& broker);
 
-// Throttles the reassignments to `targets`, and those in progress, to `rate` bytes per second and broker.
+// Throttles the reassignments to `targets`, and those in progress, to `rate` bytes per second on each broker.
 absl::Status SetThrottles(AdminClient& admin, const ClusterPlacement& placement, const ReplicaAssignments& targets,
                           int64_t rate);
 // Clears the rates of all brokers, and the throttled replicas of `topics`.

@@ -20,11 +20,11 @@ namespace quorate::cli {
 namespace {
 
 constexpr absl::Duration kMovePollInterval = absl::Milliseconds(250);
-// The wait outlasts a restart of the whole cluster.
+// The command tolerates an outage of this length, enough for a restart of the whole cluster.
 constexpr absl::Duration kMoveOutageMax = absl::Minutes(10);
 constexpr absl::string_view kResumeHint = "Moves that have started go on; run the same command again to resume";
 
-// A bar that is redrawn on a terminal. Elsewhere it is a line for each change, at most one in kLineInterval.
+// Shows progress. On a terminal it redraws a bar; elsewhere it prints a line per change, at most one per kLineInterval.
 class MoveProgress {
  public:
   MoveProgress(const Context& context, size_t total) : context_(context), total_(total) {}
@@ -65,7 +65,7 @@ struct MoveGoal {
   std::function<bool(const ReassignmentDescription&)> includes;
 };
 
-// An interrupted run may have throttled topics that are complete by now, so all topics are checked.
+// Checks all topics for throttles, because an interrupted run may have left some on topics that have finished moving.
 absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacement& placement, AdminClient& admin,
                           const Context& context) {
   const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
@@ -112,7 +112,7 @@ class ReplicaMover {
   }
   [[nodiscard]] const ClusterPlacement& placement() const { return placement_; }
 
-  // After Plan. Prints the plan, and carries it out unless this is a dry run. Returns the exit code.
+  // Call it after Plan. Prints the plan, and carries it out unless this is a dry run. Returns the exit code.
   int Run() {
     PrintPlan();
     if (options_.dry_run) return kExitOk;
@@ -229,8 +229,8 @@ class ReplicaMover {
   AdminClient& admin_;
   const Context& context_;
   ClusterPlacement placement_;
-  ReplicaAssignments targets_;      // of all moves to wait for
-  ReplicaAssignments new_targets_;  // of those that aren't in progress yet
+  ReplicaAssignments targets_;      // the targets of all moves to wait for
+  ReplicaAssignments new_targets_;  // the targets of the moves that haven't started yet
 };
 
 struct MoveArgs {
@@ -306,7 +306,7 @@ int Decommission(const MoveArgs& args, AdminClient& admin, const Context& contex
   if (status.ok()) status = CheckDecommission(broker, mover.placement());
   if (status.ok() && !args.options.dry_run) {
     status = SetCordon(admin, broker, true);
-    if (status.ok()) status = mover.Plan();  // with the partitions that were created before the cordon
+    if (status.ok()) status = mover.Plan();  // plan again, to include partitions created just before the cordon
   }
   if (!status.ok()) return Fail(context, status);
   const int exit_code = mover.Run();
@@ -405,7 +405,7 @@ std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>&
     }
   }
   if (stranded.empty()) return "";
-  // CheckDecommission refuses a stopped broker that has the only replica of a partition.
+  // Decommission alone doesn't help if the stopped broker has a partition's only replica: CheckDecommission refuses it.
   const std::string remedy = only_there.empty() ? std::string("To replace them, run")
                                                 : absl::StrCat("It has the only replica of ", ListSome(only_there),
                                                                ": start it again, or delete these topics. Then run");

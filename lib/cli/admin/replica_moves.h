@@ -25,7 +25,7 @@ struct MoveOptions {
 // Adds --dry-run and --throttle.
 void AddMoveOptions(CLI::App* command, MoveOptions* options);
 
-// `outer` holds the options before the word "decommission", and outlives `brokers`.
+// `outer` holds the options given before the word "decommission". It must outlive `brokers`.
 void AddDecommissionCommand(CLI::App* brokers, const ConnectionArgs* outer, Context* context);
 void AddRebalanceCommand(CLI::App* cluster, Context* context);
 

@@ -42,14 +42,14 @@ class CountedLayout {
     return ValueOr(topic_loads_, std::pair(topics_[p], broker), 0);
   }
 
-  // The partition's replicas in the rack of `broker`, apart from the one on `ignored`.
+  // Counts the partition's replicas in the rack of `broker`, except the replica on `ignored`.
   [[nodiscard]] int RackMates(size_t p, NodeId broker, NodeId ignored) const {
     const int rack = ValueOr(racks_, broker, -1);
     return static_cast<int>(std::ranges::count_if(
         replicas(p), [&](NodeId replica) { return replica != ignored && ValueOr(racks_, replica, -1) == rack; }));
   }
 
-  // The best broker for a replica in place of `replaced`, or for a further one; kNoNode if there is none.
+  // The best broker to take over the replica on `replaced`, or to get an additional replica; kNoNode if there is none.
   [[nodiscard]] NodeId Choose(size_t p, NodeId replaced) const {
     NodeId best = kNoNode;
     std::tuple<int, int, int> best_rank;
@@ -90,7 +90,7 @@ class CountedLayout {
 
   std::vector<Layout::Partition>& partitions_;
   std::vector<NodeId> accepting_;  // sorted
-  std::vector<size_t> topics_;     // by partition
+  std::vector<size_t> topics_;     // each partition's topic index
   absl::flat_hash_map<NodeId, int> racks_;
   absl::flat_hash_map<NodeId, int> loads_;
   absl::flat_hash_map<std::pair<size_t, NodeId>, int> topic_loads_;
@@ -170,11 +170,12 @@ class BalancingPass {
   }
 
   CountedLayout& counted_;
-  std::map<NodeId, std::vector<size_t>> held_;  // at the start of the pass
+  std::map<NodeId, std::vector<size_t>> held_;  // each broker's partitions at the start of the pass
   std::map<std::pair<NodeId, NodeId>, std::array<size_t, kTopicSurpluses.size()>> cursors_;
 };
 
-// Reordering copies no data. Each swap lowers the sum of the squared counts, so the loop ends.
+// Balances preferred leaders by reordering replica lists, which copies no data. Each swap lowers the sum of the squared
+// leader counts, so the loop ends.
 void BalancePreferredLeaders(const CountedLayout& counted, std::vector<Layout::Partition>& partitions) {
   absl::flat_hash_map<NodeId, int> leads;
   for (const NodeId broker : counted.accepting()) leads[broker] = 0;
@@ -231,7 +232,7 @@ void PlanRebalance(Layout* layout) {
     while (SpreadOverRacks(counted, p)) {
     }
   }
-  // A move may enable one that the pass has skipped.
+  // Repeat until a pass moves nothing, because one move may enable another that the pass has skipped.
   for (bool moved = true; std::exchange(moved, false);) {
     for (BalancingPass pass(&counted); pass.MoveOne();) moved = true;
   }

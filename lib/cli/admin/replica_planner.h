@@ -1,5 +1,5 @@
-// Decides where replicas go. Each function changes the layout as little as its goal allows, and leaves a layout that
-// meets the goal as it is. A partition's replicas never end up in fewer racks than necessary.
+// Decides where replicas go. Each function changes the layout as little as its goal allows, and doesn't change a layout
+// that already meets the goal. A partition's replicas are always spread over as many racks as possible.
 //
 // Pure and deterministic. The time is linear in partitions times brokers, apart from sorting.
 #ifndef QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
@@ -36,8 +36,8 @@ struct Layout {
 // Replaces each replica on these brokers with one on the least loaded broker of the least used rack.
 absl::Status PlanEvacuation(const std::set<NodeId>& leaving, Layout* layout);
 
-// Adds replicas likewise, or drops them: first those out of sync, then those that share a rack, and the preferred
-// leader last.
+// Adds replicas on brokers chosen in the same way, or drops replicas: first those out of sync, then those that share a
+// rack, and the preferred leader last.
 absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t factor, Layout* layout);
 
 // Spreads each partition over the racks, then evens out the numbers of replicas and of preferred leaders among the

@@ -41,7 +41,7 @@ bool IsAsAsked(const NewTopic& requested, const TopicDescription& there) {
   }
   const bool has_configs = std::all_of(requested.configs.begin(), requested.configs.end(), [&](const auto& config) {
     const auto found = there.configs.find(config.first);
-    return found == there.configs.end() || found->second == config.second;  // a default isn't shown
+    return found == there.configs.end() || found->second == config.second;  // a key at its default isn't listed
   });
   return has_configs && (requested.partitions < 0 || requested.partitions == count) &&
          (requested.replication_factor < 0 || requested.replication_factor == there.replication_factor);
@@ -207,13 +207,13 @@ absl::StatusOr<TopicSelection> Select(const TopicsArgs& args, AdminClient& admin
   const std::vector<std::string> pieces = SplitTopicList(args.topic);
   TopicSelection selection;
   if (!pieces.empty() && OnlyTopicNames(pieces) && !args.list) {
-    selection.names = pieces;  // the command's own request reports the missing ones
+    selection.names = pieces;  // the command's own request reports missing topics
     std::sort(selection.names.begin(), selection.names.end());
     selection.names.erase(std::unique(selection.names.begin(), selection.names.end()), selection.names.end());
   } else {
     absl::StatusOr<TopicList> existing = admin.ListTopics();
     if (!existing.ok()) return OfRead(existing.status());
-    if (!args.describe) WarnIfStale(context, existing->stale);  // a description has its own warning
+    if (!args.describe) WarnIfStale(context, existing->stale);  // --describe prints its own warning
     if (pieces.empty()) {
       selection.names = std::move(existing->names);
       std::sort(selection.names.begin(), selection.names.end());
@@ -250,8 +250,8 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   return kExitOk;
 }
 
-// A reassignment in progress waits for a replica outside the ISR, so the request is skipped if all ISRs are full. It is
-// also skipped for a node of an earlier release, which reports no ELR.
+// Lists the reassignments in progress. Each waits for a replica outside the ISR, so the request is skipped if all ISRs
+// are full. It is also skipped for a node of an earlier release, which is recognized by its missing ELR.
 OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topics, AdminClient& admin) {
   const bool may_move = std::ranges::any_of(topics, [](const TopicDescription& topic) {
     return !topic.stale && std::ranges::any_of(topic.partitions, [](const PartitionDescription& partition) {

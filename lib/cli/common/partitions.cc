@@ -24,7 +24,7 @@ using Json = nlohmann::ordered_json;
 bool IsNumber(const Json& entry, const char* key, int64_t min, int64_t max) {
   const auto found = entry.find(key);
   if (found == entry.end() || !found->is_number_integer()) return false;
-  // get<int64_t> would turn 2^64 - 1 into -1, which stands for all records.
+  // Check the unsigned value first: get<int64_t> would turn 2^64 - 1 into -1, which means "delete all records".
   if (found->is_number_unsigned() && found->get<uint64_t>() > static_cast<uint64_t>(max)) return false;
   return found->get<int64_t>() >= min;
 }
@@ -47,7 +47,7 @@ class JsonChecker final : public nlohmann::json_sax<Json> {
   bool end_object() override { return Leave(); }
   bool start_array(size_t /*size*/) override { return Enter(); }
   bool end_array() override { return Leave(); }
-  // The parser would silently keep the last value of a repeated key.
+  // Refuse a repeated key, because the parser would silently keep its last value.
   bool key(string_t& name) override {
     return keys_.back().insert(name).second || Refuse(absl::StrCat("an object has the key '", name, "' twice"));
   }
@@ -59,7 +59,7 @@ class JsonChecker final : public nlohmann::json_sax<Json> {
 
  private:
   bool Enter() {
-    constexpr size_t kDepthMax = 64;  // copying and printing recurse
+    constexpr size_t kDepthMax = 64;  // bounds the recursion in copying and printing JSON
     keys_.emplace_back();
     return keys_.size() <= kDepthMax || Refuse(absl::StrCat("it is nested more than ", kDepthMax, " levels deep"));
   }
@@ -72,7 +72,7 @@ class JsonChecker final : public nlohmann::json_sax<Json> {
     return false;
   }
 
-  std::vector<std::set<std::string>> keys_;  // of each open object or list
+  std::vector<std::set<std::string>> keys_;  // the keys seen so far in each open object or list
   std::string problem_;
 };
 

@@ -71,14 +71,14 @@ struct GroupPosition {
   std::optional<int64_t> committed = {};
   std::optional<int64_t> end = {};
   const GroupMemberDescription* member = nullptr;  // null: unassigned
-  std::optional<int64_t> leader_epoch = {};        // of the committed offset
+  std::optional<int64_t> leader_epoch = {};        // the committed offset's leader epoch
 
   // The number of unread records; nullopt if either offset is unknown.
   [[nodiscard]] std::optional<int64_t> lag() const;
 };
 
 enum class Bars { kNone, kAscii, kBlocks };
-// A bar for `value`, where `most` has the full `width`. Any nonzero value is visible.
+// Draws a bar for `value`, scaled so that `most` fills `width`. Any nonzero value is visible.
 std::string Bar(int64_t value, int64_t most, int width, Bars bars);
 
 void PrintPositions(std::ostream& out, const std::string& group, const std::vector<GroupPosition>& positions,
@@ -111,7 +111,7 @@ using GroupOffsets = std::map<std::string, Offsets>;
 // semicolons or tabs may stand for the commas. A partition must not be named twice.
 absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std::string& path,
                                              const std::optional<std::string>& group);
-// The same, for --export; with `named` the groups' names are written.
+// Writes the format that ParseOffsetFile reads, for --export. With `named`, each line begins with its group.
 std::string OffsetsAsCsv(const GroupOffsets& groups, bool named);
 
 }  // namespace quorate::cli

@@ -60,7 +60,8 @@ absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin)
   return groups;
 }
 
-// No broker lists the groups of these partitions. The count is 0 for a user who may not describe the topic.
+// Groups in a leaderless partition of __consumer_offsets are missing from every listing. The count is 0 if the user may
+// not describe that topic.
 int CountLeaderlessOffsetsPartitions(AdminClient& admin) {
   const auto topics = admin.DescribeTopics(std::vector<std::string>{"__consumer_offsets"});
   if (!topics.ok()) return 0;

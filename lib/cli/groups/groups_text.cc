@@ -19,7 +19,7 @@ using Json = nlohmann::ordered_json;
 constexpr size_t kColumnWidth = 15;
 constexpr int kBarWidth = 10;
 
-// Columns on a terminal: a UTF-8 continuation byte takes none.
+// The text's width on a terminal, where UTF-8 continuation bytes take no column.
 size_t WidthOf(const std::string& text) {
   return static_cast<size_t>(
       std::count_if(text.begin(), text.end(), [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }));

@@ -143,7 +143,7 @@ absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std:
       return Bad(
           absl::StrCat(path, ", line ", number, ": ", ToText(named), " already has an offset in line ", first->second));
     }
-    if (group && cells[0] != *group) continue;  // of another group, in a file about several
+    if (group && cells[0] != *group) continue;  // the file may cover several groups; skip the others
     groups[cells[0]][named] = offset;
   }
   if (groups.empty())
@@ -258,7 +258,7 @@ absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, Adm
 
 void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& plans) {
   if (args.export_csv) {
-    // A file gets the group names unescaped, so that --from-file finds the groups.
+    // Escape group names only on a terminal. A file needs the exact names, so that --from-file finds the groups.
     GroupOffsets shown;
     for (const auto& [group, offsets] : plans) shown[context.terminal ? ShownText(group) : group] = offsets;
     *context.out << OffsetsAsCsv(shown, plans.size() > 1 || args.all_groups);
@@ -315,7 +315,7 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
       exit_code = Fail(context, absl::StrCat("group '", group.group, "': ", group.status.message()));
       continue;
     }
-    // Members would commit their own offsets over the new ones.
+    // Refuse an active group, because its members would overwrite the new offsets with their own commits.
     if (group.state != "Empty" && group.state != "Dead") {
       exit_code = Fail(context, absl::StrCat("Assignments can only be reset if the group '", group.group,
                                              "' is inactive, but the current state is ", group.state, "."));

@@ -45,7 +45,7 @@ struct RecordSelection {
   int64_t offset = RD_KAFKA_OFFSET_END;  // the first offset, or one of librdkafka's logical offsets
   std::string group = {};
   bool includes_internal = false;           // `include` also matches internal topics
-  absl::Duration timeout = kKafkaPatience;  // to reach the cluster
+  absl::Duration timeout = kKafkaPatience;  // the time allowed to reach the cluster
 };
 
 class RecordSource {
@@ -75,14 +75,14 @@ class RecordSource {
   const Context& context_;
   KafkaClient* const client_;
   const RecordSelection selection_;
-  RdOwned<rd_kafka_queue_t> queue_;  // of all partitions; null with a group
+  RdOwned<rd_kafka_queue_t> queue_;  // shared by all partitions; null with a group
   std::map<std::string, Topic> topics_;
   Instant next_check_;
 };
 
-constexpr absl::Duration kRefreshTimeout = absl::Seconds(1);               // records and signals wait meanwhile
-constexpr absl::Duration kMissingTopicInterval = absl::Milliseconds(200);  // while waiting for a topic
-constexpr absl::Duration kNewPartitionsInterval = absl::Seconds(30);       // for new partitions
+constexpr absl::Duration kRefreshTimeout = absl::Seconds(1);  // short, because a refresh blocks records and signals
+constexpr absl::Duration kMissingTopicInterval = absl::Milliseconds(200);  // between checks for a missing topic
+constexpr absl::Duration kNewPartitionsInterval = absl::Seconds(30);       // between checks for new partitions
 
 absl::StatusOr<std::unique_ptr<RecordSource>> RecordSource::Open(const Context& context, KafkaClient* client,
                                                                  RecordSelection selection) {
@@ -280,7 +280,8 @@ OutputRecord RecordOf(const rd_kafka_message_t& message) {
   return record;
 }
 
-// Applies the properties that decide what is read. librdkafka alone can't: a group changes how records are requested.
+// Applies the properties that decide what is read. They can't just go to librdkafka, because RecordSource uses other
+// calls with a group than without one.
 absl::Status ApplyProperties(const ConsumerArgs& args, const std::vector<ClientProperty>& properties,
                              RecordSelection* selection) {
   if (const ClientProperty* group = FindProperty(properties, "group.id")) {
@@ -350,7 +351,7 @@ class StopWatcher {
   std::unique_ptr<Executor> thread_ = ThreadExecutorFactory()->MakeSerial("quorate-signals");
 };
 
-// librdkafka retries these refusals for ever, where the Java client gives up.
+// librdkafka retries these refusals forever, so the command gives up by itself, as the Java client does.
 bool IsFatalJoinError(rd_kafka_resp_err_t error) {
   return error == RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT || error == RD_KAFKA_RESP_ERR_INVALID_GROUP_ID ||
          error == RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL || error == RD_KAFKA_RESP_ERR_GROUP_MAX_SIZE_REACHED;

@@ -45,7 +45,7 @@ struct Deliveries {
   };
   std::map<int32_t, Span> partitions;
   int64_t written = 0, failed = 0;
-  std::map<std::string, int64_t> reasons;  // each with the first line that it affected
+  std::map<std::string, int64_t> reasons;  // each error, with the first input line that it affected
 
   void Fail(int64_t line, const std::string& reason) {
     ++failed;
@@ -204,7 +204,7 @@ int RunProducer(const ProducerArgs& args, const Context& context) {
   absl::StatusOr<RecordReader> reader = MakeReader(args, context);
   if (!reader.ok()) return Fail(context, reader.status());
   Deliveries done;
-  // The same partition for a key as with Kafka's own producers.
+  // murmur2_random sends a key to the same partition as Kafka's Java producer does.
   auto client = KafkaClient::Create(
       context, args.kafka, RD_KAFKA_PRODUCER,
       {{"client.id", "console-producer"}, {"partitioner", "murmur2_random"}, {"delivery.timeout.ms", "120000"}},

@@ -23,8 +23,8 @@ namespace {
 
 constexpr int kBackoffMs = 20;
 
-// A client with an abandoned request isn't destroyed, because librdkafka 2.0 may then deadlock (seen while a group had
-// no coordinator). The command has failed, and the process's exit frees the client.
+// A client with an abandoned request isn't destroyed, because librdkafka 2.0 may then deadlock, for example while a
+// group has no coordinator. The command has failed anyway, and the process's exit frees the client.
 std::atomic<bool> given_up = false;
 
 // Defaults for a client that lives for milliseconds.
@@ -48,7 +48,8 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
         return Bad(absl::StrCat(setting.where, ": '", setting.key, "' isn't a property that this client knows"));
       }
       // Programs that know different properties share these files, so this is only a warning, as in Kafka's tools.
-      // A line that doesn't look like a property may be part of a password or of a key, after a missing backslash.
+      // A line that doesn't look like a property isn't quoted: it may be part of a password or key that lacks a
+      // backslash.
       if (setting.value.empty() || !absl::StrContains(setting.key, '.')) {
         Warn(context, absl::StrCat(setting.where, " isn't a known property, and has no effect"));
       } else {
@@ -80,8 +81,8 @@ absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, con
   return settings;
 }
 
-// librdkafka sees only a closed connection if the port needs TLS or a login that it doesn't use. The admin client
-// learns the cause. OK: none was found.
+// librdkafka sees only a closed connection if the port needs TLS or a login that the user hasn't configured. This asks
+// the admin client, which can tell the cause. Returns OK if it finds no mismatch.
 absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers, absl::Duration timeout) {
   std::array<char, 32> protocol{};
   size_t size = protocol.size();
@@ -93,7 +94,7 @@ absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers
   const absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(std::move(options));
   if (!admin.ok()) return absl::OkStatus();
   const absl::Status status = (*admin)->DescribeCluster().status();
-  // The admin client has no login, so it says nothing about one that librdkafka has.
+  // The admin client never logs in here, so its SASL error matters only if librdkafka doesn't use SASL either.
   const bool lacks_login =
       KafkaErrorOf(status) == kafka_errors::kIllegalSaslState && !absl::StrContains(protocol.data(), "sasl");
   return lacks_login || absl::StrContains(status.message(), "expects TLS") ? status : absl::OkStatus();
@@ -217,10 +218,10 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(const Context& 
 KafkaClient::~KafkaClient() {
   if (client_ == nullptr) return;
   if (given_up) {
-    rd_kafka_set_log_level(client_, 0);  // its log callback would use a destroyed object
+    rd_kafka_set_log_level(client_, 0);  // otherwise its log callback would use this destroyed object
     return;
   }
-  // A consumer that joined a group has already left it.
+  // Skip the consumer close, because a consumer that joined a group has already left it.
   rd_kafka_destroy_flags(client_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
 }
 
@@ -285,14 +286,15 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
     if (refused_) return Unreachable();
     if (left > part) {
       const absl::Status trouble = Unreachable();
-      // A port that is closed is reported without delay. That error may be stale in later steps.
+      // Skip the protocol check if the port is closed, so that the warning isn't delayed. In later steps "Connection
+      // refused" may be stale, so the check always runs.
       if (reported || !absl::StrContains(trouble.message(), "Connection refused")) {
         const absl::Status mismatch = FindProtocolMismatch(client_, servers_, std::min(left - part, part));
         if (!mismatch.ok()) return mismatch;
       }
       if (!reported) Warn(context_, absl::StrCat(trouble.message(), "; trying again"));
     }
-    rd_kafka_poll(client_, kBackoffMs);  // an error may come at once
+    rd_kafka_poll(client_, kBackoffMs);  // back off, because the request may have failed at once
   }
 }
 

@@ -41,7 +41,7 @@ namespace quorate::cli {
 // Durations as librdkafka takes them.
 inline int Millis(absl::Duration duration) { return static_cast<int>(absl::ToInt64Milliseconds(duration)); }
 
-inline constexpr absl::Duration kGlance = absl::Milliseconds(100);  // between two checks for signals and responses
+inline constexpr absl::Duration kGlance = absl::Milliseconds(100);  // between checks for signals and responses
 
 struct KafkaArgs {
   std::string bootstrap_server;
@@ -50,8 +50,8 @@ struct KafkaArgs {
   std::vector<ClientProperty> flags;  // properties that have their own flag; highest precedence
 };
 
-// --bootstrap-server, --command-config and --command-property. `role`: "producer" or "consumer", for the names that
-// these flags had before.
+// Adds --bootstrap-server, --command-config and --command-property. `role` is "producer" or "consumer", and forms the
+// flags' older names, such as --producer.config.
 void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role);
 
 // The user's properties from files and flags, lowest precedence first.
@@ -104,7 +104,7 @@ class KafkaClient {
   [[nodiscard]] rd_kafka_t* handle() const { return client_; }
   void* owner = nullptr;
 
-  // Describes the named topics, or all topics. Tries to reach the cluster for `patience`, and reports the reason for a
+  // Describes the named topics, or all topics. Tries to reach the cluster for `timeout`, and reports the reason for a
   // delay on the error stream.
   absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration timeout);
 

@@ -70,8 +70,8 @@ bool IsJavaSecurityKey(absl::string_view key) {
          key == "sasl.jaas.config" || absl::StartsWith(key, "config.providers");
 }
 
-// librdkafka 2.0 takes only the first certificate of a text, but a whole chain from a file. The file has no name, and
-// stays open until the process ends.
+// Writes the chain to a file, because librdkafka 2.0 reads only the first certificate from a PEM text. The file is
+// anonymous, and stays open until the process ends.
 absl::StatusOr<std::string> ChainFile(const std::string& pem) {
   std::FILE* const file = std::tmpfile();
   if (file != nullptr && std::fputs(pem.c_str(), file) >= 0 && std::fseek(file, 0, SEEK_SET) == 0) {
@@ -142,7 +142,7 @@ absl::StatusOr<std::vector<KafkaSetting>> SecuritySettings(const std::vector<Cli
     // librdkafka reads its own ssl.* keys.
     if (!absl::StartsWith(key, "ssl.") || key == "ssl.key.password" || IsJavaSecurityKey(key)) all[key] = value;
   }
-  // Only librdkafka has the other mechanisms.
+  // Only librdkafka supports GSSAPI and OAUTHBEARER, so hide SASL from ParseClientSecurity if either is used.
   std::string& protocol = all.emplace("security.protocol", "PLAINTEXT").first->second;
   const std::string mechanism =
       absl::AsciiStrToUpper(all[all.contains("sasl.mechanism") ? "sasl.mechanism" : "sasl.mechanisms"]);

@@ -25,7 +25,7 @@ struct KafkaSetting {
   std::string where = {};
 };
 
-// None for a property that only concerns Java. The error says what the value must be.
+// Returns no settings for a property that concerns only Java. The error says what the value must be.
 absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& property);
 
 // The login and the key stores, which follow from several properties together. `properties` has the lowest precedence

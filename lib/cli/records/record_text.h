@@ -92,7 +92,7 @@ struct InputRecord {
 struct RecordReader {
   bool parse_key = false;
   bool parse_headers = false;
-  bool ignore_error = false;  // a line without a separator is a value as a whole
+  bool ignore_error = false;  // a line without a separator becomes the value, instead of an error
   std::string key_separator = "\t";
   std::string headers_delimiter = "\t";  // between the headers and what follows them
   std::string headers_separator = ",";

@@ -29,8 +29,8 @@ struct DevArgs {
   bool verbose = false;
 };
 
-// The nodes of one process start and stop one after the other, so they miss each other for a moment. Such warnings are
-// of no use here.
+// Suppresses warnings during startup and shutdown. The nodes of one process start and stop one after the other, so each
+// briefly fails to reach the others.
 class DevLog final : public LogSink {
  public:
   DevLog(std::shared_ptr<LogSink> sink, bool verbose) : sink_(std::move(sink)), verbose_(verbose) {}
@@ -109,7 +109,7 @@ int RunDev(const DevArgs& args, const Context& context) {
   }
   log->set_running(false);
   (*signals)->LetTheNextOneKill();
-  // Acknowledged records are on disk anyway. A graceful shutdown also leaves them in their segments.
+  // Shut down gracefully, so that the records move from the journal into their segments. They are durable either way.
   for (int id = 1; id <= args.nodes && !args.directory.empty(); ++id) {
     (*cluster)->node(id)->Shutdown(absl::Seconds(10)).IgnoreError();
   }

@@ -19,7 +19,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// A probe must name a hung broker soon, so it waits less than the other commands do.
+// A health probe must report a hung broker quickly, so its timeout is shorter than that of the other commands.
 constexpr int64_t kHealthTimeoutMs = 3000;
 constexpr absl::Duration kHealthInterval = absl::Milliseconds(250);
 constexpr absl::Duration kReseatingTime = absl::Seconds(2);
@@ -58,7 +58,7 @@ int RunHealth(const HealthArgs& args, const Context& context) {
     absl::SleepFor(kHealthInterval);
     problems = CheckHealth(**admin);
     if (!problems.empty() || awaited != "voter_lost") continue;
-    // A voter with a new disk is removed and then added, and nothing looks wrong in between.
+    // Check again after a delay: a voter with a new disk is removed and then re-added, and all looks well in between.
     absl::SleepFor(kReseatingTime);
     problems = CheckHealth(**admin);
   }

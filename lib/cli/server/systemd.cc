@@ -20,7 +20,7 @@ Systemd::Systemd(const Environment& environment) {
     const auto found = environment.find(name);
     return found == environment.end() ? std::string() : found->second;
   };
-  // A child of a service inherits the variable, and may have another standard error.
+  // Compare the stream itself, because a service's child inherits JOURNAL_STREAM but may have another standard error.
   struct stat stream {};
   logs_to_journal_ = ::fstat(STDERR_FILENO, &stream) == 0 &&
                      variable("JOURNAL_STREAM") == absl::StrCat(stream.st_dev, ":", stream.st_ino);

@@ -103,7 +103,8 @@ KafkaVariables ReadKafkaVariables(const Environment& environment) {
 
 void AddImageDefaults(std::map<std::string, std::string>* properties) {
   std::map<std::string, std::string>& set = *properties;
-  if (set.contains("zookeeper.connect") && !set.contains("process.roles")) return;  // the parser explains the change
+  // Add no defaults to a ZooKeeper configuration, so that the parser refuses it and explains the change.
+  if (set.contains("zookeeper.connect") && !set.contains("process.roles")) return;
   if (!set.contains("log.dir") && !set.contains("metadata.log.dir")) set.emplace("log.dirs", "/tmp/kafka-logs");
   if (set.contains("process.roles")) {
     const auto advertised = set.find("advertised.listeners");
@@ -236,7 +237,8 @@ void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
     if (listener.login.has_value() && listener.login->username.empty() && !own.empty()) {
       listener.login = SaslOptions{listener.login->mechanism, own.front().username, own.front().password};
     }
-    // SCRAM's users can log in wherever their mechanism is enabled. As in the image, controllers get only their own.
+    // A SCRAM user can log in on any listener that enables its mechanism. So, as in the image, a controller listener
+    // enables only the controllers' mechanism.
     if (is_controller && listener.login.has_value() && !users.clients.empty()) {
       listener.sasl->mechanisms = {listener.login->mechanism};
     }

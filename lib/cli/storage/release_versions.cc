@@ -39,7 +39,7 @@ constexpr Feature kFeatures[] = {{kMetadataVersionFeature, kMetadataVersionMin, 
 constexpr absl::string_view kOnlyKafkas[] = {"eligible.leader.replicas.version", "group.version", "share.version",
                                              "streams.version", "transaction.version"};
 
-// "3.9", "3.9.1" and "3.9-IV0" are the same; of several steps of one release the last one counts.
+// "3.9", "3.9.1" and "3.9-IV0" give the same level. If a release has several IV versions, its last one applies.
 absl::StatusOr<int16_t> LevelOf(absl::string_view release) {
   const std::vector<absl::string_view> parts = absl::StrSplit(release, '.');
   const std::string start = parts.size() < 2 ? "" : absl::StrCat(parts[0], ".", parts[1], "-");

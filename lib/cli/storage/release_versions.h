@@ -20,7 +20,7 @@ absl::string_view MetadataVersionName();
 // storage version-mapping: the levels of all features at a release; empty: at the newest one.
 int RunVersionMapping(const std::string& release, const Context& context);
 
-// storage feature-dependencies: of each "feature=level".
+// storage feature-dependencies: the dependencies of each "feature=level".
 int RunFeatureDependencies(const std::vector<std::string>& features, const Context& context);
 
 // The versions requested from `storage format`. Those without an effect cause a warning.

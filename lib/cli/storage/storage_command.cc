@@ -25,8 +25,8 @@ namespace quorate::cli {
 
 // ---- Storage recovery -----------------------------------------------------------------------------------------------
 //
-// quorate storage recover-quorum: shows what the survivors of a lost majority hold, and forms a new quorum from the
-// best of them (quorate/quorum_recovery.h).
+// quorate storage recover-quorum: after a majority is lost, shows the surviving nodes' logs, and forms a new quorum
+// from the most complete one (quorate/quorum_recovery.h).
 
 struct RecoveryArgs {
   std::vector<std::string> configs = {};
@@ -218,7 +218,7 @@ struct ImportArgs {
 constexpr uint64_t kMegabyte = 1'000'000;
 constexpr uint64_t kPercentPerLine = 5;
 
-// Progress goes to the error stream, since it isn't a result. One line per twentieth suffices for any size.
+// Progress goes to the error stream, since it isn't a result. It prints a line for every 5 percent.
 std::function<void(uint64_t, uint64_t)> ProgressOn(std::ostream* err) {
   return [err, reported = uint64_t{0}](uint64_t bytes, uint64_t all) mutable {
     const uint64_t percent = all == 0 ? 100 : bytes * 100 / all;
