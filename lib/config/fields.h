@@ -23,13 +23,13 @@ namespace quorate::config {
 struct Field {
   absl::string_view key;
   std::variant<bool*, uint8_t*, int16_t*, int32_t*, uint64_t*, absl::Duration*, std::string*, DataFlush*> value;
-  absl::Duration unit = absl::Milliseconds(1);  // of a duration
+  absl::Duration unit = absl::Milliseconds(1);  // the unit in which the key gives a duration
 };
 
-// They point into `options`.
+// The returned fields point into `options`.
 std::vector<Field> FieldsOf(NodeOptions& options);
 
-// Fails with CheckValue's error, and leaves the field unchanged then.
+// On an invalid value, returns CheckValue's error and leaves the field unchanged.
 absl::Status SetField(const Field& field, absl::string_view text);
 std::string TextOf(const Field& field);
 

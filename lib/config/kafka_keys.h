@@ -1,10 +1,9 @@
 // File: config/kafka_keys.h
 //
-// Classifies a key in a configuration file. A key that is in the table of keys and has an effect needs no remark. A
-// server.properties that Kafka accepts works unchanged, and such files are full of foreign keys: Kafka's that have no
-// effect here, plugins' and the author's own. Those cause warnings, and a near miss of a known key gets
-// a warning of its own that suggests the intended key. Keys that restrict access (security_keys.h) and unknown keys of
-// quorate's own are errors.
+// Classifies a key in a configuration file. A server.properties that Kafka accepts works unchanged, and such files are
+// full of foreign keys: Kafka keys that have no effect here, plugins' keys, and the author's own. A foreign key causes
+// a warning, and a likely typo gets its own warning, which suggests the intended key. Unenforced access restrictions
+// (security_keys.h) and unknown quorate.* keys are errors.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_CONFIG_KAFKA_KEYS_H_
@@ -19,8 +18,8 @@ namespace quorate::config {
 
 struct KeyVerdict {
   bool tolerated = false;
-  std::string remark = {};  // half a sentence to follow the key: "is not known; did you mean 'listeners'?"; empty: none
-  bool foreign = false;     // tolerated and without effect; it needs no remark of its own
+  std::string remark = {};  // text to follow the key, or empty: "is not known; did you mean 'listeners'?"
+  bool foreign = false;     // tolerated but without effect; one warning lists all such keys
 };
 KeyVerdict Judge(absl::string_view key, absl::string_view value = {});
 

@@ -17,7 +17,7 @@ struct TopicRow {
   // The broker key that supplies the default; empty: none. If it has no row of its own, it shares the topic key's type,
   // bounds and default.
   absl::string_view broker_key;
-  // Older synonyms in larger units, the smaller unit first.
+  // Older synonyms of broker_key that use larger units, such as minutes and then hours.
   BrokerKey coarser[2] = {};
 };
 

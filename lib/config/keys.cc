@@ -155,14 +155,14 @@ Range RangeOf(KeyType type) {
   return {};
 }
 
-// As Java writes it: 2.0.
+// Formats a double as Java does: "2.0" instead of "2".
 std::string ShownDouble(double value) {
   return value == std::floor(value) && std::abs(value) < 1e7 ? absl::StrCat(value, ".0") : absl::StrCat(value);
 }
 
 template <typename T>
 absl::Status CheckBounds(const Key& key, T value, absl::string_view shown) {
-  // The ends of int64_t stand for no bound, and a double can lie beyond them.
+  // INT64_MIN and INT64_MAX mean no bound. Don't compare against them, because a double can lie beyond them.
   const bool too_small = key.min != INT64_MIN && value < static_cast<T>(key.min);
   const bool too_large = key.max != INT64_MAX && value > static_cast<T>(key.max);
   if (!too_small && !too_large) return absl::OkStatus();
@@ -323,7 +323,7 @@ absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
   std::vector<absl::string_view> single;
   for (const auto& [name, value] : values) {
     if (FindStoreLocationKey(name) != nullptr) {
-      // An empty trust store would mean the system's authorities.
+      // Refuse an empty location, which for a trust store would select the system's certificate authorities.
       if (absl::StripAsciiWhitespace(value).empty()) return InvalidRequest("A store's location must not be empty");
       if (for_all) single.push_back(name);
       continue;

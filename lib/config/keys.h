@@ -54,14 +54,14 @@ struct Key {
   absl::string_view name = {};
   KeyType type = KeyType::kString;
   std::optional<absl::string_view> value = {};  // the default; nullopt: none
-  int64_t min = INT64_MIN;                      // of numbers
+  int64_t min = INT64_MIN;                      // the bounds of a numeric value
   int64_t max = INT64_MAX;
   std::optional<int64_t> or_value = {};  // also valid, though outside the bounds
   absl::string_view allowed = {};        // the valid texts or list items, separated by ", "; empty: any
   bool replicas = false;                 // a list of partition:broker, or *
   absl::string_view documentation = {};  // one sentence
   Update update = Update::kReadOnly;
-  absl::string_view idle = {};  // why it has no effect here, though it may be set; empty: it has one
+  absl::string_view idle = {};  // why the key is accepted but has no effect here; empty: it has an effect
 };
 
 // The explicitly set values of one resource, by key.
@@ -99,7 +99,7 @@ absl::StatusOr<std::vector<std::string>> ParseList(const Key& key, absl::string_
 
 // Whether a topic may have these values: known keys, valid values, and no contradiction between them.
 absl::Status CheckTopicConfigs(const Values& values);
-// The broker's key that gives all topics a retention of 0, which Kafka refuses; empty: none does.
+// Returns the broker key that sets the default retention to 0, which Kafka refuses; empty if there is none.
 absl::string_view KeyOfZeroRetention(const Values& values);
 // Whether these values may be set at run time, for one broker or (`for_all`) for all. As in Kafka, the error is
 // INVALID_REQUEST.

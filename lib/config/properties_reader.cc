@@ -19,7 +19,7 @@ bool HasOpenPemBlock(absl::string_view value) {
   return begin != absl::string_view::npos && !absl::StrContains(value.substr(begin), "-----END");
 }
 
-// A password on a line of its own is parsed as a key. It seldom has dots, and seldom leaves a value.
+// A password on a line of its own is parsed as a key. Unlike a real key, it rarely has dots or a value.
 bool LooksLikeKey(const Property& property) {
   const auto is_usual = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; };
   return std::ranges::all_of(property.key, is_usual) &&
@@ -83,7 +83,8 @@ void PropertiesReader::ResolveProviders() {
       unresolved_[key] = std::exchange(property.value, *std::move(resolved));
     } else if (FindKey(Resource::kBroker, key) != nullptr || key == "super.users" || absl::StartsWith(key, "ssl.") ||
                absl::StartsWith(key, "listener.name.")) {
-      // Only these keys fail. A plugin's key has no effect, so it may refer to a provider that only Java has.
+      // An unresolved reference is an error only for these keys. A plugin's key has no effect here, so it may refer to
+      // a provider that only Java has.
       Refuse(property, resolved.status().message());
     }
   }

@@ -38,7 +38,7 @@ class PropertiesReader {
   [[nodiscard]] bool Has(const std::string& key) const { return properties_.count(key) > 0; }
   // Returns null if the key isn't set.
   const Property* Find(const std::string& key);
-  // The same for a key that may be outside the table, such as one with a listener's prefix. JudgeTheRest skips it.
+  // Like Find, for a key that may be outside the table, such as one with a listener's prefix. JudgeTheRest skips it.
   const Property* Use(const std::string& key);
   [[nodiscard]] bool IsRefused(const std::string& key) const { return bad_keys_.contains(key); }
   [[nodiscard]] const std::map<std::string, Property>& all() const { return properties_; }
@@ -76,7 +76,7 @@ class PropertiesReader {
   std::map<std::string, Property> properties_;
   std::set<std::string> bad_keys_;
   std::set<std::string> used_keys_;
-  std::set<std::string> unnamed_keys_;             // may be parts of a secret, so messages give only their lines
+  std::set<std::string> unnamed_keys_;  // these may be fragments of a secret, so messages give only line numbers
   std::map<std::string, std::string> unresolved_;  // the values that have references, as they were written
   std::vector<std::pair<int, std::string>> problems_;
 };

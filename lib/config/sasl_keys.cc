@@ -33,7 +33,7 @@ bool IsBound(const NodeOptions& options, const std::string& listener) {
                      [&](const Endpoint& endpoint) { return endpoint.listener == listener; });
 }
 
-// The key of the mechanism with which the node logs in at listeners of this name; null: it doesn't connect to them.
+// Returns the key that names this node's SASL mechanism for connections to `listener`; null if it makes none.
 const char* OutgoingMechanismKey(const NodeOptions& options, const std::string& listener) {
   if (options.is_broker && listener == InterBrokerListener(options)) return kInterBrokerMechanism;
   const std::vector<std::string>& controllers = options.controller_listener_names;
@@ -63,7 +63,8 @@ absl::StatusOr<security::LoginModule> ParseKnownModule(absl::string_view text) {
                    absl::StrCat("the login module must be ", kPlainModule, " or ", kScramModule));
 }
 
-// Takes the name and password from the mechanism's own module, or else from the other one.
+// Takes the user name and password from the mechanism's own login module, or else from the other (PLAIN or SCRAM)
+// module.
 void FillLogin(const std::vector<security::LoginModule>& modules, SaslOptions* login) {
   const absl::string_view own = login->mechanism == SaslMechanism::kPlain ? kPlainModule : kScramModule;
   for (const security::LoginModule& module : modules) {
@@ -77,7 +78,8 @@ void FillLogin(const std::vector<security::LoginModule>& modules, SaslOptions* l
   }
 }
 
-// Java replaces ${name} in a JAAS file by the value of -Dname. Left as it is, the reference would become the password.
+// Replaces ${name} in a JAAS file with the value of -Dname, as Java does. Otherwise the literal reference would become
+// the password.
 absl::Status ExpandJavaProperties(const std::map<std::string, std::string>& properties,
                                   security::JaasSections* sections) {
   for (auto& [section, modules] : *sections) {
@@ -152,7 +154,8 @@ class SaslReader {
   }
 
  private:
-  // The key with the first prefix that is set. The others count as read, since another listener may use them.
+  // Looks `key` up under each prefix, and returns the first match. The other matches are marked as used too, since
+  // another listener may need them.
   const Property* Find(const std::vector<std::string>& prefixes, absl::string_view key) {
     const Property* first = nullptr;
     for (const std::string& prefix : prefixes) {
@@ -162,7 +165,7 @@ class SaslReader {
     return first;
   }
 
-  // Several listeners may read one key.
+  // Reports each key only once, although several listeners may read it.
   void Refuse(const Property& property, absl::string_view what) {
     if (!reader_.IsRefused(property.key)) reader_.Refuse(property, what);
   }

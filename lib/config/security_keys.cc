@@ -16,7 +16,7 @@ namespace {
 
 struct Restriction {
   absl::string_view key;
-  absl::string_view harmless;  // Kafka's default, which restricts nothing, like an empty value
+  absl::string_view harmless;  // Kafka's default; like an empty value, it restricts nothing
   absl::string_view effect;
 };
 

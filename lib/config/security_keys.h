@@ -23,14 +23,14 @@ namespace quorate::config {
 
 // ---- Security keys --------------------------------------------------------------------------------------------------
 //
-// Finds the keys that must stop the start, because the node would otherwise admit more than its file says. These are
-// restrictions that quorate doesn't enforce, and misspelt keys of restrictions. Correct `ssl.*` and `sasl.*` keys pass:
-// the readers of a listener's TLS and SASL judge them.
+// Finds the keys that must stop the node from starting, because it would otherwise allow more access than its file
+// says. These are restrictions that quorate doesn't enforce, and misspelt restriction keys. Correctly spelt `ssl.*` and
+// `sasl.*` keys pass here; ReadTls and ReadSasl check them.
 //
 // Pure functions; any thread.
 
-// Returns half a sentence to follow the key, or nothing if the node may start. It never repeats `value`, which may be a
-// secret.
+// Returns an error text to follow the key's name, or an empty string if the node may start. The text never includes
+// `value`, which may be a secret.
 std::string SecurityObjection(absl::string_view key, absl::string_view value);
 
 // ---- SASL -----------------------------------------------------------------------------------------------------------
@@ -45,7 +45,7 @@ void ReadSasl(PropertiesReader& reader, NodeOptions& options);
 
 // Whether NodeOptions::security agrees with the listeners and their protocols.
 std::vector<OptionProblem> CheckListenerSecurity(const NodeOptions& options);
-// Whether the names and passwords are there. Only a start needs them: `storage format` runs without KAFKA_OPTS.
+// Checks that user names and passwords are set. Only a start needs them; `storage format` runs without KAFKA_OPTS.
 std::vector<OptionProblem> CheckLogins(const NodeOptions& options);
 
 // ---- TLS ------------------------------------------------------------------------------------------------------------

@@ -161,7 +161,7 @@ void WarnOfShellSyntax(PropertiesReader& reader, const NodeOptions& options) {
   check("metadata.log.dir", options.metadata_log_dir);
 }
 
-// A file from the time of ZooKeeper lacks several keys at once. The user gets a single error, which lists the lines
+// A file for a ZooKeeper-based broker lacks several keys at once. The user gets a single error, which lists the lines
 // to add.
 absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& file_name) {
   const auto value_of = [&](const char* key, absl::string_view fallback) {

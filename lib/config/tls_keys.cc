@@ -43,7 +43,7 @@ constexpr TextField kLibrdkafkaTexts[] = {
     {"ssl.ca.pem", &TlsOptions::trust_pem},
 };
 
-// The keys that clients and listeners share, apart from the texts. SetTlsKey gives them their meaning.
+// The other keys that clients and listeners share, besides those in kTlsTexts. SetTlsKey gives them their meaning.
 constexpr absl::string_view kTlsSettings[] = {"ssl.keystore.type",
                                               "ssl.truststore.type",
                                               "ssl.enabled.protocols",
@@ -68,7 +68,7 @@ std::vector<std::string> TlsListOf(absl::string_view value) {
   return absl::StrSplit(value, absl::ByAnyChar(",: \t"), absl::SkipWhitespace());
 }
 
-// Returns half a sentence to follow the key, or nothing if the value is good.
+// Returns an error text to follow the key's name, or an empty string if the value is valid.
 absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsOptions* options) {
   value = absl::StripAsciiWhitespace(value);
   if (std::string* const text = TlsTextField(options, key)) {
@@ -102,7 +102,7 @@ absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsO
   return "";
 }
 
-// `gives_principal`: the listener's protocol is SSL. With another protocol, only the prefixed ssl.client.auth counts.
+// `gives_principal` is true if the listener's protocol is SSL. Other listeners ignore an unprefixed ssl.client.auth.
 TlsOptions ReadListenerTls(PropertiesReader& reader, const std::string& listener, bool gives_principal) {
   TlsOptions options;
   const auto read = [&](absl::string_view key, bool inherits) {
@@ -120,7 +120,7 @@ TlsOptions ReadListenerTls(PropertiesReader& reader, const std::string& listener
   return options;
 }
 
-// With a mistake in the listener's name, the key would silently admit clients without certificates.
+// Refuses ssl.client.auth for an unknown listener name. A typo there would silently admit clients without certificates.
 void RefuseStrayClientAuth(PropertiesReader& reader, const NodeOptions& options) {
   std::set<std::string> known = {ListenerKey(kHttpListenerName, kClientAuthKey)};
   for (const std::string& name : UsedListeners(options)) known.insert(ListenerKey(name, kClientAuthKey));
@@ -143,7 +143,7 @@ absl::string_view SetClientKey(absl::string_view key, absl::string_view value, T
   }
   for (const auto& [name, field] : kLibrdkafkaTexts) {
     if (name != key) continue;
-    // librdkafka's word for the system's authorities.
+    // In librdkafka, "probe" selects the system's certificate authorities, which are the default here.
     if (value != "probe" && !value.empty()) options->*field = std::string(value);
     return "";
   }
@@ -153,7 +153,7 @@ absl::string_view SetClientKey(absl::string_view key, absl::string_view value, T
     return "is not known, or not supported: correct it or take it out";
   }
   const absl::string_view problem = SetTlsKey(key, value, options);
-  // librdkafka's list has OpenSSL's names, and leaves TLS 1.3 alone.
+  // A librdkafka list uses OpenSSL's names and doesn't restrict TLS 1.3, so add the TLS 1.3 suites.
   if (key == "ssl.cipher.suites" && !value.empty() && !absl::StrContains(value, "TLS_")) {
     options->cipher_suites.insert(options->cipher_suites.end(),
                                   {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"});

@@ -44,7 +44,7 @@ void ForEachSetting(absl::string_view topic_key, const Layers& layers,
   }
 }
 
-// As DescribeConfigs writes a value, in the unit of the topic's key.
+// Formats a value as DescribeConfigs does, converted to the unit of the topic's key.
 std::string Written(const Key& key, const std::string& value, int64_t unit) {
   switch (key.type) {
     case KeyType::kBoolean:

@@ -6,8 +6,8 @@
 //   const config::TopicSettings now = config::Resolve({&topic_values, &broker_values, &cluster_values, &file_values});
 //   if (now.retention_ms >= 0 && age_ms > now.retention_ms) …
 //
-// Brokers call retention.ms log.retention.ms, log.retention.minutes or log.retention.hours. Within one layer the finest
-// unit wins.
+// The broker keys for retention.ms are log.retention.ms, log.retention.minutes and log.retention.hours. Within one
+// layer the finest unit wins.
 //
 // Plain values and pure functions; any thread.
 #ifndef QUORATE_CONFIG_TOPIC_SETTINGS_H_
@@ -23,14 +23,14 @@ namespace quorate::config {
 
 // Where values come from; each may be null. They are only read during the call.
 struct Layers {
-  const Values* topic = nullptr;    // the topic's own, by topics' keys
-  const Values* broker = nullptr;   // of this broker, set while it runs; by brokers' keys
-  const Values* cluster = nullptr;  // of all brokers, set while they run; by brokers' keys
-  const Values* file = nullptr;     // NodeOptions::properties; by brokers' keys
+  const Values* topic = nullptr;    // the topic's own values, under topic keys
+  const Values* broker = nullptr;   // this broker's dynamic values, under broker keys
+  const Values* cluster = nullptr;  // the dynamic defaults for all brokers, under broker keys
+  const Values* file = nullptr;     // NodeOptions::properties, under broker keys
 };
 
 enum class CompressionType : int8_t {  // the numbers are those in a record batch
-  kProducer = -1,                      // as it was sent
+  kProducer = -1,                      // keeps the producer's codec
   kUncompressed = 0,
   kGzip = 1,
   kSnappy = 2,
@@ -39,7 +39,7 @@ enum class CompressionType : int8_t {  // the numbers are those in a record batc
 };
 
 struct TopicSettings {
-  bool cleanup_delete = true;  // cleanup.policy; neither: nothing is ever dropped
+  bool cleanup_delete = true;  // cleanup.policy; if both flags are false, nothing is ever dropped
   bool cleanup_compact = false;
   CompressionType compression = CompressionType::kProducer;
   int32_t compression_gzip_level = -1;
@@ -68,16 +68,16 @@ struct TopicSettings {
   int64_t segment_ms = 604'800'000;
   bool unclean_leader_election = false;
   std::vector<std::string> leader_throttled_replicas;    // "0:1": partition 0 on broker 1; "*": all
-  std::vector<std::string> follower_throttled_replicas;  // likewise
+  std::vector<std::string> follower_throttled_replicas;  // the same format
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
 
-// An invalid value counts as unset. It was checked when it was set, by rules that another version may have changed, and
-// it must not keep a broker from starting.
+// An invalid value counts as unset, so that it can't keep a broker from starting. Such a value can exist, because
+// another release with other rules may have accepted it.
 TopicSettings Resolve(const Layers& layers);
 
-// One value that is set for a key of a topic, and where. The numbers are those of ConfigSource in DescribeConfigs.
+// The source of a value for a topic key. The numbers are those of ConfigSource in DescribeConfigs.
 enum class Source : int8_t { kTopic = 1, kBroker = 2, kCluster = 3, kFile = 4, kDefault = 5 };
 struct Setting {
   std::string name;  // the key's name in that source
