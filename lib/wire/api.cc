@@ -84,7 +84,7 @@ constexpr Api kApis[] = {
 
 constexpr size_t kKeys = 1 + static_cast<size_t>(std::end(kApis)[-1].key);
 
-// The index of each key's row; -1 where there is none.
+// Maps each API key to its index in kApis, or to -1.
 constexpr std::array<int8_t, kKeys> kRowOf = [] {
   std::array<int8_t, kKeys> row_of{};
   row_of.fill(-1);

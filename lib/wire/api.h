@@ -98,8 +98,8 @@ struct Api {
   int16_t min_version;
   int16_t max_version;
   int16_t flexible_since;  // from this version on: compact lengths, and tagged fields at the end of each struct
-  // Older versions are offered in ApiVersions but close the connection. librdkafka 2.0 compresses only if the broker
-  // advertises Produce 0, which no client sends any more.
+  // Versions below served_since are advertised in ApiVersions, but using one closes the connection. librdkafka 2.0
+  // compresses only if the broker advertises Produce v0, although no client sends that version any more.
   int16_t served_since = min_version;
 
   [[nodiscard]] constexpr bool Serves(int16_t version) const {
@@ -111,7 +111,7 @@ struct Api {
 // All APIs, by ascending key.
 absl::Span<const Api> Apis();
 
-// Null for a key that isn't among them.
+// Returns null for an unknown key.
 const Api* FindApi(int16_t key);
 inline const Api& ApiOf(ApiKey key) { return *FindApi(static_cast<int16_t>(key)); }
 

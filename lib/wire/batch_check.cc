@@ -15,7 +15,7 @@ namespace quorate::wire {
 namespace {
 
 constexpr int16_t kProduceVersionWithZstd = 7;
-constexpr int32_t kBatchLengthMin = 14;  // of any magic; Kafka looks at the length before the magic
+constexpr int32_t kBatchLengthMin = 14;  // for any magic; Kafka checks the length before the magic
 constexpr size_t kMagicEnd = 17;
 constexpr int16_t kProducerBits = kCompressionBits | kLogAppendTimeBit | kTransactionalBit;
 constexpr size_t kRecordErrorsMax = 100;  // per response; a batch can have a million bad records

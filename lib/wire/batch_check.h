@@ -32,7 +32,7 @@ namespace quorate::wire {
 struct BatchRules {
   int32_t max_message_bytes = 1'048'588;
   int64_t max_decompressed_message_bytes = 2147483639;
-  std::optional<Compression> compression = {};  // compression.type; none: producer
+  std::optional<Compression> compression = {};  // compression.type; nullopt keeps the producer's codec
   bool log_append_time = false;                 // message.timestamp.type
   int64_t timestamp_before_max_ms = std::numeric_limits<int64_t>::max();
   int64_t timestamp_after_max_ms = 3'600'000;
@@ -57,7 +57,7 @@ struct BatchError {
 struct AcceptedBatch {
   BatchHeader header;
   absl::string_view records;  // points into the request, or into `repacked`
-  bool as_sent = true;        // false: the header isn't the one that was sent
+  bool as_sent = true;        // false: `header` differs from the one that the producer sent
   std::shared_ptr<const std::string> repacked;
 };
 

@@ -11,7 +11,7 @@ namespace {
 
 using Kind = Type::Kind;
 
-// A pass reads the regular (untagged) fields in order.
+// Reads one struct. A pass over its description reads the regular (untagged) fields in order.
 class FieldReader final : public Fields {
  public:
   FieldReader(Reader* in, int16_t version, bool flexible) : Fields(version), in_(*in), flexible_(flexible) {}
@@ -70,7 +70,7 @@ class FieldReader final : public Fields {
     value.As<T>() = in_.Int<T>();
   }
 
-  // Inlined, so that a number costs one call and no more.
+  // Inlined, so that reading a numeric field takes a single call.
   [[gnu::always_inline]] void Read(Value value, Rule rule) {
     switch (value.type->kind) {
       case Kind::kInt8:
@@ -109,7 +109,8 @@ class FieldReader final : public Fields {
     }
   }
 
-  // Before flexible versions a string has a two-byte length, and anything else a four-byte one. Negative: null.
+  // Reads a length; a negative result means null. In non-flexible versions a string's length has two bytes, and any
+  // other length has four.
   int64_t Length(const Type& type, Rule rule) {
     if (flexible_) return static_cast<int64_t>(in_.Uvarint()) - 1;
     return type.kind == Kind::kString && !rule.bytes ? in_.Int<int16_t>() : in_.Int<int32_t>();
@@ -234,7 +235,7 @@ class FieldWriter final : public Fields {
     }
   }
 
-  // These four aren't inlined, so that OnField needs no stack frame for a number.
+  // These four aren't inlined, so that OnField needs no stack frame when it writes a number.
   [[gnu::noinline]] void WriteBytes(absl::string_view bytes, bool text) {
     WriteLength(static_cast<int64_t>(bytes.size()), text);
     out_.Bytes(bytes);

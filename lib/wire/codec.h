@@ -47,7 +47,7 @@ absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16
 // copied: they point into `body`, which `owner` or else the caller keeps alive.
 template <typename Message>
 absl::StatusOr<Message> Decode(absl::string_view body, int16_t version, std::shared_ptr<const void> owner = nullptr) {
-  absl::StatusOr<Message> message(absl::in_place);  // filled where it is returned
+  absl::StatusOr<Message> message(absl::in_place);  // decoded in place, so that returning it moves nothing
   absl::Status read = DecodeInto(MessageValue(*message), Message::kKey, body, version, std::move(owner));
   if (!read.ok()) message = std::move(read);
   return message;

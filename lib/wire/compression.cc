@@ -67,7 +67,7 @@ absl::StatusOr<std::string> GzipDecompress(absl::string_view compressed, size_t 
     if (!out.Advance(room - stream.avail_out)) return TooLarge(max);
     if (result == Z_STREAM_END) {
       if (stream.avail_in == 0) return out.Take();
-      if (inflateReset(&stream) != Z_OK) return Broken(Compression::kGzip);  // a further member (RFC 1952)
+      if (inflateReset(&stream) != Z_OK) return Broken(Compression::kGzip);  // another gzip member follows (RFC 1952)
     } else if (result != Z_OK) {
       return Broken(Compression::kGzip);  // Z_BUF_ERROR means a truncated stream, since the output always has space
     }
@@ -157,7 +157,7 @@ absl::StatusOr<std::string> Lz4Decompress(absl::string_view compressed, size_t m
 std::string Lz4Compress(absl::string_view bytes, int level) {
   LZ4F_preferences_t preferences{};
   preferences.frameInfo.blockMode = LZ4F_blockIndependent;
-  // As in Kafka, the default level means the fast compressor, and any other one the high-compression one.
+  // As in Kafka, the default level selects the fast compressor, and any other level selects LZ4 HC.
   preferences.compressionLevel = level == CompressionLevels().lz4 ? 0 : std::max(level, LZ4HC_CLEVEL_MIN);
   std::string compressed(LZ4F_compressFrameBound(bytes.size(), &preferences), '\0');
   compressed.resize(LZ4F_compressFrame(compressed.data(), compressed.size(), bytes.data(), bytes.size(), &preferences));
@@ -171,7 +171,7 @@ constexpr uint8_t kLz4ContentSize = 0x08;
 constexpr uint8_t kLz4BlockChecksums = 0x10;
 constexpr uint8_t kLz4IndependentBlocks = 0x20;
 
-// Java stops at the first block without bytes, and ignores all that follows it.
+// Java stops reading at the first empty block, so a frame with data after such a block isn't portable.
 bool IsPortableLz4(absl::string_view compressed) {
   if (!HasPortableLz4Prefix(compressed)) return false;
   const auto flags = static_cast<uint8_t>(compressed[kLz4PrefixBytes - 1]);

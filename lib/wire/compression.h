@@ -21,8 +21,8 @@ namespace quorate::wire {
 
 inline constexpr int32_t kDecompressionRatioDefault = 200;
 
-// The limit on the decompressed size of `compressed` bytes: `ratio_max` times that size, but at least 16 MiB, and in
-// any case at most `configured_max`. Text compresses to a tenth, and repetitive logs to a hundredth.
+// The limit on the decompressed size of `compressed` bytes: `ratio_max` times that size, but at least 16 MiB, and never
+// more than `configured_max`. The default ratio leaves a margin: even repetitive logs compress only about 100-fold.
 size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t ratio_max = kDecompressionRatioDefault);
 
 // kResourceExhausted if the output exceeds `max` bytes; kInvalidArgument if the block is malformed or has trailing

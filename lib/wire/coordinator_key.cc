@@ -7,7 +7,7 @@ namespace {
 
 constexpr uint32_t kReplacement = 0xfffd;  // Java's substitute for invalid UTF-8
 
-// Takes one character from the front.
+// Removes one UTF-8 character from the front of `text`, and returns its code point.
 uint32_t NextCharacter(absl::string_view* text) {
   const auto byte = [text](size_t i) { return static_cast<uint8_t>((*text)[i]); };
   const uint8_t first = byte(0);

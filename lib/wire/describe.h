@@ -1,6 +1,6 @@
 // File: wire/describe.h
 //
-// Only for .cc files of wire/messages/. Each struct is described once, for everything that is done with it:
+// Only for .cc files of wire/messages/. Each struct has one description, which serves to read, write and print it:
 //
 //   void Describe(Fields& f, MetadataRequest::Topic& m) {
 //     f("TopicId", m.topic_id, Since(10));

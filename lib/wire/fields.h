@@ -1,8 +1,8 @@
 // File: wire/fields.h
 //
-// Passes the fields of a struct from its description (wire/describe.h) to the reader, the writer and the printer, each
-// field as an address and a type constant. So these three are ordinary functions, compiled once for all messages, and a
-// message adds little more than one call per field.
+// Connects a struct's description (wire/describe.h) to the reader, the writer and the printer. Each field is passed as
+// an address and a type constant. So the reader, writer and printer aren't templates: they are compiled once for all
+// messages, and a message adds little more than one call per field.
 //
 // Templates throughout would instantiate six passes for each of 330 structs: half a megabyte of code, and the longest
 // step of the build.
@@ -27,7 +27,7 @@ namespace quorate::wire {
 
 class Fields;
 
-// The elements of a std::vector, or the one or none of a std::optional.
+// The elements of a std::vector. A std::optional counts as zero or one element.
 struct Elements {
   void* first;
   size_t count;
@@ -52,7 +52,7 @@ struct Type {
     kNullable,  // std::optional
   };
   Kind kind;
-  size_t size = 0;  // in memory
+  size_t size = 0;  // sizeof the C++ type
 
   // Set for structs.
   void (*describe)(Fields& fields, void* value) = nullptr;
@@ -80,7 +80,7 @@ struct Value {
 // The functions of a Type.
 template <typename T>
 struct Access {
-  // The struct's Describe is found in its own namespace.
+  // Argument-dependent lookup finds Describe in the struct's own namespace.
   static void DescribeStruct(Fields& fields, void* value) { Describe(fields, *static_cast<T*>(value)); }
 
   static Elements OfArray(void* value) {
@@ -89,7 +89,7 @@ struct Access {
   }
   static void* ResetArray(void* value, size_t count) {
     auto& array = *static_cast<std::vector<T>*>(value);
-    std::vector<T>(count).swap(array);  // far less code than resize
+    std::vector<T>(count).swap(array);  // generates far less code than resize
     return array.data();
   }
 
@@ -101,11 +101,12 @@ struct Access {
     static_assert(std::is_class_v<T> && !std::is_same_v<T, Uuid>, "Kafka has no null for numbers and ids");
     auto& nullable = *static_cast<std::optional<T>*>(value);
     nullable.reset();
-    return count == 0 ? nullptr : &nullable.emplace(T());  // clang sees no default constructor of a nested struct
+    // Pass T() explicitly, because clang doesn't see the default constructor of a nested struct here.
+    return count == 0 ? nullptr : &nullable.emplace(T());
   }
 };
 
-// A struct, unless it is one of the types below.
+// Any type counts as a struct, unless it has a specialization below.
 template <typename T>
 inline constexpr Type kTypeOf = {Type::Kind::kStruct, sizeof(T), &Access<T>::DescribeStruct};
 

@@ -34,7 +34,7 @@ absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame) {
   const auto key = in.Int<int16_t>();
   request.header.api_version = in.Int<int16_t>();
   request.header.correlation_id = in.Int<int32_t>();
-  // The client's id has two bytes of length in every version (KIP-482).
+  // The client id has a two-byte length even in flexible versions (KIP-482).
   const auto length = in.Int<int16_t>();
   if (length >= 0) request.header.client_id = std::string(in.Bytes(static_cast<size_t>(length)));
   if (!in.ok()) return absl::InvalidArgumentError("a request's header ends early");

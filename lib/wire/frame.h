@@ -43,8 +43,8 @@ struct RequestFrame {
 // unknown API; then the connection has to be closed (K-B1).
 absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame);
 
-// Kafka's error codes don't say whether a failed change may still take effect. So when a whole request of a client with
-// this id fails, the response's header has the encoded absl::Status in a tagged field.
+// Kafka's error codes don't say whether a failed change may still take effect. So if a client has this client id and
+// its whole request fails, the response header carries the encoded absl::Status in a tagged field.
 inline constexpr absl::string_view kAdminClientId = "quorate-admin";
 
 struct ResponseFrame {

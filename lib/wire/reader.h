@@ -20,8 +20,8 @@
 
 namespace quorate::wire {
 
-// The memory limit for the arrays of one message. The smallest elements take four bytes in the frame and 72 in memory.
-// Only a small frame may expand that much, because no client sends megabytes of such elements.
+// The memory limit for the arrays of one message. In the worst case, an element takes four bytes in the frame and 72 in
+// memory. Only small frames may expand that much, because no real client sends megabytes of such elements.
 constexpr size_t ArrayMemoryMax(size_t frame_bytes) {
   return std::min<size_t>(frame_bytes * 40, frame_bytes * 4 + (size_t{16} << 20));
 }

@@ -40,7 +40,7 @@ struct BatchHeader {
   int8_t magic = kBatchMagic;
   uint32_t crc = 0;
   int16_t attributes = 0;
-  int32_t last_offset_delta = -1;  // stays when compaction drops records
+  int32_t last_offset_delta = -1;  // keeps its value when compaction drops records
   int64_t base_timestamp = -1;     // milliseconds since 1970; -1: none
   int64_t max_timestamp = -1;
   int64_t producer_id = -1;  // -1: not idempotent; epoch and sequence are then meaningless
@@ -65,7 +65,7 @@ BatchHeader ReadBatchHeader(const char* at);
 
 struct Batch {
   BatchHeader header;
-  absl::string_view bytes;  // all of it, header included
+  absl::string_view bytes;  // the whole batch, including its header
 
   [[nodiscard]] absl::string_view records() const { return bytes.substr(kBatchHeaderBytes); }  // perhaps compressed
 };

@@ -17,8 +17,8 @@ void TakeNullable(Reader* in, std::optional<absl::string_view>* bytes) {
   if (length >= 0) bytes->emplace(in->Bytes(static_cast<size_t>(length)));
 }
 
-// The unread part of one record. Every produced record passes through it, so unlike a Reader it fits into two
-// registers. Each method returns false if the field is malformed or doesn't fit.
+// Parses the fields of one record. It is on the path of every produced record, so it is smaller than a Reader and fits
+// into two registers. Each method returns false if the field is malformed or truncated.
 class RecordFields {
  public:
   explicit RecordFields(absl::string_view bytes) : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
@@ -35,7 +35,7 @@ class RecordFields {
     }
     return false;
   }
-  // A length, -1 for null, and then the bytes. `*out` is empty before.
+  // Reads a length (-1 for null) and then the bytes. `*out` must be empty on entry.
   ABSL_ATTRIBUTE_ALWAYS_INLINE bool TakeNullable(std::optional<absl::string_view>* out) {
     int64_t length = 0;
     if (!TakeZigZag(&length) || length < -1 || length > end_ - at_) return false;
@@ -56,7 +56,7 @@ size_t ParseRecord(absl::string_view bytes, RecordView* record) {
   RecordFields front(bytes);
   int64_t length = 0;
   if (!front.TakeZigZag(&length) || length < 1 || static_cast<uint64_t>(length) > front.rest().size()) return 0;
-  // The first byte has the attributes, of which none are defined.
+  // Skip the first byte, the record's attributes, because Kafka defines none.
   RecordFields body({front.rest().data() + 1, static_cast<size_t>(length) - 1});
   int64_t offset_delta = 0;
   int64_t headers = 0;
@@ -108,7 +108,7 @@ absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::str
   const auto codec = static_cast<Compression>(batch.header.codec());
   const absl::string_view compressed = batch.records();
   if (codec == Compression::kNone) return compressed;
-  // A stored batch passed the limits that applied when it was written, which may have been higher than today's.
+  // Decompress without a limit, because the batch may have been written under higher limits than the current ones.
   absl::StatusOr<std::string> records = Decompress(codec, compressed, INT32_MAX);
   if (!records.ok()) return records.status();
   *memory = *std::move(records);

@@ -24,8 +24,8 @@ namespace quorate::wire {
 
 // Points into the batch.
 struct RecordView {
-  int64_t timestamp_delta = 0;  // to the batch's base_timestamp
-  int32_t offset_delta = 0;     // to its base_offset
+  int64_t timestamp_delta = 0;  // relative to the batch's base_timestamp
+  int32_t offset_delta = 0;     // relative to the batch's base_offset
   std::optional<absl::string_view> key;
   std::optional<absl::string_view> value;
   int32_t headers_count = 0;
@@ -36,7 +36,7 @@ class RecordReader {
  public:
   explicit RecordReader(absl::string_view records) : in_(records) {}
 
-  // None at the end, and if the next record is truncated or inconsistent.
+  // Returns nullopt at the end, or if the next record is truncated or inconsistent; ok() tells the two apart.
   std::optional<RecordView> Next();
   [[nodiscard]] bool ok() const { return in_.ok(); }
   [[nodiscard]] absl::string_view rest() const { return in_.rest(); }
@@ -80,8 +80,8 @@ absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::str
 // portable, or is damaged.
 std::optional<std::string> MakePortable(const Batch& batch);
 
-// Whether a control batch commits (true) or aborts (false) its producer's transaction (K-T1). None: it isn't a
-// transaction marker.
+// Whether a control batch commits (true) or aborts (false) its producer's transaction (K-T1). Returns nullopt if the
+// batch isn't a transaction marker.
 std::optional<bool> CommitsTransaction(const Batch& control);
 // The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
 int32_t CoordinatorEpochOf(const Batch& marker);

@@ -9,7 +9,7 @@ namespace {
 constexpr size_t kCopiedBytesMax = 512;
 // Extra capacity that a writer reserves. Most responses fit into it, and so need one allocation.
 constexpr size_t kSpareBytes = 128;
-constexpr size_t kSpareBytesMax = 4096;  // of a writer that already holds much, such as a batch
+constexpr size_t kSpareBytesMax = 4096;  // the cap for a writer that is already large
 
 }  // namespace
 

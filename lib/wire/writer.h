@@ -1,7 +1,8 @@
 // File: wire/writer.h
 //
 // Encodes Kafka's primitive types into a list of buffer slices for a socket. Small values are copied into one buffer.
-// Record batches that others own stay where they are, in memory or in a file, as slices in between.
+// Large record batches aren't copied: they stay in their owner's memory or file, and become "foreign" slices of the
+// list.
 //
 // Not thread-safe.
 #ifndef QUORATE_WIRE_WRITER_H_
