@@ -37,7 +37,7 @@ enum class AclResourceType : int8_t {
 enum class AclPatternType : int8_t {
   kUnknown = 0,
   kAny = 1,
-  kMatch = 2,  // every pattern that covers the resource of the filter's name
+  kMatch = 2,  // selects every pattern (literal, prefixed or wildcard) that covers the filter's resource name
   kLiteral = 3,
   kPrefixed = 4,
 };
@@ -63,7 +63,7 @@ enum class AclOperation : int8_t {
 
 enum class AclPermission : int8_t { kUnknown = 0, kAny = 1, kDeny = 2, kAllow = 3 };
 
-// As a literal name it covers every resource of its type; as a host, every address.
+// As a literal resource name, the wildcard covers every resource of that type. As a host, it covers every address.
 inline constexpr absl::string_view kAclWildcard = "*";
 inline constexpr absl::string_view kAclWildcardPrincipal = "User:*";
 // The name of the one resource of type kCluster.

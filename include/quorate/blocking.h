@@ -24,7 +24,7 @@
 
 namespace quorate {
 
-// Blocks on any call that takes a callback: passes one to `call`, and returns the result that it receives.
+// Makes any callback-based call blocking: passes a callback to `call`, and returns the result that it receives.
 //   auto position = Await<absl::StatusOr<LogPosition>>([&](auto done) { node->TakeSnapshot(std::move(done)); });
 template <typename Result, typename Call>
 Result Await(Call&& call) {

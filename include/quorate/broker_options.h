@@ -23,7 +23,7 @@ struct BrokerOptions {
   // ---- Clients ------------------------------------------------------------------------------------
   int32_t network_threads = 2;                              // num.network.threads
   int32_t request_bytes_max = 100 << 20;                    // socket.request.max.bytes
-  absl::Duration connection_idle_max = absl::Minutes(10);   // connections.max.idle.ms; infinite: any time
+  absl::Duration connection_idle_max = absl::Minutes(10);   // connections.max.idle.ms; infinite: no limit
   bool auto_create_topics = true;                           // auto.create.topics.enable
   int32_t fetch_bytes_max = 55 << 20;                       // fetch.max.bytes: per response to a consumer
   int32_t fetch_sessions_max = 1000;                        // max.incremental.fetch.session.cache.slots
@@ -39,7 +39,7 @@ struct BrokerOptions {
 
   // ---- Replicas -----------------------------------------------------------------------------------
   absl::Duration replica_lag_time_max = absl::Seconds(30);          // replica.lag.time.max.ms
-  int32_t replica_fetch_bytes_max = 1 << 20;                        // replica.fetch.max.bytes: of one partition
+  int32_t replica_fetch_bytes_max = 1 << 20;                        // replica.fetch.max.bytes: per partition
   int32_t replica_fetch_response_bytes_max = 10 << 20;              // replica.fetch.response.max.bytes
   int32_t replica_fetch_bytes_min = 1;                              // replica.fetch.min.bytes
   absl::Duration replica_fetch_wait_max = absl::Milliseconds(500);  // replica.fetch.wait.max.ms

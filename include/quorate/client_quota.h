@@ -22,15 +22,15 @@
 
 namespace quorate {
 
-// Keys of users and client ids. The byte rates are whole numbers.
+// The quota keys for users and client ids. The byte rates are whole numbers.
 inline constexpr absl::string_view kProducerByteRate = "producer_byte_rate";
 inline constexpr absl::string_view kConsumerByteRate = "consumer_byte_rate";
 inline constexpr absl::string_view kRequestPercentage = "request_percentage";
 inline constexpr absl::string_view kControllerMutationRate = "controller_mutation_rate";
-// The key of IP addresses, a whole number.
+// The quota key for IP addresses. Its value is a whole number.
 inline constexpr absl::string_view kConnectionCreationRate = "connection_creation_rate";
 
-// One part of an entity.
+// One part of a quota entity: its user, its client id or its IP address.
 struct QuotaName {
   enum class Kind : uint8_t {
     kAbsent = 0,   // the entity has no such part
@@ -59,7 +59,7 @@ struct ClientQuotaEntity {
   friend auto operator<=>(const ClientQuotaEntity&, const ClientQuotaEntity&) = default;
 };
 
-// By key. Each value is positive and finite.
+// Quota values by key. Each value is positive and finite.
 using ClientQuotaValues = std::map<std::string, double, std::less<>>;
 
 struct ClientQuota {

@@ -6,8 +6,8 @@
 //   Proposal proposal{.records = {"+1"}, .id = ProposalId{session, n, n}};  // n = 0, 1, 2 …, one at a time
 //   // Propose it, on whichever node leads, until the outcome is known.
 //
-// A repetition isn't shown to the state machine, and completes with the offset and the results of the first attempt.
-// The results must therefore be a function of the records. ProposalClientOptions::exactly_once does all this for a
+// A retried proposal doesn't reach the state machine again. It completes with the offset and the results of the first
+// attempt, so the results must depend only on the records. ProposalClientOptions::exactly_once does all this for a
 // remote client.
 //
 // The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When a limit is reached, the
@@ -33,8 +33,8 @@ struct SessionId {
 struct ProposalId {
   SessionId session = {};
   uint64_t sequence = 0;  // unique within the session; any order
-  // The caller no longer waits for any sequence below this. The quorum forgets their results, and never applies them
-  // from now on. At most `sequence`.
+  // The caller no longer waits for any sequence below this value, which must not exceed `sequence`. The quorum forgets
+  // the results of those proposals, and never applies them afterwards.
   uint64_t settled_below = 0;
 
   // A proposal without records and with an empty id opens a session; QuorumNode::OpenSession sends it.
@@ -45,12 +45,12 @@ struct ProposalId {
 // All members must agree on these, so they are part of the log's format.
 namespace limits {
 inline constexpr uint32_t kSessionsMax = 1u << 18;
-// The distance from settled_below to sequence. A proposal beyond it is refused with kOverloaded.
+// The largest distance from settled_below to sequence. A proposal beyond it is refused with kOverloaded.
 inline constexpr uint64_t kSessionWindowMax = 1u << 16;
-// Unsettled proposals of all sessions together.
+// The limit on proposals at or above their session's settled_below, summed over all sessions.
 inline constexpr size_t kSessionProposalsMax = 1u << 18;
-// Remembered results, of one proposal and in all; the oldest go first. A repetition whose results are gone still isn't
-// applied again, and fails with kTooLarge.
+// The limits on remembered results, per proposal and in total; the oldest results are dropped first. A retry whose
+// results were dropped isn't applied again, and fails with kTooLarge.
 inline constexpr size_t kSessionResultBytesMax = 1u << 20;
 inline constexpr size_t kSessionResultsBytesMax = 32u << 20;
 }  // namespace limits

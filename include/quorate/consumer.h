@@ -13,7 +13,7 @@
 //     }
 //   }
 //
-// or, for applications that can't block and under virtual time, one partition at a time with Read.
+// An application that can't block, or runs under virtual time, uses Read instead, one partition at a time.
 //
 // The positions to resume from after a restart can be committed under a group's name (ConsumerOptions::group_id):
 //
@@ -84,7 +84,7 @@ class ReadFrom {
 
 struct ConsumerRecord {
   Offset offset = kNoOffset;
-  absl::Time timestamp = absl::InfinitePast();  // infinite: it has none
+  absl::Time timestamp = absl::InfinitePast();  // InfinitePast: the record has no timestamp
   std::optional<absl::string_view> key = {};
   std::optional<absl::string_view> value = {};
   std::vector<RecordHeader> headers = {};
@@ -103,7 +103,7 @@ struct FetchedRecords {
 // The next offset to read, by partition: the offset after the last record that was handled, or FetchedRecords::next.
 using Positions = std::vector<std::pair<TopicPartition, Offset>>;
 
-// The policy for a position that is out of range, because retention deleted its record or it never had one.
+// The policy for a position that is out of range, for example because retention has deleted its record.
 enum class OffsetReset : uint8_t { kBeginning, kEnd, kError };
 
 // The names in comments are those of Kafka's consumer.
@@ -114,9 +114,9 @@ struct ConsumerOptions {
   int32_t partition_bytes = 1 << 20;  // max.partition.fetch.bytes, for Poll; the first batch may exceed it
   size_t buffer_bytes = 50u << 20;    // fetch.max.bytes: the total that is prefetched for Poll
   std::string group_id = {};          // group.id: the group that Commit and Committed use
-  absl::Duration commit_timeout = absl::Minutes(1);  // default.api.timeout.ms: of Commit and Committed
-  // The remaining options apply to Subscribe only. enable.auto.commit: commit the positions after the records of
-  // earlier Polls, periodically and before giving partitions up. Handle all records of a Poll before the next one, or
+  absl::Duration commit_timeout = absl::Minutes(1);  // default.api.timeout.ms, for Commit and Committed
+  // The remaining options apply to Subscribe only. enable.auto.commit: commits the positions that earlier Polls have
+  // reached, periodically and before partitions are revoked. So handle all records of a Poll before polling again, or
   // turn this off.
   bool auto_commit = true;
   absl::Duration auto_commit_interval = absl::Seconds(5);  // auto.commit.interval.ms
@@ -129,12 +129,12 @@ struct ConsumerOptions {
 // partitions are revoked before the next ones are assigned.
 struct RebalanceCallbacks {
   using Callback = std::function<void(const std::vector<TopicPartition>&)>;
-  Callback on_assigned = {};  // they begin at the committed offsets, or as offset_reset says; Seek overrides that
+  Callback on_assigned = {};  // partitions start at the committed offsets or by offset_reset; Seek overrides that
   Callback on_revoked = {};   // a Commit from here is stored before another member takes over
   Callback on_lost = {};      // the membership has ended, so it is too late to commit; null: on_revoked runs
 };
 
-// A consumer's place in its group. The default is that of a consumer that hasn't joined.
+// A consumer's generation and member id in its group. The defaults mean that it hasn't joined.
 struct GroupMembership {
   int32_t generation = -1;
   std::string member_id = {};
@@ -154,7 +154,7 @@ class Consumer {
   using CommittedDone = absl::AnyInvocable<void(absl::StatusOr<Positions>) &&>;
   using OffsetDone = absl::AnyInvocable<void(absl::StatusOr<Offset>) &&>;
 
-  // `node` is a broker; it needn't be started yet. kInvalidArgument names the fault of the node or the options.
+  // `node` must be a broker, but needn't be started yet. kInvalidArgument says what is wrong with the node or options.
   static absl::StatusOr<std::unique_ptr<Consumer>> Create(Node* node, ConsumerOptions options);
   // Leaves the group like Unsubscribe, but without a rebalance callback. Then fails pending calls with kShuttingDown
   // before it returns. No callback runs afterwards.
@@ -190,8 +190,8 @@ class Consumer {
   virtual absl::Status Subscribe(const std::vector<std::string>& /*topics*/, const RebalanceCallbacks& /*callbacks*/) {
     return Unimplemented();
   }
-  // Revokes the partitions, completes the commits, and leaves the group. Waits up to five seconds for that, except
-  // where Assign doesn't wait either.
+  // Revokes the partitions, completes the commits, and leaves the group. Waits up to five seconds for that, except in a
+  // node's callback and on an application's own executors.
   virtual absl::Status Unsubscribe() { return Unimplemented(); }
   // The partitions that Poll reads, including paused ones, ascending.
   [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }
@@ -201,7 +201,7 @@ class Consumer {
   // Poll returns no records of a paused partition until Resume, Assign or a rebalance. Its position stays.
   virtual absl::Status Pause(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
   virtual absl::Status Resume(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
-  // Makes a Poll that waits, or else the next one, return at once without records.
+  // Makes the waiting Poll, or else the next Poll, return at once without records.
   virtual void Wake() {}
 
   // The topic's partitions in this node's metadata, or UNKNOWN_TOPIC_OR_PARTITION.

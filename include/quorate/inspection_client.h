@@ -30,7 +30,7 @@ struct AssignedMember {
     int32_t partition = 0;
   };
   std::string member_id;
-  std::string instance_id;  // of a static member
+  std::string instance_id;  // set for a static member
   std::string client_id;
   std::string host;
   int32_t epoch = 0;

@@ -15,9 +15,9 @@
 
 namespace quorate {
 
-// Returns options.metadata_dir(), unless metadata.log.dir isn't set, the first of log.dirs has never held the log, and
-// another one holds it. Fails if the choice is ambiguous, or if the node would bootstrap a new cluster beside the log
-// of its old one. It changes nothing and takes no lock.
+// Returns options.metadata_dir(), with one exception: if metadata.log.dir isn't set and the first of log.dirs has never
+// held the log, it returns the directory that does, if any. Fails if the choice is ambiguous, or if the node would
+// bootstrap a new cluster next to its old cluster's log. It changes nothing and takes no lock.
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files);
 
 // The metadata of a stopped node, including records that may be uncommitted. kInUse: the node is running.

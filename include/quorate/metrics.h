@@ -30,9 +30,9 @@ struct MetricSample {
     uint64_t count = 0;  // cumulative: all observations up to the bound
   };
   MetricLabels labels = {};
-  double value = 0;                  // of a histogram: the sum of its observations
-  uint64_t count = 0;                // of a histogram: its observations, including those above the last bound
-  std::vector<Bucket> buckets = {};  // of a histogram, ascending
+  double value = 0;                  // for a histogram, the sum of its observations
+  uint64_t count = 0;                // a histogram's number of observations, including those above the last bound
+  std::vector<Bucket> buckets = {};  // a histogram's buckets, ascending
 };
 
 struct MetricFamily {

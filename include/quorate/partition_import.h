@@ -33,7 +33,7 @@
 namespace quorate {
 
 struct PartitionImport {
-  std::string directory;  // of the partition, in log.dirs of the Kafka broker
+  std::string directory;  // the partition's directory in the Kafka broker's log.dirs
   std::string topic;      // the destination in this cluster
   int32_t partition = 0;
   std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // called periodically, on the calling thread
@@ -55,7 +55,8 @@ struct ImportedPartition {
 // byte position.
 absl::StatusOr<ImportedPartition> ImportPartition(const NodeOptions& options, const PartitionImport& import);
 
-// `directory` is the destination, of a topic without records. `topic` and `partition` are the source in this cluster.
+// For an export, `directory` is the destination: a partition of an empty Kafka topic. `topic` and `partition` name the
+// source in this cluster.
 using PartitionExport = PartitionImport;
 
 struct ExportedPartition {

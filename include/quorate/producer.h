@@ -64,11 +64,11 @@ struct ProducerOptions {
   bool idempotence = true;
   RecordCompression compression = RecordCompression::kNone;  // compression.type
   absl::Duration delivery_timeout = absl::Minutes(2);        // delivery.timeout.ms: from Send to the callback
-  size_t buffer_bytes = 32u << 20;                           // buffer.memory: of records whose callback hasn't run
+  size_t buffer_bytes = 32u << 20;                           // buffer.memory: for records whose callback hasn't run
   size_t batch_bytes = 1'000'000;                            // batch.size, before compression
   // transactional.id. If set, records are sent only in transactions. It needs kAll and idempotence.
   std::string transactional_id = {};
-  absl::Duration transaction_timeout = absl::Minutes(1);  // transaction.timeout.ms: from its first record on
+  absl::Duration transaction_timeout = absl::Minutes(1);  // transaction.timeout.ms, counted from the first record
 };
 
 // A group's offsets, committed together with a transaction's records.
@@ -76,7 +76,7 @@ struct TransactionOffsets {
   std::string group_id = {};
   std::vector<std::pair<TopicPartition, Offset>> positions = {};  // the next offset to read
   // Consumer::CurrentMembership, taken after the Poll. If the group has rebalanced since, the transaction is aborted.
-  // Without it, give the producers that process one input partition the same transactional id.
+  // If you leave it unset, give all producers that process the same input partition the same transactional id.
   GroupMembership member = {};
 };
 
@@ -101,7 +101,7 @@ class Producer {
   using Done = absl::AnyInvocable<void(absl::StatusOr<RecordPosition>) &&>;
   using TransactionDone = absl::AnyInvocable<void(absl::Status) &&>;
 
-  // `node` is a broker; it needn't be started yet. kInvalidArgument names the fault of the node or the options.
+  // `node` must be a broker, but needn't be started yet. kInvalidArgument says what is wrong with the node or options.
   static absl::StatusOr<std::unique_ptr<Producer>> Create(Node* node, ProducerOptions options);
   // Fails pending records with kShuttingDown before it returns. No callback runs afterwards. Call Flush first.
   virtual ~Producer() = default;
@@ -138,7 +138,7 @@ class Producer {
   virtual void AbortTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }
 
  private:
-  // For an application's own implementation that doesn't override these calls.
+  // The default for subclasses that don't override the transaction calls.
   static void RefuseTransaction(TransactionDone done) {
     if (done) std::move(done)(MakeError(Reason::kRefused, Outcome::kNotApplied, "this producer has no transactions"));
   }

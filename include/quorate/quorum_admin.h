@@ -11,7 +11,7 @@
 //
 //   quorate metadata-quorum --bootstrap-controller host-1:9093 describe --status
 //
-// Any member accepts requests. One that isn't the leader forwards them, over one hop.
+// Any member accepts requests. A member that isn't the leader forwards them to the leader, at most once.
 //
 // Link quorate::requests. Thread-safe.
 #ifndef QUORATE_QUORUM_ADMIN_H_
@@ -29,7 +29,7 @@
 namespace quorate {
 
 struct QuorumAdminOptions {
-  // Both outlive the service. The listener must not have been started, and serves one quorum's administration.
+  // Both must outlive the service. The listener must not have been started, and can serve only one QuorumAdmin.
   QuorumNode* node = nullptr;
   RpcServer* listener = nullptr;
   // Maps a leader hint, which holds the endpoint that peers use, to the endpoint of that member's admin service. Null:

@@ -41,7 +41,7 @@ struct QuorumMemberOptions {
   std::optional<DirectoryIdentity> format_if_empty = {};
   // Members talk over TCP, and over gRPC to those of an earlier release. Without `listener.serve_tcp`, only over gRPC.
   GrpcListenerOptions listener = {};
-  // cluster_id and self come from the directory. So do initial_voters, if they are empty here.
+  // Open reads cluster_id and self from the directory, and also initial_voters if that is empty here.
   QuorumOptions quorum = {};
   StateMachine* state_machine = nullptr;  // outlives the member
   // Called before the port opens, to add other services to it: a ProposalService, a QuorumAdmin, the application's own

@@ -28,9 +28,9 @@ namespace quorate {
 struct StoredQuorum {
   ClusterId cluster_id = {};
   ReplicaKey replica = {};
-  Epoch epoch = {};          // the newest that this replica knows of
-  LogPosition log_end = {};  // the directory with the highest is the best
-  // Of the newest record that has a time. InfinitePast: the log has none.
+  Epoch epoch = {};          // the newest epoch that this replica knows
+  LogPosition log_end = {};  // form the new quorum on the replica with the highest log_end
+  // The timestamp of the newest record that has one; InfinitePast if no record does.
   absl::Time last_append = absl::InfinitePast();
   std::vector<Voter> voters = {};  // the newest set in the log; empty: the log has none
 };

@@ -39,7 +39,7 @@ constexpr absl::string_view ScramMechanismName(ScramMechanism mechanism) {
 // The size of the mechanism's hash, and so of its keys and of a salted password.
 constexpr size_t ScramKeyBytes(ScramMechanism mechanism) { return mechanism == ScramMechanism::kSha256 ? 32 : 64; }
 
-// A secret: it lets an attacker guess the password offline, and pose as the server. The texts are raw bytes.
+// Keep it secret: it lets an attacker guess the password offline, and pose as the server. The strings hold raw bytes.
 struct ScramCredential {
   std::string salt = {};
   std::string stored_key = {};

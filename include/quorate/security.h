@@ -62,11 +62,12 @@ absl::StatusOr<TlsOptions> WithPemTexts(const TlsOptions& options);
 struct SaslServerOptions {
   std::vector<SaslMechanism> mechanisms = {};                           // sasl.enabled.mechanisms
   std::map<std::string, std::string, std::less<>> plain_accounts = {};  // passwords by user: user_NAME in JAAS
-  // connections.max.reauth.ms: a client must log in again within this time. Without an entry it never has to.
+  // connections.max.reauth.ms: a client must log in again within this time. A mechanism without an entry has no limit.
   std::map<SaslMechanism, absl::Duration> session_lifetimes = {};
 };
 
-// The security of the listeners of one name: this node's own, and those of other nodes to which it connects.
+// The security settings for one listener name. They apply to this node's listener, and to its connections to other
+// nodes' listeners of that name.
 struct ListenerSecurity {
   std::optional<TlsOptions> tls = {};          // for SSL and SASL_SSL
   std::optional<SaslServerOptions> sasl = {};  // for SASL_PLAINTEXT and SASL_SSL
@@ -87,7 +88,7 @@ struct NodeSecurity {
   absl::Duration failed_login_delay = absl::Milliseconds(100);  // connection.failed.authentication.delay.ms
   int32_t login_frame_bytes_max = 512 << 10;                    // sasl.server.max.receive.size
 
-  // An empty entry for a PLAINTEXT listener.
+  // Returns an empty entry for a PLAINTEXT listener.
   [[nodiscard]] const ListenerSecurity& Of(absl::string_view listener) const;
 };
 

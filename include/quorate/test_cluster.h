@@ -39,11 +39,11 @@
 namespace quorate {
 
 struct TestClusterOptions {
-  int nodes = 1;  // ids 1 to `nodes`, each controller and broker
+  int nodes = 1;  // ids 1 to `nodes`; each node is both controller and broker
   // Changes a node's options before each of its starts, except its identity and listeners. Presets: topics have one
   // partition, and three replicas if there are that many nodes; consumer groups have no initial rebalance delay.
   std::function<void(NodeOptions&)> configure = {};
-  std::shared_ptr<LogSink> log_sink = {};            // of all nodes; null: none
+  std::shared_ptr<LogSink> log_sink = {};            // shared by all nodes; null: no logging
   absl::Duration start_timeout = absl::Seconds(30);  // for each call that waits
   uint16_t first_port = 0;  // node 1's port for clients; the others take the next ones. 0: free ports
   // Keeps the nodes' data here, synced, for a later cluster with as many nodes. Empty: a temporary directory.
@@ -103,15 +103,16 @@ class TestCluster {
   // Simulates a crash of the node's process: connections break and no leadership is handed over. Written data stays.
   // Its ports close first, so the other nodes notice at once. No-op while the node is down.
   virtual void Kill(int id) = 0;
-  // Restarts the node with its old ports and data. Returns when the running nodes are unfenced, or at once while
-  // they are no majority. So after all nodes were killed, start them one after the other.
+  // Restarts the node with its old ports and data. Returns when the running nodes are unfenced, or at once if they
+  // aren't a majority yet. So after all nodes were killed, you can start them one after the other.
   virtual absl::Status Start(int id) = 0;
 
   // The methods below have defaults only so that older subclasses compile. Those that wait do so for start_timeout.
 
   // The credentials of "admin", for an AdminClient.
   [[nodiscard]] virtual ClientSecurity client_security() const { return {}; }
-  // The same as a file for Kafka's Java clients and tools, and for quorate's commands. Empty: the cluster is open.
+  // The same credentials as a file for Kafka's Java clients and tools, and for quorate's commands. Empty with
+  // PLAINTEXT.
   [[nodiscard]] virtual std::string client_properties_file() const { return ""; }
   // The same in librdkafka's keys, as for `kcat -F`.
   [[nodiscard]] virtual std::string librdkafka_properties_file() const { return ""; }
@@ -120,8 +121,8 @@ class TestCluster {
 
   // Shuts the node down gracefully: it hands its leaderships over first. No-op while the node is down.
   virtual absl::Status Stop(int /*id*/) { return Unimplemented(); }
-  // Kills the node and deletes its data. After Start it copies its replicas and becomes a voter again. Refused if the
-  // other nodes' disks are no majority, except in a cluster of one node, which starts empty.
+  // Kills the node and deletes its data. After Start it copies its replicas and becomes a voter again. Refused unless a
+  // majority of the nodes keep their disks. A cluster of one node is the exception: it restarts empty.
   virtual absl::Status WipeDisk(int /*id*/) { return Unimplemented(); }
   // Cuts a running node off from the other nodes and from clients, until Reconnect or until it stops. Its ports stay
   // open, but connections break at their next request, so the other nodes notice only after their failure-detection
@@ -129,18 +130,18 @@ class TestCluster {
   virtual absl::Status Isolate(int /*id*/) { return Unimplemented(); }
   virtual absl::Status Reconnect(int /*id*/) { return Unimplemented(); }
 
-  // Fails the next requests of an API, after those of earlier calls. This and DelayResponses affect only Kafka clients,
-  // not replication or the in-process Producer and Consumer.
+  // Fails the next requests of an API, after any failures that earlier calls have queued. This and DelayResponses
+  // affect only Kafka clients, not replication or the in-process Producer and Consumer.
   virtual absl::Status FailRequests(const RequestFailure& /*failure*/) { return Unimplemented(); }
   // The number of requests that are still to fail.
   [[nodiscard]] virtual int PendingFailures() { return 0; }
   virtual void ClearFailures() {}
-  // Holds back each of a running node's responses, except to ApiVersions, until the next call or until the node stops.
+  // Delays a running node's responses, except to ApiVersions. The delay applies until the next call or until it stops.
   virtual absl::Status DelayResponses(int /*id*/, absl::Duration /*delay*/) { return Unimplemented(); }
 
   // Returns when the node leads the partition. If it has no replica, the preferred leader's replica moves to it.
   virtual absl::Status MoveLeader(const TopicPartition& /*partition*/, int /*id*/) { return Unimplemented(); }
-  // The same for a coordinator. Other ids in the same partition of the internal topic move, too.
+  // Moves a coordinator like MoveLeader. Other ids in the same partition of the internal topic move, too.
   virtual absl::Status MoveGroupCoordinator(const std::string& /*group_id*/, int /*id*/) { return Unimplemented(); }
   virtual absl::Status MoveTransactionCoordinator(const std::string& /*transactional_id*/, int /*id*/) {
     return Unimplemented();
