@@ -34,10 +34,10 @@ std::vector<std::string> With(std::vector<std::string> command, const std::vecto
   return command;
 }
 
-// Kafka's own command for this would start a virtual machine each time.
+// Generates the id here, because Kafka's own command would start a JVM each time.
 std::string NewUuid() {
   std::random_device random;
-  std::string bytes(16, 'q');  // the first stays, because a UUID must not begin with a dash
+  std::string bytes(16, 'q');  // the first byte stays 'q', because a UUID must not begin with a dash
   for (size_t i = 1; i < bytes.size(); ++i) bytes[i] = static_cast<char>(random());
   return absl::WebSafeBase64Escape(bytes);
 }
@@ -56,11 +56,11 @@ BrokerOptions Quorate(const std::string& program, const std::string& folder, int
 BrokerOptions Kafka(const std::string& libraries, const std::string& folder, int nodes, bool durable) {
   const std::vector<std::string> java = {"/usr/bin/env", "java", "-cp", libraries + "/*"};
   std::string more = absl::StrCat("offsets.topic.replication.factor=", nodes, "\n");
-  // Kafka's way to have each record on disk before it is acknowledged.
+  // This setting makes Kafka sync each record before it acknowledges it.
   if (durable) absl::StrAppend(&more, "log.flush.interval.messages=1\n");
   return {.name = "kafka",
           .storage = With(java, {"-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool"}),
-          // The options of kafka-server-start.sh, and compiler threads that stay, so that their time can be read.
+          // The options of kafka-server-start.sh. Compiler threads also stay alive, so that their CPU time can be read.
           .server = With(java, {"-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
                                 "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
                                 "-XX:-UseDynamicNumberOfCompilerThreads", "kafka.Kafka"}),
@@ -218,7 +218,7 @@ double Brokers::CpuSeconds(int id) const {
   std::ifstream in(absl::StrCat("/proc/", processes_[static_cast<size_t>(id) - 1]->pid(), "/stat"));
   std::string line;
   std::getline(in, line);
-  // Behind the name in parentheses, which may hold blanks: utime and stime are the 12th and 13th field there.
+  // The process name in parentheses may hold spaces. After it, utime and stime are the 12th and 13th fields.
   const std::vector<std::string> fields = absl::StrSplit(line.substr(line.rfind(')') + 2), ' ');
   double user = 0, system = 0;
   if (fields.size() < 13 || !absl::SimpleAtod(fields[11], &user) || !absl::SimpleAtod(fields[12], &system)) return 0;

@@ -1,7 +1,7 @@
-// The brokers that are measured: nodes of quorate or of Apache Kafka, each controller and broker, as processes on this
-// machine with a data directory each.
+// Runs the brokers under test, quorate's or Apache Kafka's. Each node is a local process with both roles, controller
+// and broker, and has its own data directory.
 //
-// Not thread-safe. Whatever runs is killed and its files are removed with the object, or on Ctrl-C.
+// Not thread-safe. The destructor, or Ctrl-C, kills the processes and removes their files.
 #ifndef QUORATE_BENCH_DATA_BROKER_H_
 #define QUORATE_BENCH_DATA_BROKER_H_
 
@@ -27,27 +27,27 @@ struct BrokerOptions {
   bool tls = false;  // a further listener for clients, with a self-signed certificate
 };
 
-// The two systems. `libraries`: the folder with Kafka's jars.
+// The options for each of the two systems. `libraries` is the folder with Kafka's jars.
 BrokerOptions Quorate(const std::string& program, const std::string& folder, int nodes, bool durable);
 BrokerOptions Kafka(const std::string& libraries, const std::string& folder, int nodes, bool durable);
 
 class Brokers {
  public:
-  // Formats; nothing runs yet.
+  // Formats the data directories, but starts no process.
   static absl::StatusOr<std::unique_ptr<Brokers>> Make(BrokerOptions options);
   ~Brokers();
 
   absl::Status Start(int id);
   void Kill(int id);  // SIGKILL
-  // Until every node that runs answers and names all of them.
+  // Waits until every node responds and lists all nodes.
   absl::Status WaitUntilServing();
 
   [[nodiscard]] int nodes() const { return options_.nodes; }
   [[nodiscard]] int port(int id) const { return ports_[2 * (id - 1)]; }
   [[nodiscard]] int tls_port(int id) const { return ports_[2 * options_.nodes + id - 1]; }
-  [[nodiscard]] pid_t pid(int id) const { return processes_[id - 1]->pid(); }  // of the process that runs now
-  [[nodiscard]] double CpuSeconds(int id) const;                               // likewise
-  [[nodiscard]] double PeakMemoryMib(int id) const;                            // likewise
+  [[nodiscard]] pid_t pid(int id) const { return processes_[id - 1]->pid(); }  // the node's current process
+  [[nodiscard]] double CpuSeconds(int id) const;                               // counts the current process only
+  [[nodiscard]] double PeakMemoryMib(int id) const;                            // counts the current process only
   [[nodiscard]] std::string log(int id) const;
   [[nodiscard]] std::string data(int id) const;
 
@@ -64,7 +64,7 @@ class Brokers {
 
   const BrokerOptions options_;
   std::string folder_;
-  std::vector<int> ports_;  // broker and controller of each node, then those for TLS
+  std::vector<int> ports_;  // each node's broker and controller port, then the TLS ports
   std::vector<std::unique_ptr<testing::Process>> processes_;
 };
 

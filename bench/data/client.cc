@@ -21,7 +21,7 @@ namespace quorate::bench {
 namespace {
 
 constexpr int kPatienceSeconds = 60;
-// More than a TLS record, so that OpenSSL keeps no bytes of which poll doesn't know.
+// Larger than a TLS record, so that OpenSSL never buffers bytes that poll can't see.
 constexpr size_t kSpareInputBytes = 64 << 10;
 
 absl::Status SocketError(absl::string_view what) {
@@ -85,7 +85,7 @@ absl::Status KafkaClient::WaitFor(int16_t events) {
 
 absl::Status KafkaClient::SendSome(absl::string_view* bytes) {
   if (tls_ != nullptr) {
-    // OpenSSL reports success only for the whole, and remembers how far it came.
+    // SSL_write succeeds only once all bytes are sent. It tracks partial progress itself.
     const int sent = SSL_write(tls_, bytes->data(), static_cast<int>(bytes->size()));
     if (sent <= 0) return TlsStatus(sent);
     *bytes = {};

@@ -38,7 +38,7 @@ class KafkaClient {
   }
 
   absl::Status Send(absl::string_view frame);
-  // The next answer without its length; valid until the next call.
+  // Returns the next response without its length prefix. It is valid until the next call.
   absl::StatusOr<absl::string_view> Receive();
 
   template <typename Response, typename Request>

@@ -23,7 +23,7 @@ namespace quorate::bench {
 namespace {
 
 constexpr char kTopic[] = "table";
-constexpr int kTickMs = 10;  // what is due is sent so often
+constexpr int kTickMs = 10;  // the interval at which due records are sent
 constexpr int kDeletesOneIn = 50;
 constexpr int kPatienceMs = 60'000;
 constexpr absl::Duration kDiskInterval = absl::Seconds(1);
@@ -45,7 +45,7 @@ absl::StatusOr<std::unique_ptr<Client>> Make(const std::map<std::string, std::st
   return client;
 }
 
-// The first thing that went wrong, on whichever thread.
+// Keeps the first error of any thread.
 class Trouble {
  public:
   void Note(const std::string& what) {
@@ -62,7 +62,7 @@ class Trouble {
   absl::Status status_;  // guarded by mutex_
 };
 
-// What each key was last given: numbers that grow, over all keys. -1: nothing yet.
+// Tracks the last number written to each key, or -1. The numbers grow across all keys.
 class Keys {
  public:
   explicit Keys(int count) : acknowledged_(static_cast<size_t>(count)), deletions_(static_cast<size_t>(count)) {
@@ -70,7 +70,7 @@ class Keys {
     for (std::atomic<int64_t>& number : deletions_) number = -1;
   }
   [[nodiscard]] size_t size() const { return acknowledged_.size(); }
-  void Delete(size_t key, int64_t number) { deletions_[key] = number; }  // before it is sent
+  void Delete(size_t key, int64_t number) { deletions_[key] = number; }  // call before sending
   void Acknowledge(size_t key, int64_t number) { acknowledged_[key] = number; }
   [[nodiscard]] std::vector<int64_t> Acknowledged() const { return {acknowledged_.begin(), acknowledged_.end()}; }
   [[nodiscard]] int64_t deletion(size_t key) const { return deletions_[key]; }
@@ -103,7 +103,7 @@ class Writer : public RdKafka::DeliveryReportCb {
                               /*timestamp=*/0, sent.get()) == RdKafka::ERR__QUEUE_FULL) {
       producer_->poll(kTickMs);
     }
-    static_cast<void>(sent.release());  // dr_cb has it
+    static_cast<void>(sent.release());  // dr_cb owns it now
     if (!deletes) bytes_ += value.size();
   }
   void Poll(int ms) { producer_->poll(ms); }
@@ -135,7 +135,7 @@ class Writer : public RdKafka::DeliveryReportCb {
   int64_t number_ = 0;
   uint64_t bytes_ = 0;
   Histogram latencies_;
-  std::unique_ptr<RdKafka::Producer> producer_;  // last: it may still call back
+  std::unique_ptr<RdKafka::Producer> producer_;  // declared last, because it may still call back
 };
 
 absl::StatusOr<std::unique_ptr<RdKafka::KafkaConsumer>> ReadFromBeginning(const std::string& servers, int partitions) {
@@ -154,7 +154,7 @@ absl::StatusOr<std::unique_ptr<RdKafka::KafkaConsumer>> ReadFromBeginning(const 
   return consumer;
 }
 
-// The number in a value and when it was sent; false for a deletion.
+// Extracts a value's number and send time. Returns false for a tombstone.
 bool Parse(const RdKafka::Message& message, int64_t* number, int64_t* at) {
   if (message.payload() == nullptr) return false;
   const std::vector<absl::string_view> words =
@@ -162,7 +162,7 @@ bool Parse(const RdKafka::Message& message, int64_t* number, int64_t* at) {
   return words.size() == 3 && absl::SimpleAtoi(words[0], number) && absl::SimpleAtoi(words[1], at);
 }
 
-// Reads the topic to its end as it is now, and compares.
+// Reads the topic up to its current end, and compares the records with `keys`.
 absl::Status ReadWhole(const std::string& servers, const CompactedLoad& load, const Keys& keys) {
   const std::vector<int64_t> before = keys.Acknowledged();
   const auto consumer = ReadFromBeginning(servers, load.partitions);
@@ -256,7 +256,7 @@ class Readers {
 
 void LookAtDisk(const std::string& folder, CompactedPeriod* period) {
   double topic = 0, all = 0;
-  std::error_code gone;  // files come and go meanwhile
+  std::error_code gone;  // the broker may delete files during the walk
   for (auto it = std::filesystem::recursive_directory_iterator(folder, gone);
        it != std::filesystem::recursive_directory_iterator(); it.increment(gone)) {
     struct stat file {};

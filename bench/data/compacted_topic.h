@@ -1,8 +1,8 @@
-// A table in a topic: a compacted topic with few keys that an ordinary producer writes to all the time, while one
-// consumer follows it and another reads it whole now and then, as a service does that starts.
+// A compacted topic with few keys, used as a table. A producer writes to it continuously, and one consumer tails it.
+// Another consumer periodically reads all of it, as a service does at startup.
 //
-// All three are librdkafka's. What they are told is checked: a read of the whole topic has, for each key, what was
-// acknowledged last when the read began, or something newer, and a consumer sees each partition in its order.
+// All three clients use librdkafka, and their results are checked. For each key, a full read must return the value that
+// was last acknowledged when the read began, or a newer one. A consumer must see each partition in order.
 //
 // Blocking; one run at a time.
 #ifndef QUORATE_BENCH_DATA_COMPACTED_TOPIC_H_
@@ -28,19 +28,19 @@ struct CompactedLoad {
   int periods = 6;
 };
 
-// What was seen in one of the periods, of the first node.
+// The figures of one period. Resource usage is the first node's.
 struct CompactedPeriod {
-  double written_mb = 0;   // of values
-  double topic_mb = 0;     // the topic's files on disk, at most
-  double folder_mb = 0;    // all that the node has on disk, at most
-  double cpu_percent = 0;  // of one core
-  double memory_mib = 0;   // at most since the node's start
-  Histogram writes;        // from the call to the acknowledgement
-  Histogram follows;       // from the same call to the record in the consumer that follows
-  Histogram whole;         // reads of the whole topic
+  double written_mb = 0;   // counts record values only
+  double topic_mb = 0;     // peak size of the topic's files
+  double folder_mb = 0;    // peak size of all the node's files
+  double cpu_percent = 0;  // 100 is one core
+  double memory_mib = 0;   // peak since the node's start
+  Histogram writes;        // time from the produce call to the acknowledgement
+  Histogram follows;       // time from the produce call until the tailing consumer has the record
+  Histogram whole;         // time to read the whole topic
 };
 
-// An error if a value is missing, old or in the wrong place. `on_period` hears of each period when it is over.
+// Fails if a value is missing, stale or misplaced. Calls `on_period` at the end of each period.
 absl::Status RunCompacted(Brokers& brokers, const CompactedLoad& load,
                           absl::FunctionRef<void(const CompactedPeriod&)> on_period);
 

@@ -158,7 +158,7 @@ class Producers {
     if (now < next_check_) return absl::OkStatus();
     next_check_ = now + kIntervalNanos;
     if (now - acknowledged_at_ > kSilenceMaxNanos) return absl::DeadlineExceededError("the brokers don't respond");
-    std::error_code ignored;  // the space is then the largest number
+    std::error_code ignored;  // on an error, space() reports the maximum
     if (std::filesystem::space(to_.folder, ignored).available >= kFreeBytesMin) return absl::OkStatus();
     return absl::ResourceExhaustedError(absl::StrCat(to_.folder, " is nearly full; lower --gigabytes"));
   }
@@ -195,8 +195,8 @@ class Producers {
   std::map<int, std::vector<Request>> requests_;  // by leader
   std::vector<Link> links_;
   Traffic traffic_;
-  size_t turn_ = 0;  // the link of the next scheduled request
-  int64_t due_ = 0;  // the time of that request
+  size_t turn_ = 0;  // the index of the link for the next scheduled request
+  int64_t due_ = 0;  // when the next scheduled request is due
   int64_t began_ = 0;
   int64_t acknowledged_at_ = 0;
   int64_t next_check_ = 0;

@@ -21,7 +21,7 @@ int64_t MonotonicNanos();
 struct Destination {
   std::string topic = {};
   int partitions = 1;
-  std::vector<int> ports = {};  // of the nodes 1, 2, …
+  std::vector<int> ports = {};  // the ports of nodes 1, 2, …
   bool tls = false;
   bool has_metadata = true;  // false: node 1 takes all partitions
   std::string folder = {};   // a load fails before it fills this file system
@@ -34,19 +34,20 @@ struct Load {
   size_t batch_bytes = 64 << 10;
   size_t batches_per_request = 1;
   int producers = 4;     // each has a connection to each leader
-  size_t in_flight = 5;  // requests of a connection
-  // 0: as fast as the brokers respond. Otherwise requests follow a schedule, from which their latency counts.
+  size_t in_flight = 5;  // requests per connection
+  // 0 sends as fast as the brokers respond. Otherwise requests follow a schedule, and latency counts from the scheduled
+  // time.
   double bytes_per_second = 0;
   absl::Duration time = absl::Minutes(5);
-  uint64_t bytes_min = 0;                   // extends the time, at most to its fourfold
+  uint64_t bytes_min = 0;                   // extends `time`, up to four times, until this much is written
   uint64_t bytes_max = UINT64_MAX;          // ends the load early
-  const std::atomic<bool>* stop = nullptr;  // likewise
+  const std::atomic<bool>* stop = nullptr;  // ends the load early when set
   OnBatch on_acknowledged = nullptr;        // gets the time at which the request began
 };
 
 struct Interval {
   uint64_t bytes = 0;
-  int64_t longest_nanos = 0;  // of the requests that ended in it
+  int64_t longest_nanos = 0;  // the highest latency of the requests that ended in this interval
 };
 inline constexpr int64_t kIntervalNanos = 250'000'000;
 
@@ -55,7 +56,7 @@ struct Traffic {
   double seconds = 0;
   Histogram latency = {};
   std::vector<Interval> timeline = {};
-  int reconnects = 0;  // after errors; the time until the next acknowledgement counts as a latency
+  int reconnects = 0;  // an error causes one; the time until the next acknowledgement counts as a latency
 
   void Record(int64_t at_nanos, uint64_t more_bytes, int64_t latency_nanos);
 };

@@ -122,7 +122,7 @@ class Testbed {
 struct Row {
   std::string name;
   std::string title;
-  int nodes = 0;  // of the testbed's systems; 0: the row starts its own
+  int nodes = 0;  // the size of the testbed's systems; 0: the row starts its own brokers
   Names systems;
   std::function<absl::StatusOr<Measurement>(Testbed&, const std::string& system)> measure;
 };
@@ -140,7 +140,7 @@ Row LoadRow(const std::string& name, const std::string& title, int nodes, const 
           }};
 }
 
-// A row that times one event on new brokers, which sync.
+// A row that times one event on new brokers, with syncing enabled.
 Row EventRow(const std::string& name, const std::string& title, int nodes,
              const std::function<absl::StatusOr<double>(Brokers&)>& measure) {
   return {name,
@@ -191,7 +191,7 @@ void AddWriteRows(int nodes, std::vector<Row>& rows) {
               [](System& system, const Extent& extent) { return OneRecordAtATime(system, extent, /*tls=*/false); }));
 }
 
-// In the order in which they run.
+// Returns the rows in the order in which they run.
 std::vector<Row> Rows(const Flags& flags) {
   const Names brokers = {kQuorate, kQuorateUnsynced, kKafka, kKafkaSynced}, defaults = {kQuorate, kKafka};
   std::vector<Row> rows;
@@ -320,7 +320,7 @@ class Report {
   std::map<std::string, std::map<std::string, double>> values_;  // by line and system
 };
 
-// Each element of --rows is the beginning of names, and may add its own systems after '@', joined by '+'.
+// Each element of --rows is a prefix of row names. It may list its own systems after '@', joined by '+'.
 absl::StatusOr<std::vector<Row>> SelectRows(const Flags& flags) {
   const std::vector<Row> all = Rows(flags);
   std::vector<Names> systems(all.size());

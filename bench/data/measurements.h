@@ -29,7 +29,7 @@ struct Measurement {
 
 struct Extent {
   absl::Duration time;
-  uint64_t bytes_min = 0;   // of a sustained write
+  uint64_t bytes_min = 0;   // the least that a sustained write must produce
   uint64_t disk_bytes = 0;  // the most that a topic may take
 };
 
@@ -38,7 +38,7 @@ struct Extent {
 // The figures of a load that has just ended. The first is its MB/s.
 Measurement DescribeWrites(const System& system, const Traffic& traffic, const Resources& before);
 
-// Runs the paths of the rows until Java has compiled them, or until the round in which `time_max` passes.
+// Runs the rows' workloads until the JVM has compiled their code. Gives up after the round in which `time_max` passes.
 absl::Status WarmUp(System& system, absl::Duration time_max, bool tls);
 
 absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,
@@ -46,7 +46,7 @@ absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent
 absl::StatusOr<Measurement> OneRecordAtATime(System& system, const Extent& extent, bool tls);
 // A consumer reads one backlog alone, and a second one beside a steady producer.
 absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool cold);
-// From the scheduled time of a batch of 64 KiB until a consumer has it.
+// Measures the time from a 64 KiB batch's scheduled send until a consumer has it.
 absl::StatusOr<Measurement> EndToEnd(System& system, const Extent& extent, double bytes_per_second);
 
 // ---- real_clients.cc. Both are idempotent, and compress JSON records. Bytes count before compression.

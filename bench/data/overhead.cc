@@ -103,8 +103,8 @@ absl::Status RunRound(const BrokerOptions& plain, const std::vector<Variant>& va
   return absl::OkStatus();
 }
 
-// The index from either end of `count` sorted samples that encloses their distribution's median with 95 % confidence,
-// by the sign test. With fewer than six samples, even their whole range has less.
+// Returns the index, counted from either end of `count` sorted samples, of the bounds of the median's 95 % confidence
+// interval (sign test). With fewer than six samples, even the full range gives less confidence.
 size_t ConfidenceIndex(size_t count) {
   double exactly = std::pow(0.5, count), at_most = exactly;
   for (size_t index = 0;; ++index) {

@@ -22,7 +22,7 @@ constexpr size_t kJsonRecordBytes = 500;
 const std::vector<std::pair<std::string, std::string>> kProducerSettings = {
     {"acks", "all"}, {"enable.idempotence", "true"}, {"linger.ms", "5"}, {"batch.size", "262144"}};
 
-// Events with the same fields and random values. They are too many for a batch to have one twice.
+// Generates events with the same fields and random values, so many that no batch holds the same event twice.
 std::vector<std::string> JsonRecords() {
   std::mt19937 random(1);
   std::vector<std::string> records(20'000);
@@ -53,7 +53,7 @@ void OnDelivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
                             rd_kafka_message_latency(message) * 1000);
 }
 
-// Bytes written per byte would show only the codec's ratio.
+// Omits the bytes written per byte produced, which would show only the codec's ratio.
 Measurement DescribeCompressedWrites(const System& system, const Traffic& traffic, const Resources& before) {
   Measurement result = DescribeWrites(system, traffic, before);
   std::erase_if(result.figures, [](const Figure& figure) { return figure.key == "written" || figure.key == "device"; });
@@ -123,7 +123,7 @@ absl::StatusOr<Measurement> PerfTestWrites(System& system, const Extent& extent,
   if (!topic.ok()) return topic.status();
   const std::string payloads = absl::StrCat(topic->folder, "/quorate-payloads-", ::getpid());
   std::ofstream(payloads) << absl::StrJoin(JsonRecords(), "\n");
-  // The tool has no time limit.
+  // The tool has no time limit, so the duration is converted to a record count.
   const auto count = static_cast<uint64_t>(absl::ToDoubleSeconds(extent.time) * 400'000);
   std::vector<std::string> command = {"/usr/bin/env",
                                       "java",

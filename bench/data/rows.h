@@ -15,7 +15,7 @@ namespace quorate::bench {
 
 inline constexpr int16_t kProduceVersion = 9;
 
-// One batch of about `bytes`, of records of a KiB (or one smaller one) that no codec would make smaller.
+// Builds an incompressible batch of about `bytes`. It holds records of 1 KiB, or a single smaller record.
 std::string Batch(size_t bytes);
 // A request with acks=-1 that brings `batch` to each of the partitions.
 std::string ProduceFrame(const std::string& topic, const std::vector<int>& partitions, absl::string_view batch);
@@ -25,19 +25,19 @@ absl::Status ReceiveProduced(KafkaClient& client);
 // The topic's partitions by the id of their leader.
 absl::StatusOr<std::map<int, std::vector<int>>> PartitionsByLeader(KafkaClient& client, const std::string& topic);
 
-// From the start of the process to the first acknowledged record, for a topic that exists.
+// Measures the time from process start to the first acknowledged record. The topic must exist.
 absl::StatusOr<double> StartToFirstRecordMs(Brokers& brokers);
-// Makes that topic.
+// Creates the topic for StartToFirstRecordMs.
 absl::Status PrepareFirstRecord(Brokers& brokers);
 
-// A topic with so many partitions is created, and each of them takes a record.
+// Measures the time to create a topic and write one record to each of its partitions.
 absl::StatusOr<double> CreateAndFillMs(Brokers& brokers, int partitions);
 
-// One try: each partition of the topic takes a record with acks=-1, at the leader that node `asked` names.
+// Writes one record with acks=-1 to each partition, without retries. Node `asked` supplies the leaders.
 absl::Status WriteToEachPartition(const Brokers& brokers, int asked, const std::string& topic);
 
-// The longest time between two acknowledgements, for a client that asks again at once, while the partition's leader is
-// killed. Of three nodes.
+// Kills a partition's leader in a cluster of three nodes. Returns the longest time between two acknowledgements for a
+// client that retries immediately.
 absl::StatusOr<double> GapOfKilledLeaderMs(Brokers& brokers);
 
 }  // namespace quorate::bench

@@ -50,7 +50,7 @@ absl::Status WarmUpRound(System& system, absl::Duration step, bool tls) {
     const auto topic = configured.CreateTopic(kBusyPartitions, phase.tls);
     if (!topic.ok()) return topic.status();
     for (const size_t batch_bytes : {kRecordBatchBytes, size_t{4} << 10, size_t{64} << 10}) {
-      // Two producers leave time to the compilers.
+      // Only two producers run, which leaves CPU time for the JIT compilers.
       const Load load{.batch_bytes = batch_bytes,
                       .batches_per_request = batch_bytes == 4 << 10 ? size_t{4} : size_t{1},
                       .producers = 2,
@@ -103,7 +103,7 @@ absl::Status WarmUp(System& system, absl::Duration time_max, bool tls) {
 
 absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,
                                             bool tls) {
-  // Many partitions would need tiny segments for retention, so their load ends when the disk's share is used.
+  // Retention across many partitions would need tiny segments. That load instead ends once it has written `disk_bytes`.
   const bool is_scattered = partitions > kBusyPartitions;
   const auto topic = system.CreateTopic(partitions, tls, is_scattered ? 0 : extent.disk_bytes);
   if (!topic.ok()) return topic.status();

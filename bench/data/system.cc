@@ -29,7 +29,7 @@ constexpr absl::Duration kIdleWindow = absl::Milliseconds(400);
 constexpr double kIdleCpuSeconds = 0.02;
 constexpr double kIdleWrittenBytes = 1e6;
 
-// The number that follows `label` in a file of the kernel, after `skipped` others. 0 if there is none.
+// Returns the number after `label` in a kernel statistics file, skipping `skipped` numbers. Returns 0 if there is none.
 double KernelNumber(const std::string& path, const std::string& label, int skipped = 0) {
   std::string text = testing::ReadText(path);
   const size_t found = text.find(label);
@@ -92,7 +92,7 @@ absl::Status CreateOpenTopic(Brokers& brokers, const std::string& name, int part
                              const std::map<std::string, std::string>& configs) {
   absl::Status status = brokers.CreateTopic(name, partitions, brokers.nodes(), configs);
   if (!status.ok()) return status;
-  // Kafka names a leader before that one knows it.
+  // Kafka's metadata names a leader before that broker knows that it leads, so retry.
   const absl::Time deadline = absl::Now() + kWaitMax;
   while (!(status = WriteToEachPartition(brokers, 1, name)).ok() && absl::Now() < deadline) {
     absl::SleepFor(absl::Milliseconds(50));
@@ -174,7 +174,7 @@ absl::Status System::DeleteTopics(bool wait) {
     if (absl::Now() > deadline) return absl::DeadlineExceededError("a deleted topic keeps its files");
     absl::SleepFor(absl::Milliseconds(100));
   }
-  // The file system frees their blocks now, and not during the next row.
+  // Sync, so that the file system frees the deleted files' blocks now and not during the next row.
   const int folder = ::open(folder_.c_str(), O_RDONLY | O_CLOEXEC);
   ::syncfs(folder);
   ::close(folder);

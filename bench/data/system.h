@@ -1,6 +1,6 @@
 // A running system that rows measure: quorate, Kafka or the floor, with its topics and the resources that it uses.
 //
-// Not thread-safe. Its processes and files end with the last copy.
+// Not thread-safe. Destroying the last copy kills the processes and removes their files.
 #ifndef QUORATE_BENCH_DATA_SYSTEM_H_
 #define QUORATE_BENCH_DATA_SYSTEM_H_
 
@@ -19,23 +19,23 @@ namespace quorate::bench {
 
 // Totals since the processes started.
 struct Resources {
-  double cpu_seconds = 0;       // without the following
+  double cpu_seconds = 0;       // excludes compiler_seconds
   double compiler_seconds = 0;  // CPU time of the compiler threads of a Java virtual machine
   double written_bytes = 0;     // as the kernel charges them to the processes
   double read_bytes = 0;        // from the disk
-  // Of the whole machine: bytes that the device wrote, and dirty pages that it will write. 0 if there is no such
-  // device.
+  // Bytes that the device has written for the whole machine, plus the dirty pages that it will write. 0 if the device
+  // is unknown.
   double device_bytes = 0;
 
   Resources operator-(const Resources& before) const;
 };
 
-// In steps of a nanosecond.
+// The result has nanosecond resolution.
 double ProcessCpuSeconds(pid_t pid);
 
 absl::StatusOr<std::unique_ptr<Brokers>> StartBrokers(BrokerOptions options);
 
-// The topic's partitions are open, and have a record each.
+// Creates a topic and writes a record to each partition, which opens it.
 absl::Status CreateOpenTopic(Brokers& brokers, const std::string& name, int partitions,
                              const std::map<std::string, std::string>& configs = {});
 
@@ -43,7 +43,7 @@ class System {
  public:
   static absl::StatusOr<System> Start(BrokerOptions options);
   static absl::StatusOr<System> StartFloor(const std::string& folder, int nodes);
-  // The same processes, whose new topics get this setting.
+  // Returns a view of the same processes whose new topics get this setting.
   [[nodiscard]] System WithTopicConfig(const std::string& key, const std::string& value) const;
 
   [[nodiscard]] int nodes() const { return static_cast<int>(pids_.size()); }
@@ -57,7 +57,7 @@ class System {
   [[nodiscard]] Resources Used() const;
   // Waits until the background work has ended.
   [[nodiscard]] Resources UsedOnceIdle() const;
-  // Of the largest node.
+  // The resident memory of the largest node.
   [[nodiscard]] double ResidentMib() const;
   // Syncs the system's files, and with `evict` drops them from the page cache.
   void SyncFiles(bool evict) const;

@@ -12,7 +12,7 @@ absl::Duration Between(Random& random, absl::Duration least, absl::Duration most
   return least + Uniform(random) * (most - least);
 }
 
-// The leader dies for good, with records on their way; one of the two that are left would rather not lead.
+// The leader dies permanently with records in flight. One of the two remaining voters has kPriorityNever.
 absl::StatusOr<bool> LeaderAfterACrash(uint64_t seed) {
   SimOptions options;
   options.seed = seed;
@@ -38,7 +38,7 @@ struct Commits {
   int64_t elections = 0;
 };
 
-// Of a client that waits for each.
+// Counts the commits of a client that waits for each one before it proposes the next.
 absl::StatusOr<Commits> CommitsWithSlowDisks(absl::Duration disk, absl::Duration span, uint64_t seed) {
   SimOptions options;
   options.seed = seed;
@@ -68,7 +68,7 @@ absl::StatusOr<Commits> CommitsWithSlowDisks(absl::Duration disk, absl::Duration
   return commits;
 }
 
-// Every few seconds whoever leads stands still for a moment.
+// The current leader pauses briefly every few seconds.
 absl::StatusOr<int64_t> ElectionsWithPauses(absl::Duration span, uint64_t seed) {
   SimOptions options;
   options.seed = seed;

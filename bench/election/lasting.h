@@ -1,6 +1,6 @@
-// Trouble that doesn't end, and what is left of a quorum in it: a voter that is only the last resort, disks that are
-// slow everywhere, a leader that pauses now and then, callers that wait through an outage. The first three under
-// virtual time, the last one with real threads, since what it costs is processor time.
+// Measures a quorum under lasting faults: a voter that leads only as a last resort, slow disks on all nodes, a leader
+// that pauses repeatedly, and callers that wait through an outage. The first three run under virtual time. The last
+// uses real threads, because its cost is CPU time.
 #ifndef QUORATE_BENCH_ELECTION_LASTING_H_
 #define QUORATE_BENCH_ELECTION_LASTING_H_
 
@@ -16,7 +16,7 @@ namespace quorate::bench {
 
 struct LastingOptions {
   int crashes = 200;
-  absl::Duration span = absl::Minutes(10);  // of the pauses; a tenth of it for each speed of disks
+  absl::Duration span = absl::Minutes(10);  // length of the pause test; each disk speed gets a tenth
   absl::Duration outage = absl::Seconds(8);
   uint64_t seed = 1;
   const std::atomic<bool>* cancelled = nullptr;
@@ -25,8 +25,8 @@ struct LastingOptions {
 // Adds a table and figures "election.lasting.<what>".
 absl::Status RunLasting(const LastingOptions& options, Results* results);
 
-// Seconds from the end of an outage, through which so many reads a second were asked for, until a leader has committed
-// something. DeadlineExceeded: more than two minutes.
+// Requests `reads_per_second` throughout an outage. Returns the seconds from the outage's end until a leader commits a
+// record, or DeadlineExceeded after two minutes.
 absl::StatusOr<double> LeaderAfterWaitingReads(int reads_per_second, absl::Duration outage);
 
 }  // namespace quorate::bench

@@ -1,4 +1,4 @@
-// Three members in this process, with real threads, and callers that go on to ask while nobody can lead.
+// Three members in this process, with real threads, and callers that keep requesting reads while there is no leader.
 #include <chrono>
 #include <condition_variable>
 #include <map>
@@ -18,7 +18,7 @@ constexpr int kMembers = 3;
 constexpr absl::Duration kReadTimeout = absl::Seconds(5);
 constexpr absl::Duration kAnswerPatience = absl::Minutes(2);
 
-// Who has committed something as the leader of which epoch.
+// Tracks the epochs in which a leader has committed a record.
 class Leaders {
  public:
   void Note(Epoch epoch) {
@@ -26,7 +26,7 @@ class Leaders {
     newest_ = std::max(newest_, epoch);
     changed_.notify_all();
   }
-  // nullopt: nobody did in time.
+  // Returns nullopt if no leader of a later epoch commits in time.
   std::optional<Epoch> AwaitAfter(Epoch epoch) {
     std::unique_lock<std::mutex> lock(mutex_);
     if (!changed_.wait_for(lock, absl::ToChronoSeconds(kAnswerPatience), [&] { return newest_ > epoch; })) return {};

@@ -72,7 +72,7 @@ class Load {
     limits.last_stable = Offset(end_);
     return Wait<absl::Status>([&](auto done) { journal_->Compact(kKey, limits, std::move(done)); });
   }
-  // Each key's newest record is there, and is the one that was written last.
+  // Checks that each key's newest record is the one that was written last.
   absl::Status Check();
 
   [[nodiscard]] double megabytes() const { return static_cast<double>(bytes_) / 1e6; }

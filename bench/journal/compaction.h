@@ -23,12 +23,12 @@ struct CompactedCell {
 
 struct CompactedFigures {
   double written_mb = 0;
-  double largest_mb = 0;  // of the partition on disk, at any time
-  double final_mb = 0;    // when all was compacted that can be
-  Histogram latency;      // of the appends
+  double largest_mb = 0;  // the partition's peak size on disk
+  double final_mb = 0;    // its size after the final compaction
+  Histogram latency;      // append latency
 };
 
-// An error if a key's newest value isn't what was written last.
+// Fails if a key's newest value isn't the one that was written last.
 absl::StatusOr<CompactedFigures> RunCompacted(const std::string& directory, const CompactedCell& cell);
 
 }  // namespace quorate::bench

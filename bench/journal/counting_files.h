@@ -17,7 +17,7 @@ namespace quorate::bench {
 class CountingFiles final : public FileSystem {
  public:
   explicit CountingFiles(FileSystem* files) : files_(files) {}
-  // Of files, and of all at once.
+  // `syncs` counts the syncs of single files, and `common_syncs` those that cover all files at once.
   [[nodiscard]] uint64_t syncs() const { return syncs_; }
   [[nodiscard]] uint64_t common_syncs() const { return common_syncs_; }
 

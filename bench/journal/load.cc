@@ -36,7 +36,7 @@ double CpuSeconds(clockid_t clock) {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
 }
 
-// Records of a KiB that don't repeat each other.
+// Builds a batch of distinct 1 KiB records.
 std::string MakeBatch(size_t bytes) {
   wire::BatchBuilder builder({.leader_epoch = 1});
   uint64_t state = 88172645463325252;
@@ -64,7 +64,7 @@ absl::StatusOr<std::unique_ptr<Journal>> OpenJournal(const std::string& director
   return Journal::Open(std::move(options));
 }
 
-// Keeps so many appends on their way.
+// Keeps a fixed number of appends in flight.
 class Appender {
  public:
   Appender(Journal* journal, int in_flight) : journal_(journal), in_flight_(in_flight) {}

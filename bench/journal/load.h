@@ -1,4 +1,4 @@
-// Appends to one journal, and starts of it.
+// Measures appends to one journal, and its startup time.
 //
 // Blocking; one thread at a time.
 #ifndef QUORATE_BENCH_JOURNAL_LOAD_H_
@@ -18,7 +18,7 @@ namespace quorate::bench {
 struct AppendCell {
   size_t batch_bytes = 16u << 10;
   int partitions = 100;
-  int in_flight = 64;  // appends that wait for their answers
+  int in_flight = 64;  // appends that haven't completed yet
   journal::FlushMode flush = journal::FlushMode::kJournal;
   absl::Duration time = absl::Seconds(3);
 };
@@ -27,18 +27,18 @@ struct AppendFigures {
   double megabytes = 0;
   double seconds = 0;
   double cpu_seconds = 0;       // of the process, the load's own share included
-  double load_cpu_seconds = 0;  // of the thread that makes the batches and calls Append
+  double load_cpu_seconds = 0;  // CPU time of the thread that builds the batches and calls Append
   uint64_t appends = 0;
-  uint64_t syncs = 0;         // of files, nearly all of them the journal's
-  uint64_t common_syncs = 0;  // of the settler
+  uint64_t syncs = 0;         // syncs of single files, nearly all of them the journal's
+  uint64_t common_syncs = 0;  // the settler's syncs of all files at once
   Histogram latency;
 };
 
-// `directory` is empty, or what an earlier cell left.
+// `directory` is empty, or holds the files of an earlier run.
 absl::StatusOr<AppendFigures> RunAppends(const std::string& directory, const AppendCell& cell);
 
-// A process of its own appends so many bytes as fast as it can, and is killed. Then how long does Journal::Open take?
-// `cold`: its files aren't in memory any more.
+// A child process appends `bytes` as fast as it can, and dies. Returns the time that Journal::Open takes afterwards.
+// With `cold`, the files are first evicted from the page cache.
 absl::StatusOr<absl::Duration> StartAfterKill(const std::string& directory, uint64_t bytes, bool cold);
 
 }  // namespace quorate::bench

@@ -31,7 +31,7 @@ struct Flags {
   bool quick = false;
 };
 
-// A folder that is gone afterwards.
+// A folder that the destructor removes.
 class Folder {
  public:
   explicit Folder(const std::string& base) {

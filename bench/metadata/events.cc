@@ -13,12 +13,12 @@ using controller::RequestContext;
 constexpr int kReplication = 3;
 constexpr size_t kIsrChangesPerRequest = 1000;
 
-// Brokers 1 to n, and what they say.
+// Sends the requests of brokers 1 to n to the controller.
 class Brokers {
  public:
   Brokers(Model& model, int count) : model_(model), count_(count) {}
 
-  // A new process; `proves` that it has all that the former one acknowledged.
+  // Registers a new incarnation. With `proves`, it shows that it has all that its predecessor acknowledged.
   absl::Status Register(int id, bool proves) {
     controller::BrokerRegistrationRequest request;
     request.broker = NodeId(id);
@@ -58,7 +58,7 @@ class Brokers {
     return absl::InternalError(absl::StrCat("broker ", id, " stays fenced"));
   }
 
-  // All but one are heard until its session is over.
+  // All other brokers send heartbeats until the session of `dead` expires.
   absl::Status Kill(int dead) {
     model_.WatchLeaderships(NodeId(dead));
     for (int second = 0; second < 10; ++second) {
@@ -85,7 +85,7 @@ class Brokers {
     return absl::InternalError(absl::StrCat("broker ", leaves, " may not stop"));
   }
 
-  // Leaders take their followers back in.
+  // The leaders add their followers back to the ISRs.
   absl::Status RejoinIsrs() {
     for (int id = 1; id <= count_; ++id) {
       controller::AlterPartitionRequest request{NodeId(id), model_.image()->FindBroker(NodeId(id))->epoch, {}};

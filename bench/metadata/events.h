@@ -1,5 +1,5 @@
-// The life of a large cluster, event by event: topics come, a broker dies and returns, one is shut down, one loses its
-// disk, all lose their power, topics go.
+// Runs a series of events on a large cluster: topics are created, a broker dies and returns, one shuts down, one loses
+// its disk, all lose power, and topics are deleted.
 #ifndef QUORATE_BENCH_METADATA_EVENTS_H_
 #define QUORATE_BENCH_METADATA_EVENTS_H_
 
@@ -23,7 +23,7 @@ struct Event {
   EventCost cost;
 };
 
-// note(event) after each of them.
+// Calls `note` after each event.
 absl::Status RunEvents(const ClusterSize& size, absl::FunctionRef<void(const Event&)> note);
 
 }  // namespace quorate::bench

@@ -1,5 +1,5 @@
-// large: a real cluster with very many partitions: how fast they are created, how long a dead broker's are without a
-// leader, and how long a cluster takes that is killed as a whole.
+// large: measures a real cluster with very many partitions. It times their creation, the failover after a broker dies,
+// and the recovery after all nodes are killed.
 //
 //   large                                 10,000 and 100,000 partitions with three replicas, on three nodes
 //   large --partitions 2000000
@@ -36,14 +36,14 @@ constexpr int kPartitionsPerTopic = 100;
 constexpr int kTopicsPerRequest = 99;  // 9,999 records, the most that one operation may have
 constexpr absl::Duration kPatience = absl::Minutes(10);
 
-// Wall time beside the CPU time of all nodes: on a machine that others use, too, the first says more about them.
+// Wall time and the CPU time of all nodes. On a shared machine, wall time mostly reflects the other users.
 struct Took {
   absl::Duration wall;
   double cpu_seconds = 0;
 };
 
-// A question is a read of the quorum, on the cores that are being measured. So the pauses grow with the time that has
-// passed, which makes a figure up to a twentieth too long.
+// Each poll is a quorum read on the cores that are being measured. The interval therefore grows with the elapsed time,
+// which overstates a figure by up to 5 %.
 bool AskUntil(absl::FunctionRef<bool()> is_done) {
   const Instant began = SystemClock()->Now();
   Instant next = began;
@@ -96,7 +96,8 @@ class LargeCluster {
     });
   }
 
-  // Until others lead all that it led. It isn't the active controller, whose end costs an election, too.
+  // Kills a broker, and waits until all its partitions have new leaders. The active controller is spared, because its
+  // death would add an election.
   absl::StatusOr<Took> LoseBroker() {
     const auto admin = Admin({1, 2, 3});
     if (!admin.ok()) return admin.status();
@@ -115,7 +116,7 @@ class LargeCluster {
     };
     absl::StatusOr<Took> took = Measured([&]() -> absl::Status {
       Kill(victim_);
-      // The newest topic is the last to be looked after.
+      // The controller handles the newest topic last.
       const std::vector<std::string> last = {Name(topics_ - 1)};
       const bool done = AskUntil([&] {
         const auto described = (*survivors)->DescribeTopics(last);
@@ -131,15 +132,14 @@ class LargeCluster {
     return took;
   }
 
-  // The broker that was lost is started, until it is in the ISRs of the newest topic, which is the last to be looked
-  // after.
+  // Starts the lost broker, and waits until it is in the ISRs of the newest topic, which is handled last.
   absl::StatusOr<Took> Rejoin() {
     return Measured([&]() -> absl::Status {
       if (absl::Status started = Start(victim_); !started.ok()) return started;
       if (absl::Status served = WaitUntilServing(); !served.ok()) return served;
       const auto admin = Admin({1, 2, 3});
       if (!admin.ok()) return admin.status();
-      // The very newest has records by now, and goes before those that are dormant.
+      // Watch the second-newest topic. The newest has records by now, so it is handled before the dormant ones.
       const std::vector<std::string> last = {Name(std::max(topics_ - 2, 0))};
       const auto is_whole = [](const PartitionDescription& partition) { return partition.isr.size() == kNodes; };
       const bool done = AskUntil([&] {
@@ -151,7 +151,7 @@ class LargeCluster {
     });
   }
 
-  // The same broker is killed, and started at once: until it serves.
+  // Kills the same broker, restarts it immediately, and waits until it serves.
   absl::StatusOr<Took> Bounce() {
     Kill(victim_);
     return Measured([&] {
@@ -160,7 +160,8 @@ class LargeCluster {
     });
   }
 
-  // All are killed at one moment, and started again: until each serves, and the first and the last topic take records.
+  // Kills all nodes at once and restarts them. Waits until each serves, and the first and the last topic accept
+  // records.
   absl::StatusOr<Took> Restart() {
     for (int id = 1; id <= kNodes; ++id) Kill(id);
     return Measured([&]() -> absl::Status {
@@ -216,7 +217,7 @@ class LargeCluster {
     brokers_->Kill(id);
   }
 
-  // The CPU time of those that run when `event` is over.
+  // Times `event`. CPU time counts only for the nodes that are running when it ends.
   template <typename F>
   absl::StatusOr<Took> Measured(F event) {
     std::vector<double> before(kNodes + 1);

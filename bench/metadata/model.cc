@@ -10,8 +10,8 @@ namespace quorate::bench {
 namespace {
 
 constexpr Epoch kEpoch{1};
-constexpr size_t kChunkBytes = 1u << 20;  // that a node's state machine is handed at once
-constexpr size_t kRecordBytesMax = 1024;  // of those that are here
+constexpr size_t kChunkBytes = 1u << 20;  // bytes that a node's state machine gets at once
+constexpr size_t kRecordBytesMax = 1024;  // the largest record in this benchmark
 
 absl::Duration CpuTime() {
   timespec now{};
@@ -66,7 +66,7 @@ absl::Status Model::Tick() {
 
 absl::Status Model::Follow() {
   for (; !log_.empty(); log_.pop_front()) {
-    // One image for a chunk, as node::MetadataApplier makes them.
+    // Build one image per chunk, as node::MetadataApplier does.
     const Turn turn(cost_.follower);
     metadata::ImageBuilder builder(follower_);
     absl::string_view rest = log_.front().bytes;

@@ -1,5 +1,5 @@
-// A controller and a follower of its log, without a quorum between them: each turn does what a node's strand does for
-// it, and is measured by the CPU time of this thread, so that a busy machine doesn't count.
+// A controller and a follower of its log, without a quorum between them. A turn is the work of one task on a node's
+// strand. Turns are measured in this thread's CPU time, so that other load on the machine doesn't count.
 #ifndef QUORATE_BENCH_METADATA_MODEL_H_
 #define QUORATE_BENCH_METADATA_MODEL_H_
 
@@ -24,15 +24,15 @@ struct Cost {
   absl::Duration longest;
   absl::Duration all;
 };
-// Of one event.
+// The cost of one event.
 struct EventCost {
   size_t records = 0;
   Cost controller;
   Cost follower;
-  absl::Duration led;  // of the controller's, until others led all that a dead broker had led; zero: none died
+  absl::Duration led;  // controller time until a dead broker's partitions all had new leaders; zero: none died
 };
 
-// Begins when it is made, and is noted when it goes.
+// Adds the CPU time between its construction and its destruction to a Cost.
 class Turn {
  public:
   explicit Turn(Cost& cost);
@@ -45,10 +45,10 @@ class Turn {
   const absl::Duration begin_;
 };
 
-// A part of the log, in one piece and never moved: what the bench does to keep the log isn't to show in turns.
+// A contiguous part of the log. It is never reallocated, so that the benchmark's own copying doesn't show in turns.
 struct Chunk {
   std::string bytes;
-  std::vector<size_t> sizes;  // of the records in it
+  std::vector<size_t> sizes;  // the size of each record
 };
 
 class Model {
@@ -71,17 +71,17 @@ class Model {
       context.from = *decision->next;
     }
   }
-  // For EventCost::led.
+  // Selects the broker whose failover EventCost::led measures.
   void WatchLeaderships(NodeId broker) { watched_ = broker; }
-  // What the controller has to do by now, turn by turn.
+  // Runs the controller's work that is due, one turn at a time.
   absl::Status Tick();
-  // The follower applies what was logged since.
+  // The follower applies the records that were logged since the last call.
   absl::Status Follow();
 
   void Pass(absl::Duration time) { now_ = now_ + time; }
   [[nodiscard]] const MetadataImagePtr& image() const { return controller_.uncommitted(); }
   [[nodiscard]] Offset end() const { return end_; }
-  // Since the last call.
+  // Returns the cost since the last call.
   EventCost TakeCost() { return std::exchange(cost_, {}); }
 
  private:
@@ -95,7 +95,7 @@ class Model {
   Instant now_ = Instant::FromNanos(1'000'000'000);
   Offset end_;
   MetadataImagePtr follower_ = MetadataImage::Empty();
-  std::deque<Chunk> log_;  // that the follower hasn't applied
+  std::deque<Chunk> log_;  // the records that the follower hasn't applied
   NodeId watched_ = kNoNode;
   EventCost cost_;
 };

@@ -1,6 +1,6 @@
 // One cell of a benchmark's table: a text, a count, a measured number, or nothing for "not measured".
 //
-// A type of its own and not a JSON value, whose templates cost each file that fills a table more than its own code.
+// This isn't a JSON value, because the JSON templates would dominate the compile time of each file that fills a table.
 #ifndef QUORATE_BENCH_SUPPORT_TABLE_CELL_H_
 #define QUORATE_BENCH_SUPPORT_TABLE_CELL_H_
 
@@ -24,11 +24,10 @@ class TableCell {
   TableCell(double number) : value_(number) {}
   // NOLINTEND(google-explicit-constructor)
 
-  // Throws nlohmann::json::type_error for an array, an object or a truth value.
+  // Throws nlohmann::json::type_error for an array, an object or a boolean.
   static TableCell FromJson(const nlohmann::json& json);
   [[nodiscard]] nlohmann::json ToJson() const;
-  // As all tables show it: a number has four figures, which are enough for anything measured here; counts stay whole;
-  // nothing is a dash.
+  // Formats a measured number with four significant digits, a count in full, and an empty cell as a dash.
   [[nodiscard]] std::string ToText() const;
 
  private:
