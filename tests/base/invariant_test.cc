@@ -11,7 +11,7 @@ namespace {
 
 std::string heard;
 
-// The tests' own hook ends the program: not here.
+// Replaces the tests' usual hook, which ends the program, with one that records the message.
 struct Listening {
   Listening() {
     heard.clear();
@@ -53,7 +53,7 @@ TEST_CASE("What breaks belongs to the innermost scope of its thread", "[invarian
     const InvariantScope inner;
     QUORATE_INVARIANT(false, "inner");
   }
-  CHECK(InvariantScope::Take().ok());  // that node's scope is gone, and this one's isn't to blame
+  CHECK(InvariantScope::Take().ok());  // the inner scope's failure doesn't reach the outer one
   std::thread([] { QUORATE_INVARIANT(false, "elsewhere"); }).join();
   CHECK(InvariantScope::Take().ok());
 }

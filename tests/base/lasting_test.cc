@@ -40,7 +40,7 @@ TEST_CASE("one that comes and goes is one that lasts", "[base][lasting]") {
   CHECK(told.lines ==
         std::vector<std::string>{"holds", "ends lasts=500ms", "holds lasts=1m times=61", "ends lasts=1m0.5s times=61"});
   told.lines.clear();
-  told.Holds(1000);  // and after a while it is another one
+  told.Holds(1000);  // after a long gap, it counts as a new condition
   CHECK(told.lines == std::vector<std::string>{"holds"});
 }
 

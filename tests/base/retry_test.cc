@@ -34,7 +34,7 @@ TEST_CASE("What may have happened is repeated only by who may do it twice") {
 TEST_CASE("A call is repeated if its caller can do what it needs") {
   CHECK(MayTryAgain(Error(Reason::kOverloaded), false, {RetryCondition::kOtherNode, RetryCondition::kQueueSpace}));
   CHECK_FALSE(MayTryAgain(Error(Reason::kOverloaded), false, {RetryCondition::kOtherNode}));
-  // Here it never will, elsewhere it may.
+  // This node will never succeed, but another one may.
   CHECK(MayTryAgain(Error(Reason::kHalted), false, {RetryCondition::kNeverThisNode}));
   CHECK_FALSE(MayTryAgain(Error(Reason::kInvalidArgument), true,
                           {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace}));

@@ -1,4 +1,4 @@
-// Text from outside: what is UTF-8, how the rest is shown, and the escapes of Java's property files.
+// External text: UTF-8 validation, the display of invalid bytes, and the escapes of Java's property files.
 #include "base/utf8.h"
 
 #include <string>
