@@ -43,9 +43,9 @@ struct TransactionLog {
       REQUIRE(machine->Append(key, std::exchange(part, {}), static_cast<int64_t>(i) + 1).ok());
       machine->RunFor(absl::Milliseconds(100));
     }
-    machine->RunFor(absl::Seconds(30));  // it settles
+    machine->RunFor(absl::Seconds(30));  // the batches settle into a segment
   }
-  // A second call mends the batch.
+  // Flips a bit in the batch at `offset`. A second call restores it.
   void Flip(journal::Machine* machine, size_t offset) const {
     size_t end = 0;
     for (size_t i = 0; i <= offset; ++i) end += batches[i].size();
@@ -141,7 +141,7 @@ TEST_CASE("Transactions are decided anew when damaged batches turn out to be int
   const size_t damaged = GENERATE(size_t{1}, size_t{4});
   BrokerWithLog broker(log, damaged);
   CHECK(broker.ReadCommitted() == (damaged == 1 ? Strings{"plain", "committed"} : Strings{"plain"}));
-  if (GENERATE(false, true)) broker.Restart();  // which saves a snapshot
+  if (GENERATE(false, true)) broker.Restart();  // the restart saves a producer snapshot
   log.Flip(&broker.one.machine, damaged);
   broker.one.machine.RunFor(absl::Minutes(1));  // for the scrubber
   REQUIRE(broker.one.machine.journal->DamagedRanges(broker.key).empty());

@@ -1,4 +1,4 @@
-// What a node has to look at after each image, against a comparison of all partitions.
+// The partitions that a node must check after each image, compared with a scan of all partitions.
 #include "broker/affected_partitions.h"
 
 #include <set>
@@ -53,7 +53,7 @@ struct Node {
     image = built.image;
   }
 
-  // In slices of `looks`, none of which may find more than that.
+  // Collects the affected partitions in slices of `looks` checks. No slice may return more than `looks` partitions.
   std::set<PartitionId> All(size_t looks) {
     std::set<PartitionId> all;
     for (int slices = 0; !news.empty(); ++slices) {
@@ -71,7 +71,8 @@ struct Node {
   AffectedPartitions news{kSelf, [this](const TopicId& topic) { return used.contains(topic); }};
 };
 
-// Of topic 1 this node has all, of topic 2 none; brokers 1 and 2 share it, broker 3 has one of them.
+// This node, broker 1, holds every partition of topic 1 and none of topic 2. It shares partition 7 with broker 3, and
+// the others with broker 2.
 std::vector<metadata::Record> TwoTopics() {
   std::vector<metadata::Record> records = {metadata::TopicRecord{Topic(1), "ours"},
                                            metadata::TopicRecord{Topic(2), "theirs"}};
@@ -102,7 +103,7 @@ TEST_CASE("A node looks at what changed of its own, in slices of any size") {
   }
   SECTION("an image of which nothing is known") {
     node.Apply({metadata::TopicRecord{Topic(3), "alone"}, PartitionOn(3, 0, {1})}, true);
-    CHECK(node.All(looks) == created);  // one that nobody shares sleeps
+    CHECK(node.All(looks) == created);  // the new partition has no other replica, so it stays dormant
   }
 }
 

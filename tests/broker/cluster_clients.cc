@@ -22,10 +22,10 @@ constexpr int16_t kProduceVersion = 13;
 
 void ClusterClients::Produce(int producer) {
   Producer& self = producers_[static_cast<size_t>(producer)];
-  // None goes further than five beyond the first one that isn't acknowledged, as clients do: the leader knows no more.
+  // Like real clients, stay within five batches of the oldest unacknowledged one. The leader remembers only five.
   if (!self.open.empty() && self.batches - self.open.front().number >= kInFlightMax) return;
-  // A partition that has records takes any sequence from a producer that it doesn't know (K-I5): were the second batch
-  // there first, the first one would be refused for good. Over one connection they arrive in order; here not.
+  // A non-empty partition accepts any sequence from an unknown producer (K-I5). If the second batch arrived first, the
+  // first would be rejected forever. A real connection keeps the order but this network doesn't, so wait.
   if (self.batches == 1 && !self.open.empty()) return;
   Batch batch;
   batch.number = self.batches++;
@@ -58,14 +58,14 @@ void ClusterClients::SendOpen(int producer) {
 void ClusterClients::Send(int producer, const Batch& batch) {
   const int index = producer % stage_.options.partitions;
   const NodeId leader = controller_.Partition(index).leader;
-  // Its metadata may be old.
+  // Sometimes pick a random broker, as a client with stale metadata does.
   const int to = leader == kNoNode || stage_.random.Below(8) == 0
                      ? static_cast<int>(1 + stage_.random.Below(static_cast<uint64_t>(stage_.options.brokers)))
                      : leader.value();
   stage_.Later(
       stage_.Below(stage_.options.delay_max), [this, producer, to, index, number = batch.number, bytes = batch.bytes] {
         if (!stage_.alive(to)) return;
-        const auto frame = std::make_shared<const std::string>(*bytes);  // whoever takes it writes offsets into it
+        const auto frame = std::make_shared<const std::string>(*bytes);  // a copy: the leader writes offsets into it
         wire::ProduceRequest request;
         request.acks = -1;
         request.timeout_ms = 300;
@@ -73,7 +73,7 @@ void ClusterClients::Send(int producer, const Batch& batch) {
         stage_.node(to).replicas->Produce(
             {}, kProduceVersion, std::move(request), frame,
             [this, producer, number, to, life = stage_.node(to).life](const wire::ProduceResponse& response) {
-              if (stage_.node(to).life != life) return;  // the dead say nothing
+              if (stage_.node(to).life != life) return;  // a crashed broker sends no response
               const auto& answer = response.responses.at(0).partition_responses.at(0);
               stage_.Later(stage_.Below(stage_.options.delay_max), [this, producer, number, error = answer.error_code] {
                 OnProduced(producer, number, error);
@@ -83,7 +83,7 @@ void ClusterClients::Send(int producer, const Batch& batch) {
 }
 
 void ClusterClients::OnProduced(int producer, size_t number, int16_t error) {
-  if (error != 0) return;  // sent again when its time has come
+  if (error != 0) return;  // the batch is retried later
   std::deque<Batch>& open = producers_[static_cast<size_t>(producer)].open;
   const auto batch = std::find_if(open.begin(), open.end(), [&](const Batch& other) { return other.number == number; });
   if (batch == open.end()) return;  // acknowledged before

@@ -23,7 +23,7 @@ class ClusterClients {
   struct Batch {
     std::vector<std::string> values;
     std::shared_ptr<const std::string> bytes;
-    size_t number = 0;  // of this producer
+    size_t number = 0;  // counts this producer's batches
     bool on_its_way = false;
   };
 

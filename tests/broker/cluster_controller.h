@@ -1,4 +1,4 @@
-// The real controller of a ReplicasCluster. Each broker hears of its decisions, in order and late.
+// The real controller of a ReplicasCluster. Each broker receives its decisions in order, after a delay.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_CONTROLLER_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_CONTROLLER_H_
 
@@ -40,7 +40,7 @@ class ClusterController {
   controller::Cluster quorum_;
   metadata::BuiltImage newest_;
   std::vector<metadata::BuiltImage> news_;
-  size_t logged_ = 0;  // records of the controller that are in news_
+  size_t logged_ = 0;  // the number of the controller's records that are in news_
   TopicId topic_;
 };
 

@@ -15,7 +15,7 @@ namespace {
 constexpr int16_t kFollowerFetchVersion = 18;
 constexpr int16_t kListOffsetsVersion = 9;
 
-// Through bytes, as over a socket.
+// Encodes and decodes the response, as a socket would require.
 template <typename Response>
 Received<Response> Carry(const Response& response, int16_t version) {
   wire::Writer out;
@@ -65,7 +65,7 @@ void ClusterLink::Ask(NodeId to, absl::Duration timeout, Done<Response> done, Se
     if (breaks()) return call->Fail("the connection broke on the way there");
     serve(*stage_.node(call->to).replicas,
           [this, call, shared, breaks, life = stage_.node(call->to).life](auto response) {
-            if (stage_.node(call->to).life != life) return;  // the dead say nothing
+            if (stage_.node(call->to).life != life) return;  // a crashed broker sends no response
             const auto received = std::make_shared<Received<Response>>(std::move(response));
             stage_.Later(stage_.Below(stage_.options.delay_max), [call, shared, received, breaks] {
               if (breaks()) return call->Fail("the connection broke on the way back");
@@ -150,7 +150,7 @@ void ClusterLink::AlterPartition(AlterPartitionRequest request, absl::Duration /
       });
 }
 
-// As nodes do when a connection breaks and the next one is refused.
+// Reports `broker` as dead, as a node does when a connection breaks and the reconnect is refused.
 void ClusterLink::ReportGone(NodeId broker) {
   const MetadataImage& image = *controller_.newest().image;
   const BrokerInfo* gone = image.FindBroker(broker);

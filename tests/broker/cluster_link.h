@@ -1,5 +1,5 @@
-// The way from one broker of a ReplicasCluster to the others and to the controller. Messages are late, or lost with
-// their connection.
+// Connects one broker of a ReplicasCluster to the others and to the controller. Messages are delayed, or lost when
+// their connection breaks.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_LINK_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_LINK_H_
 
@@ -22,9 +22,9 @@ struct OpenCall {
   int to = 0;
   uint64_t number = 0;
   std::map<uint64_t, std::shared_ptr<OpenCall>>* open = nullptr;
-  absl::AnyInvocable<void(absl::Status) &&> fail;  // null once it is over
+  absl::AnyInvocable<void(absl::Status) &&> fail;  // null once the call has ended
 
-  // True once.
+  // Ends the call. Only the first End returns true.
   bool End() {
     if (open == nullptr) return false;
     std::exchange(open, nullptr)->erase(number);

@@ -1,4 +1,4 @@
-// The ground that all parts of a ReplicasCluster stand on: time, dice and the brokers.
+// The state that all parts of a ReplicasCluster share: the clock, the random generator and the brokers.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_STAGE_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_STAGE_H_
 
@@ -26,13 +26,13 @@ struct ClusterOptions {
   int partitions = 2;
   int producers = 3;
   int min_insync_replicas = 1;
-  int break_permille = 0;  // of connections, at a request
+  int break_permille = 0;  // the chance that a request breaks its connection
   absl::Duration delay_max = absl::Milliseconds(2);
   absl::Duration disk_max = absl::Milliseconds(2);
   absl::Duration metadata_delay_max = absl::Milliseconds(20);
   absl::Duration lag_time_max = absl::Milliseconds(500);
   absl::Duration fetch_wait_max = absl::Milliseconds(100);
-  uint64_t reserve_bytes = 0;  // of each disk
+  uint64_t reserve_bytes = 0;  // per disk
 };
 
 struct ClusterTotals {
@@ -48,9 +48,9 @@ struct ClusterNode {
   std::unique_ptr<testing::ManualExecutorFactory> threads;
   std::unique_ptr<journal::Journal> journal;
   std::shared_ptr<Lifecycle> lifecycle;
-  std::unique_ptr<Replicas> replicas;  // null: it is down
+  std::unique_ptr<Replicas> replicas;  // null while the broker is down
   int life = 0;
-  size_t heard = 0;  // of the controller's news
+  size_t heard = 0;  // the number of the controller's updates that it has received
 };
 
 struct ClusterStage {
@@ -67,7 +67,7 @@ struct ClusterStage {
   Xoshiro random;
   testing::ManualClock clock;
   testing::ManualExecutor executor{&clock};
-  std::vector<std::unique_ptr<ClusterNode>> nodes;  // from 1
+  std::vector<std::unique_ptr<ClusterNode>> nodes;  // indexed by broker id, from 1
   ClusterTotals totals;
 };
 

@@ -1,4 +1,4 @@
-// What becomes of requests to a groups' coordinator, whatever the coordinator is.
+// How the broker handles requests to a group coordinator, tested with a fake coordinator.
 #include <map>
 #include <memory>
 #include <optional>
@@ -18,7 +18,8 @@ namespace {
 constexpr int64_t kNothing = -1;
 constexpr absl::Duration kJoinTime = absl::Seconds(3);
 
-// One number for each group, and members that wait for each other. OffsetCommit writes, Heartbeat doesn't.
+// A fake coordinator that keeps one number per group, and whose members wait for each other. OffsetCommit writes a
+// record; Heartbeat doesn't.
 class Numbers final : public groups::Coordinator {
  public:
   absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) override {
@@ -91,7 +92,7 @@ struct Groups {
   OneBroker one{{}, kQuorateVersionMax, [] { return std::make_unique<Numbers>(); }};
   journal::Machine& machine = one.machine;
 
-  // Made with followers, the partition's second replica is on a broker that fetches when it is told to.
+  // If `on` names a follower, that follower fetches only when the test calls FollowerHas.
   void Create(ReplicaList on = {NodeId(1)}) { topic = one.CreateTopic(std::string(kGroupsTopic), 1, on); }
   void Change(int leader, ReplicaList isr) {
     metadata::PartitionChangeRecord change;
@@ -170,7 +171,7 @@ TEST_CASE("a group commits while a full disk refuses records") {
   CHECK(commit_with(48u << 20) == 0);
   CHECK(groups.one.SendNow("t", Sent().Build()).error_code == wire::kKafkaStorageError);
   CHECK(commit_with(24u << 20) == 0);
-  CHECK(commit_with(4u << 20) != 0);  // the rest is the metadata log's
+  CHECK(commit_with(4u << 20) != 0);  // the remaining space is reserved for the metadata log
   CHECK(commit_with(48u << 20) == 0);
 }
 
@@ -285,7 +286,7 @@ TEST_CASE("an answer waits for the replicas in sync, for a while", "[groups]") {
   broker.machine.Run();
   CHECK(Groups::ErrorOf(commit) == 0);
 
-  // What shows a commit waits for it, too; what doesn't is answered at once.
+  // A response that reveals a pending commit waits for it too. Other requests get their response immediately.
   const auto slow = broker.Commit(2);
   const auto read = broker.AskGroups<wire::OffsetFetchResponse>([] {
     wire::OffsetFetchRequest request;
@@ -299,7 +300,7 @@ TEST_CASE("an answer waits for the replicas in sync, for a while", "[groups]") {
   broker.machine.RunFor(absl::Seconds(2));
   CHECK(Groups::ErrorOf(slow) == wire::kCoordinatorNotAvailable);
   CHECK(read->value().error_code == wire::kCoordinatorNotAvailable);
-  // It was in the log, and counts in the end.
+  // The commit that timed out is in the log, so it takes effect once it is replicated.
   broker.FollowerHas(2);
   CHECK(broker.Fetched() == 2);
 }
@@ -364,7 +365,7 @@ TEST_CASE("what couldn't be appended is forgotten", "[groups]") {
   broker.machine.Run();
   CHECK(Groups::ErrorOf(refused) == wire::kCoordinatorNotAvailable);
   CHECK(waits->value().error_code == wire::kCoordinatorNotAvailable);
-  CHECK(broker.Beat() == wire::kCoordinatorNotAvailable);  // for a moment, so that the log isn't read again and again
+  CHECK(broker.Beat() == wire::kCoordinatorNotAvailable);  // a backoff avoids reloading the log in a loop
   broker.machine.files.SetQuotaBytes(UINT64_MAX);
   broker.machine.RunFor(absl::Seconds(1));
   CHECK(broker.Fetched() == 1);
@@ -376,7 +377,7 @@ TEST_CASE("a coordinator hears of topics, and a stop answers everybody", "[group
   CHECK(broker.Beat() == 0);
   broker.one.CreateTopic("orders");
   broker.machine.Run();
-  // The coordinator wrote a record about it.
+  // The coordinator wrote a record about the new topic.
   CHECK(Values(broker.one.ReadNow(std::string(kGroupsTopic), 0).records) == std::vector<std::string>{"2"});
   const auto waits = broker.AskGroups<wire::JoinGroupResponse>(wire::JoinGroupRequest());
   const auto late = broker.Commit(1);

@@ -1,4 +1,5 @@
-// Partitions that nobody has used: they cost no log and no fetch, keep their ISRs, and wake with every promise kept.
+// Dormant partitions, which no client has used. They need no log and no fetch, keep their ISRs, and keep every
+// guarantee when they are opened.
 #include "broker/replicas_cluster.h"
 #include "broker/replicas_fixture.h"
 #include "broker/scripted_controller.h"
@@ -55,7 +56,7 @@ TEST_CASE("A broker that was away when a partition woke is woken when it is back
   CHECK(cluster.LogsOn(2) == 1);
 }
 
-// Broker 1 leads a dormant partition, alone in its ISR, and broker 2 is in service.
+// Broker 1 leads a dormant partition, alone in its ISR, and broker 2 is unfenced.
 struct DormantLeader {
   DormantLeader() {
     one.Stop();
@@ -82,7 +83,7 @@ struct DormantLeader {
     error.ok() ? std::move(asked.done)(reply) : std::move(asked.done)(error.status());
     one.machine.Run();
   }
-  // Nothing: the record waits for broker 2.
+  // Returns nullopt while the record waits for broker 2.
   std::optional<int16_t> Write() {
     wire::BatchBuilder batch({});
     batch.Add({.timestamp = absl::ToUnixMillis(one.machine.clock.WallNow()), .value = "first"});

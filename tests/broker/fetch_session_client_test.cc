@@ -1,4 +1,4 @@
-// What a follower tells its leader: everything once, then only what changed.
+// A follower's fetch session: the first request lists every partition, and later ones list only changes.
 #include "broker/replication/fetch_session_client.h"
 
 #include <string>
@@ -22,7 +22,8 @@ FetchSessionClient::Position At(int64_t from, int32_t leader_epoch = 3) {
   return {NodeId(2), leader_epoch, leader_epoch - 1, Offset(from), Offset(0), false};
 }
 
-// "3/0: +1.0@5 -1.1": session and epoch, then what is named and what is forgotten, by topic and partition.
+// Formats a request as "3/0: +1.0@5 -1.1": session id/epoch, then the listed (+) and forgotten (-) partitions as
+// topic.partition.
 std::string Show(const wire::FetchRequest& request) {
   std::string text = absl::StrCat(request.session_id, "/", request.session_epoch, ":");
   for (const auto& topic : request.topics) {
@@ -96,13 +97,13 @@ TEST_CASE("An answer belongs to the position that its request asked for") {
   CHECK(session.PositionIn({kOrders, 0}, parked) == At(5));
   CHECK(session.PositionIn({kOrders, 7}, parked) == std::nullopt);
 
-  // Where our own log begins is no other question.
+  // A change of the follower's log start offset doesn't invalidate the parked request.
   FetchSessionClient::Position raised = At(5);
   raised.start = Offset(2);
   session.Set({kOrders, 0}, raised, Offset(4));
   CHECK(session.PositionIn({kOrders, 0}, parked) == raised);
 
-  // A new leader epoch is.
+  // A new leader epoch invalidates the parked request.
   session.Set({kOrders, 0}, At(5, 4), Offset(4));
   CHECK(session.PositionIn({kOrders, 0}, parked) == std::nullopt);
   const uint64_t newer = session.Next(kLimits).number;
@@ -133,8 +134,8 @@ TEST_CASE("A session that the leader forgot, or whose thread was lost, is opened
     session.OnLost(asked);
     CHECK_FALSE(session.is_open());
     const FetchSessionClient::NumberedRequest anew = session.Next(kLimits);
-    CHECK(Show(*anew.request) == "9/0: +1.0@5 +1.1@6 +2.0@7");  // the old one is closed with it
-    // An answer to the old one still counts, an error doesn't.
+    CHECK(Show(*anew.request) == "9/0: +1.0@5 +1.1@6 +2.0@7");  // this also closes the old session
+    // Data in a response to the old session still counts, but an error is ignored.
     CHECK(session.PositionIn({kOrders, 0}, asked) == At(5));
     CHECK(session.OnResponse(asked, wire::kFetchSessionIdNotFound, 0) == Verdict::kOvertaken);
     CHECK(session.is_opening());

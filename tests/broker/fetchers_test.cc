@@ -1,4 +1,4 @@
-// What followers ask their leaders, and what they make of each answer. The leader is the test.
+// The requests that followers send, and how they handle each response. The test plays the leader.
 #include "broker/replication/fetchers.h"
 
 #include <algorithm>
@@ -97,7 +97,7 @@ struct FetchersFixture : Partitions {
   std::shared_ptr<Fetchers> fetchers;
 };
 
-// "0@5 1@7": partitions and from where.
+// Formats the request's partitions and fetch offsets as "0@5 1@7".
 std::string Named(const ScriptedLeaders::Asked& asked) {
   std::string text;
   for (const auto& topic : asked.request->topics) {
@@ -157,7 +157,7 @@ TEST_CASE("What is fetched is written, and then acknowledged by the next request
   const auto stored = f.machine.ReadAll(f.all.at(0)->key(), 0);
   REQUIRE(stored.ok());
   CHECK(*stored == journal::MakeBatch(0, 4, 3, 10) + journal::MakeBatch(3, 4, 2, 10));
-  // Only a high watermark: the next request has nothing to say.
+  // The response has only a high watermark, so the next request lists no partition.
   f.Answer(std::move(second), {FetchersFixture::Data(0, 5)});
   auto third = f.Next();
   CHECK(Named(third).empty());
@@ -191,7 +191,7 @@ TEST_CASE("A partition that begins to follow doesn't wait for a request that the
   CHECK(overtaking.request->session_epoch == parked.request->session_epoch + 1);
   f.Answer(std::move(parked), {}, wire::kInvalidFetchSessionEpoch);
   CHECK(f.leaders.open.empty());
-  // The later one waits for both.
+  // The later request covers both partitions.
   f.Answer(std::move(overtaking), {FetchersFixture::Data(0, 0, journal::MakeBatch(0, 4, 1, 10))});
   CHECK(Named(f.Next()) == "0@1");
 }

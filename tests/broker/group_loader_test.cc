@@ -1,4 +1,4 @@
-// What is read of a partition of __consumer_offsets, whoever wrote it.
+// Loading a partition of __consumer_offsets, regardless of which program wrote it.
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,7 +16,7 @@ namespace {
 using journal::Key;
 using journal::Machine;
 
-// Writes down what it is given.
+// A coordinator that records its input.
 class Notes final : public groups::Coordinator {
  public:
   explicit Notes(std::vector<std::string>* notes) : notes_(notes) {}
@@ -94,7 +94,7 @@ TEST_CASE("what was committed in a transaction counts from its marker on, and wh
   log.Append({{"overtaken", "2"}, {"between", "1"}});
   log.EndTransaction(6, false);
   log.EndTransaction(5, true);
-  log.InTransaction(6, "aborted", "2");  // the same producer's next one
+  log.InTransaction(6, "aborted", "2");  // the same producer's next transaction
   log.EndTransaction(6, true);
   CHECK(log.Load().status().ok());
   CHECK(log.notes ==

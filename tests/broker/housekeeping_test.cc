@@ -1,4 +1,4 @@
-// Data that live for long: what goes by itself, and that a topic's settings take effect while it is in use.
+// Retention and compaction, and changes to a topic's settings while it is in use.
 #include <map>
 #include <string>
 #include <vector>
@@ -11,7 +11,7 @@ namespace {
 
 constexpr char kTopicName[] = "orders";
 
-// A broker that reads from its files what it has written there.
+// A broker that reads its records back from its segment files.
 class Table {
  public:
   explicit Table(ReplicasOptions options = {}) : broker(options) {
@@ -23,7 +23,7 @@ class Table {
   }
 
   partition::Settings& settings() { return broker.settings[kTopicName]; }
-  // While the topic is in use.
+  // Changes the settings while the topic is in use.
   template <typename F>
   void Change(F change) {
     change(settings());
@@ -45,7 +45,7 @@ class Table {
   }
   void Wait(absl::Duration time) { broker.machine.RunFor(time); }
   int64_t Start() { return broker.OffsetNow(kTopicName, -2).offset; }
-  // On disk, of all partitions.
+  // The bytes of all partitions on disk.
   uint64_t Bytes() {
     uint64_t bytes = 0;
     for (const journal::KnownPartition& known : broker.machine.journal->Partitions()) bytes += known.bytes;
@@ -124,7 +124,7 @@ TEST_CASE("compaction goes by the settings that are in force", "[housekeeping]")
   Table table;
   table.settings().compact = true;
   table.settings().delete_old = false;
-  table.settings().min_cleanable_dirty_ratio = 1.1;  // never by itself
+  table.settings().min_cleanable_dirty_ratio = 1.1;  // the ratio never triggers a compaction
   table.broker.CreateTopic(kTopicName);
   table.Fill(60);
   table.Wait(absl::Minutes(10));
@@ -203,7 +203,7 @@ TEST_CASE("delete.retention.ms counts from when a compaction meets the tombstone
   table.Fill(20);
   table.Wait(absl::Minutes(2));
   CHECK(has_tombstone());
-  // The first pass has given it 24 hours, so the next topic's setting is for the next tombstones.
+  // The first pass gave the tombstone 24 hours, so the new setting applies only to later tombstones.
   table.Wait(absl::Hours(25));
   table.Fill(20);
   table.Wait(absl::Minutes(2));
@@ -328,7 +328,7 @@ TEST_CASE("a stray is set aside whole, and deleted after the delay", "[housekeep
   table.broker.has_quorum = false;
   table.broker.Start();
   table.broker.CreateTopic(kTopicName);
-  CHECK(table.Put("key", "early") == wire::kNotLeaderOrFollower);  // its directory's name is taken
+  CHECK(table.Put("key", "early") == wire::kNotLeaderOrFollower);  // the stray still has the directory's name
   table.Wait(absl::Hours(2));
   CHECK(table.Bytes() == before);
   table.broker.has_quorum = true;
@@ -391,7 +391,7 @@ TEST_CASE("a topic that is made anew under its old name has nothing of the old o
   CHECK(table.Start() == 0);
   CHECK(table.broker.OffsetNow(kTopicName, -1).offset == 0);
   REQUIRE(table.Put("key", "new") == 0);
-  table.Wait(absl::Hours(1));  // the old one's retention is gone, too
+  table.Wait(absl::Hours(1));  // the old topic's retention no longer applies
   CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});
   const auto directories = [&] {
     std::vector<std::string> names = table.broker.machine.files.List(journal::kPath).value();

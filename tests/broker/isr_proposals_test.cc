@@ -1,4 +1,4 @@
-// What leaders propose for their ISRs, and what becomes of each answer. The controller is the test, and so are the
+// The ISR changes that leaders propose, and how they handle each response. The test plays the controller and the
 // followers.
 #include "broker/replication/isr_proposals.h"
 
@@ -83,7 +83,7 @@ TEST_CASE("A follower that has caught up is proposed at once, with all epochs") 
   CHECK(change.new_isr[2].broker == NodeId(3));
   CHECK(change.new_isr[2].epoch == BrokerEpoch(30));
   f.Answer(std::move(asked), 0);
-  f.Follow(0, 3);  // the metadata are late: nothing is asked twice
+  f.Follow(0, 3);  // the metadata lags, but the proposal isn't repeated
   CHECK(f.NothingWithin(absl::Milliseconds(900)));
   f.Assign(0, 1, 4, {1, 2, 3});
   f.Follow(0, 3);

@@ -46,7 +46,7 @@ NewBatch MakeBatch(int records, int64_t producer = -1, int32_t sequence = -1) {
   return batch;
 }
 
-// A broker's life: it leads one partition, alone or with others.
+// One incarnation of a broker. It leads one partition, with or without followers.
 struct HostedLife {
   explicit HostedLife(Machine* on, int32_t leader_epoch = 0, std::vector<int> replicas = {1}) : machine(on) {
     REQUIRE(machine->Start().ok());
@@ -69,7 +69,7 @@ struct HostedLife {
     machine->Stop();
   }
 
-  // The answer is there once the machine has run.
+  // The result is set once the machine has run.
   std::shared_ptr<std::optional<Acknowledged>> Send(NewBatch batch, int16_t acks = -1) {
     auto answer = std::make_shared<std::optional<Acknowledged>>();
     partition::Write write;
@@ -119,7 +119,7 @@ TEST_CASE("a batch that is sent again after a crash gets the offset that it had"
   machine.RunFor(absl::Seconds(6));
   CHECK(again->value() == Acknowledged{0, 8});
   CHECK(next->value() == Acknowledged{0, 14});
-  // Batches that the former leader refused would have come again by now.
+  // By now the producer would have retried any batch that the former leader rejected.
   const auto gap = life.Send(MakeBatch(2, 77, 40));
   machine.Run();
   CHECK(gap->value().error == wire::kOutOfOrderSequenceNumber);
@@ -189,7 +189,7 @@ TEST_CASE("a replica that breaks an invariant answers whoever waits, and its nod
   CHECK_FALSE(waiting->has_value());
   const std::string broken = BrokenInvariant([&] {
     life.host->Notify([](partition::Replica& replica, partition::Effects* out) {
-      // None of this may be carried out.
+      // The invariant below fails, so this effect must not be applied.
       out->log.push_back({.kind = partition::LogChange::Kind::kReset, .offset = Offset(0)});
       QUORATE_INVARIANT(replica.end() == Offset(99), "end=", replica.end().value());
     });
@@ -213,7 +213,7 @@ TEST_CASE("the last one who holds a host may be one of its own tasks", "[partiti
   Partition* const bare = host.get();
   std::weak_ptr<Partition> watched = host;
   bare->Notify([&, host = std::move(host)](partition::Replica&, partition::Effects*) mutable {
-    // More than one turn of the strand: it goes on elsewhere, and still has its host.
+    // These tasks need more than one turn of the strand. The rest runs later, and must keep the partition alive.
     for (int i = 0; i < 100; ++i) {
       host->Notify([&ran](partition::Replica&, partition::Effects*) { ++ran; });
     }

@@ -1,4 +1,4 @@
-// The replicas of one broker over a journal on a simulated disk, under virtual time, without anybody else.
+// The replicas of a single broker, over a journal on a simulated disk, under virtual time.
 #ifndef QUORATE_TESTS_BROKER_PARTITIONS_FIXTURE_H_
 #define QUORATE_TESTS_BROKER_PARTITIONS_FIXTURE_H_
 
@@ -13,7 +13,7 @@
 
 namespace quorate::broker {
 
-inline const TopicId kTopic(Uuid(1, 1000));  // journal::Key's
+inline const TopicId kTopic(Uuid(1, 1000));  // the topic id that journal::Key uses
 
 // Broker 1 holds partitions of one topic.
 struct Partitions {
@@ -49,7 +49,7 @@ struct Partitions {
     machine.Run();
   }
 
-  // What the replica knows of itself.
+  // Runs `ask` on the replica, and returns its result.
   template <typename F>
   auto Ask(int32_t index, F ask) {
     std::optional<decltype(ask(std::declval<const partition::Replica&>()))> answer;

@@ -175,7 +175,7 @@ TEST_CASE("a Produce request's timeout doesn't bound the leader's own flush", "[
     const auto response = broker.Produce(std::move(request));
     broker.machine.Run();
     CHECK(response->value().responses.at(0).partition_responses.at(0).error_code == 0);
-    broker.Crash();  // the journal lets go of `batch`
+    broker.Crash();  // releases the journal's reference to `batch`
     broker.Start();
   }
 }

@@ -62,7 +62,7 @@ struct QuietCluster {
     return all;
   }
 
-  // Flips a bit in the records of the batch so many percent into the segment, and lets a read find it.
+  // Flips a bit in the records of the batch at `percent` of the segment, and lets a read find the damage.
   void Damage(int broker, size_t percent) {
     ClusterNode& node = cluster.node(broker);
     absl::string_view rest = batches;

@@ -55,7 +55,7 @@ bool ReplicasCluster::RunUntil(const std::function<bool()>& done, absl::Duration
   return done();
 }
 
-// ---- A broker's life ----
+// ---- Starting and stopping brokers ----
 
 void ReplicasCluster::Start(int id) {
   ClusterNode& self = stage_.node(id);
@@ -120,7 +120,7 @@ void ReplicasCluster::Start(int id) {
   };
   self.lifecycle = Lifecycle::Make(std::move(broker), &stage_.clock, &stage_.random, &stage_.executor, &links_.at(id),
                                    nullptr, std::move(listener));
-  // It begins with the metadata that it has, perhaps as the leader that it was.
+  // The broker starts from its old metadata, which may still show it as the leader.
   self.heard = controller_.published();
   MetadataDelta everything;
   everything.base = MetadataImage::Empty();
@@ -140,14 +140,14 @@ void ReplicasCluster::Crash(int id, testing::Survival survival) {
   self.disk_threads = nullptr;
   self.threads = nullptr;
   self.files.Restart(survival);
-  // Whoever waits for it sees the connection break.
+  // Calls in flight to this broker fail with a broken connection.
   for (const auto& [number, call] : calls_.open) {
     if (call->to == id)
       stage_.Later(stage_.Below(stage_.options.delay_max), [call = call] { call->Fail("the connection broke"); });
   }
 }
 
-// ---- What came of it ----
+// ---- Results ----
 
 bool ReplicasCluster::Settled() {
   if (!clients_.all_acknowledged()) return false;

@@ -1,7 +1,6 @@
-// Several brokers' data planes on one thread, under virtual time: the replicas of each over a journal on a simulated
-// disk, fetching from one another through messages that are late, or lost with their connection. The real controller
-// decides who leads and who is in sync, the real Lifecycle registers them. Producers send again until they are
-// answered.
+// Several brokers' data planes on one thread, under virtual time. Each broker's replicas use a journal on a simulated
+// disk. Fetches between brokers are delayed, or lost when their connection breaks. The real controller chooses leaders
+// and ISRs, and the real Lifecycle registers the brokers. Producers retry until they get a response.
 //
 // This is a fixture for scripted cases. Random faults belong to the cluster simulator.
 #ifndef QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_H_
@@ -20,12 +19,12 @@ class ReplicasCluster {
  public:
   using Totals = ClusterTotals;
 
-  // All brokers run, and the topic is there.
+  // Starts all brokers and creates the topic.
   explicit ReplicasCluster(const ClusterOptions& options);
   ~ReplicasCluster();
 
   void RunFor(absl::Duration time) { stage_.executor.RunFor(time); }
-  // False when it didn't come true in that time.
+  // Returns false if `done` doesn't hold within `time`.
   bool RunUntil(const std::function<bool()>& done, absl::Duration time);
 
   ClusterController& controller() { return controller_; }
@@ -36,7 +35,7 @@ class ReplicasCluster {
   void Start(int broker);
 
   [[nodiscard]] size_t LogsOn(int broker) { return stage_.node(broker).journal->Partitions().size(); }
-  // Everybody is in sync, and every producer was answered.
+  // Whether all replicas are in sync, and every producer has its responses.
   [[nodiscard]] bool Settled();
   [[nodiscard]] const Totals& totals() const { return stage_.totals; }
   [[nodiscard]] testing::ManualClock& clock() { return stage_.clock; }

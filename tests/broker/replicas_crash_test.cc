@@ -1,5 +1,5 @@
-// The machine stops at each call to its disk in turn. What was acknowledged by then is there afterwards, and a producer
-// that sends the rest again has everything once.
+// The machine crashes at each of its disk calls in turn. Acknowledged records must survive, and a producer that retries
+// the rest must find each record stored once.
 #include <string>
 #include <vector>
 
@@ -20,7 +20,7 @@ struct Promised {
   int64_t deleted_below = 0;
 };
 
-// Until the machine stops.
+// Produces until the machine crashes.
 Promised Work(OneBroker* broker) {
   Promised done;
   for (int i = 0; i < kBatches; ++i) {
@@ -55,7 +55,7 @@ TEST_CASE("a machine that stops at any moment loses nothing that was acknowledge
     const int64_t start = broker.OffsetNow("orders", -2).offset;
     REQUIRE(start >= done.deleted_below);
     REQUIRE(start <= 3);
-    // The producer doesn't know what came of its last batch, and sends it again.
+    // The producer doesn't know the outcome of its last batch, and sends it again.
     for (int i = std::max(done.batches - 1, 0); i < kBatches; ++i) {
       const OneBroker::ProducePart part = broker.SendNow("orders", Batch(i));
       CHECK(part.error_code == 0);
@@ -65,7 +65,7 @@ TEST_CASE("a machine that stops at any moment loses nothing that was acknowledge
     REQUIRE(values.back() == "5b");
     CHECK(values.size() == static_cast<size_t>(2 * kBatches - start / 2 * 2));  // the first batch comes whole
   }
-  CHECK(n > 20);  // else there was nothing to be interrupted
+  CHECK(n > 20);  // otherwise the workload has too few calls to crash at
 }
 
 }  // namespace

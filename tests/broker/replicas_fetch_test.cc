@@ -1,4 +1,4 @@
-// What consumers read, when, and how their sessions go.
+// Consumer fetches: which records they return, when they return, and their sessions.
 #include <string>
 #include <vector>
 
@@ -17,7 +17,7 @@ TEST_CASE("a fetch that finds nothing is answered by the next record, not by the
   broker.machine.RunFor(absl::Milliseconds(100));
   CHECK_FALSE(waiting->has_value());
   broker.Send("orders", Sent{.values = {"a"}}.Build());
-  CHECK_FALSE(waiting->has_value());  // it isn't on disk
+  CHECK_FALSE(waiting->has_value());  // the record isn't on disk yet
   broker.machine.Run();
   CHECK(Values(waiting->value().responses.at(0).partitions.at(0).records) == Strings{"a"});
 
@@ -249,7 +249,7 @@ TEST_CASE("records that left the memory come from the disk", "[replicas]") {
   for (int i = 0; i < 200; ++i) {
     sent.push_back(absl::StrCat(i, std::string(1000, 'x')));
     REQUIRE(broker.SendNow("orders", Sent{.values = {sent.back()}}.Build()).error_code == 0);
-    if (i % 50 == 49) broker.machine.RunFor(absl::Seconds(30));  // it settles
+    if (i % 50 == 49) broker.machine.RunFor(absl::Seconds(30));  // the batches settle into a segment
   }
   Strings read;
   while (read.size() < sent.size()) {
@@ -300,7 +300,7 @@ TEST_CASE("a session names partitions once, and hears only of what changed", "[r
   REQUIRE(response.responses.size() == 1);
   CHECK(response.responses.at(0).topic == "b");
   CHECK(response.session_id == session.id);
-  // The client didn't say that it got it.
+  // The client hasn't advanced its fetch offset, so it gets the record again.
   CHECK(Values(broker.FetchNow(session.Next()).responses.at(0).partitions.at(0).records) == Strings{"1"});
   CHECK(broker.FetchNow(session.Next({OneBroker::From("b", 1).topics.at(0)})).responses.empty());
 
@@ -435,12 +435,12 @@ TEST_CASE("a follower reads what isn't committed, and its next fetch commits it"
 
   const auto second = follow(1, response.session_id, 1, 500);
   CHECK(produced->value().responses.at(0).partition_responses.at(0).error_code == 0);
-  // It hears at once that the record is committed: consumers may read from it, too.
+  // The follower learns the new high watermark immediately, because consumers may read from followers.
   CHECK(second->value().responses.at(0).partitions.at(0).high_watermark == 1);
   CHECK(Values(broker.ReadNow("orders", 0).records) == Strings{"a"});
 }
 
-// Broker 2 follows four partitions in one session, which has the first of them.
+// Broker 2 follows four partitions in one fetch session, which so far holds only the first.
 struct FollowerSession {
   FollowerSession() {
     topic = one.CreateTopic("orders", 4, {NodeId(1), NodeId(2)});
@@ -477,7 +477,7 @@ struct FollowerSession {
 TEST_CASE("A fetch that is overtaken before it has begun still changes its session") {
   FollowerSession s;
   s.Write(2);
-  (void)s.one.Fetch(s.Naming(1, 0));  // the reader is busy until this log is open
+  (void)s.one.Fetch(s.Naming(1, 0));  // the session is busy until this log is open
   (void)s.one.Fetch(s.Naming(2, 1));
   (void)s.one.Fetch(s.Naming(3, 0));
   s.one.machine.Run();
@@ -486,7 +486,7 @@ TEST_CASE("A fetch that is overtaken before it has begun still changes its sessi
 
 TEST_CASE("A session ends when too many of its fetches wait for the disk") {
   FollowerSession s;
-  const auto first = s.one.Fetch(s.Naming(1, 0));  // the reader is busy until this log is open
+  const auto first = s.one.Fetch(s.Naming(1, 0));  // the session is busy until this log is open
   for (int i = 0; i < 100; ++i) (void)s.one.Fetch(s.Naming(2, 0));
   CHECK(first->has_value());
   const auto last = s.one.Fetch(s.Naming(2, 0));

@@ -25,7 +25,7 @@
 namespace quorate::broker {
 
 template <typename T>
-using Later = std::shared_ptr<std::optional<T>>;  // empty until the answer is there
+using Later = std::shared_ptr<std::optional<T>>;  // empty until the response arrives
 
 // One batch, as a producer sends it.
 struct Sent {
@@ -78,7 +78,7 @@ class OneBroker final : public ProducerIdSource {
   }
   ~OneBroker() override { Stop(); }
 
-  // ---- Life ----
+  // ---- Start and stop ----
   void Start() {
     const auto damage = std::make_shared<DamageRelay>();
     machine.options.on_damage = [damage](journal::PartitionKey key) { damage->Report(key); };
@@ -128,7 +128,7 @@ class OneBroker final : public ProducerIdSource {
     image_ = built.image;
     replicas->OnMetadata(image_, built.delta);
   }
-  // While the broker is stopped: it sees no delta, as when it catches up from a snapshot.
+  // Applies records while the broker is stopped. It sees no delta, as when it catches up from a snapshot.
   void ApplyUnseen(std::vector<metadata::Record> records) { image_ = Build(std::move(records)).image; }
   TopicId CreateTopic(const std::string& name, int partitions = 1, ReplicaList on = {NodeId(1)}) {
     const TopicId id(Uuid(7, ++last_topic_));
@@ -228,7 +228,7 @@ class OneBroker final : public ProducerIdSource {
   }
 
   journal::Machine machine;
-  // Of the next start.
+  // These take effect at the next Start.
   ControllerChannel* controller = nullptr;
   BrokerEpoch epoch{1};
   std::unique_ptr<Replicas> replicas;

@@ -138,7 +138,7 @@ TEST_CASE("a compacted topic keeps the newest record of each key", "[replicas]")
     broker.machine.RunFor(absl::Seconds(3));
   }
   broker.machine.RunFor(absl::Minutes(2));
-  broker.Crash();  // it reads from the files, and not what it still has in memory
+  broker.Crash();  // forces reads from the files by dropping the cache
   broker.Start();
   std::vector<std::string> left;
   for (int64_t next = 0; next < 60;) {

@@ -1,4 +1,4 @@
-// What producers are answered, and what is stored of their batches.
+// The responses that producers get, and how their batches are stored.
 #include <string>
 #include <vector>
 
@@ -33,7 +33,7 @@ TEST_CASE("records are acknowledged once they survive a power cut, and read back
   CHECK(broker.SendNow("orders", Sent{}.Build()).base_offset == 3);
 }
 
-// Each fault alone, and what it is answered with (K-P7 to K-L11).
+// Each fault by itself, and its error code (K-P7 to K-L11).
 TEST_CASE("a batch that can't be stored is refused with Kafka's error", "[replicas]") {
   OneBroker broker;
   broker.settings["small"].max_message_bytes = 200;
@@ -143,7 +143,8 @@ TEST_CASE("an idempotent producer's batch is stored once, also when it is sent a
   CHECK(broker.ReadNow("orders", 0).high_watermark == 14);
 }
 
-// Clients give up when they hear that a sequence is wrong, and it isn't: the batch before is about to come again.
+// Clients give up on OUT_OF_ORDER_SEQUENCE_NUMBER. Here the sequence is right, because the previous batch is about to
+// be retried.
 TEST_CASE("what a producer had sent behind a batch that came too early for the new leader is to be sent again, too",
           "[replicas]") {
   OneBroker broker;
@@ -151,7 +152,7 @@ TEST_CASE("what a producer had sent behind a batch that came too early for the n
   const auto send = [&](int32_t sequence) {
     return broker.SendNow("orders", Sent{.producer = 9, .sequence = sequence}.Build()).error_code;
   };
-  // The partition has heard of it when this returns.
+  // The partition has applied the change when this returns.
   const auto lead = [&](NodeId leader) {
     broker.Apply({metadata::PartitionChangeRecord{id, {}, leader, {}, {}}});
     broker.machine.Run();
@@ -163,11 +164,11 @@ TEST_CASE("what a producer had sent behind a batch that came too early for the n
   CHECK(send(2) == wire::kNotLeaderOrFollower);
   CHECK(send(1) == 0);
   CHECK(send(2) == 0);
-  // The same when it was taken, and lost with the leadership.
+  // The same holds if the earlier batch was accepted, and then lost in a leader change.
   lead(kNoNode);
   lead(NodeId(1));
   CHECK(send(4) == wire::kNotLeaderOrFollower);
-  // Records that are missing for good are told as such.
+  // A gap that lasts is reported as a sequence error.
   broker.machine.RunFor(absl::Seconds(6));
   CHECK(send(4) == wire::kOutOfOrderSequenceNumber);
 }
@@ -190,7 +191,7 @@ TEST_CASE("a new producer's second batch isn't taken before its first, which cam
   CHECK(send(10, 1) == wire::kNotLeaderOrFollower);
   CHECK(send(10, 0) == 0);
   CHECK(send(10, 1) == 0);
-  // Who was silent for so long that it is forgotten goes on where it was, if only a moment later.
+  // A producer whose state has expired continues at its old sequence, after a short delay.
   CHECK(send(11, 5) == wire::kNotLeaderOrFollower);
   broker.machine.RunFor(absl::Seconds(6));
   CHECK(send(11, 5) == 0);
@@ -263,7 +264,7 @@ TEST_CASE("what was deleted while the broker was away goes when it is back", "[r
   broker.SendNow("gone", Sent{}.Build());
   broker.SendNow("kept", Sent{}.Build());
   broker.Apply({metadata::RemoveTopicRecord{gone}});
-  broker.Crash();  // before it did anything about it
+  broker.Crash();  // before it has handled the change
   broker.Start();
   broker.machine.RunFor(absl::Seconds(1));  // its batches settle before it is set aside
   CHECK(broker.machine.journal->Partitions().size() == 1);

@@ -1,5 +1,5 @@
-// Clients on threads of their own, over real executors: what the tests under virtual time can't show. Producers send
-// again what they got no acknowledgement for, while the leader epoch changes under them and topics come and go.
+// Races that virtual time can't show: clients run on their own threads, over real executors. Producers retry
+// unacknowledged batches while the leader epoch changes and topics are created and deleted.
 #include <atomic>
 #include <condition_variable>
 #include <map>
@@ -19,9 +19,9 @@ namespace {
 
 constexpr int kPartitions = 3;
 constexpr int kProducers = 4;
-constexpr int kBatchesEach = 150;  // of each producer
+constexpr int kBatchesEach = 150;  // per producer
 
-// Waits for a call's answer.
+// Waits for a call's response.
 template <typename Response, typename Call>
 Response Wait(Call call) {
   struct State {
@@ -50,7 +50,7 @@ class Threads {
     options.directory_id = journal::kDirectory;
     options.create = true;
     options.reserve_bytes = 0;
-    options.tail_bytes = 16 << 10;  // so that much is read from the disk
+    options.tail_bytes = 16 << 10;  // small, so that many reads go to the disk
     options.files = &files_;
     journal_ = *journal::Journal::Open(std::move(options));
     ReplicasDependencies needs;
@@ -118,7 +118,7 @@ class Threads {
   int64_t offset_ = 0;
 };
 
-// False if some batch was refused for good.
+// Returns false if a batch was rejected permanently.
 bool ProduceAll(Threads* broker, int producer) {
   for (int i = 0; i < kBatchesEach; ++i) {
     const int partition = i % kPartitions;
@@ -134,7 +134,7 @@ bool ProduceAll(Threads* broker, int producer) {
   return true;
 }
 
-// Without Catch's macros, which are for one thread.
+// Avoids Catch's macros, which aren't thread-safe.
 std::vector<std::string> ValuesOf(const wire::Records& records) {
   std::vector<std::string> values;
   std::string bytes;
@@ -154,7 +154,7 @@ std::vector<std::string> ValuesOf(const wire::Records& records) {
   return values;
 }
 
-// Reads everything in a session, and counts what comes twice or out of order.
+// Reads everything in a fetch session, and counts duplicate and reordered records.
 int CountMistakes(Threads* broker) {
   std::map<int, int64_t> next;              // offsets, by partition
   std::map<std::pair<int, int>, int> last;  // batches, by partition and producer

@@ -5,7 +5,7 @@
 namespace quorate::broker {
 namespace {
 
-// Of the time, the producer's own pause takes up to 60 ms, and the news of an election up to 20.
+// The measured time includes up to 60 ms of producer backoff, and up to 20 ms for the new metadata to arrive.
 TEST_CASE("A leader dies, and its followers go on under the next one long before its session ends") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     ReplicasCluster cluster({.seed = seed, .partitions = 1, .producers = 1});
@@ -19,7 +19,7 @@ TEST_CASE("A leader dies, and its followers go on under the next one long before
     };
     REQUIRE(produce_until(50, absl::Seconds(5)));
     cluster.Crash(cluster.controller().Partition(0).leader.value(), testing::Survival::kAll);
-    cluster.RunFor(absl::Milliseconds(5));  // what it said last arrives
+    cluster.RunFor(absl::Milliseconds(5));  // its last messages arrive
     INFO("seed " << seed);
     CHECK(produce_until(cluster.totals().acknowledged + 1, absl::Milliseconds(150)));
   }

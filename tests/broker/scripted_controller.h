@@ -1,4 +1,4 @@
-// A controller that keeps the ISR changes that it is asked for, for the test to answer.
+// A fake controller that holds ISR change requests until the test responds to them.
 #ifndef QUORATE_TESTS_BROKER_SCRIPTED_CONTROLLER_H_
 #define QUORATE_TESTS_BROKER_SCRIPTED_CONTROLLER_H_
 

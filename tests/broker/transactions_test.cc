@@ -112,7 +112,7 @@ struct TransactionalBroker {
       one.replicas->groups()->Handle(0, {7, "", ""}, std::move(request), std::move(done));
     });
   }
-  // Or the negated error.
+  // Returns the committed offset, or the negated error code.
   int64_t CommittedOffset(bool require_stable) {
     wire::OffsetFetchRequest request;
     request.group_id = "group";
@@ -150,7 +150,7 @@ TEST_CASE("A transaction is hidden while it is open, and listed once it is abort
   CHECK(broker.ReadCommitted().last_stable_offset == 4);
   CHECK(broker.Aborted() == std::vector<int64_t>{2});
   CHECK(broker.Aborted(4).empty());
-  broker.one.machine.RunFor(absl::Seconds(5));  // the timeout
+  broker.one.machine.RunFor(absl::Seconds(5));  // the transaction times out
   CHECK(broker.ReadCommitted().last_stable_offset == 6);
   CHECK(broker.Aborted() == std::vector<int64_t>{2, 4});
   CHECK(broker.Write("late", 1) == wire::kInvalidProducerEpoch);
@@ -188,7 +188,7 @@ TEST_CASE("A partition refuses the markers of old epochs and deposed coordinator
   broker.Restart(GENERATE(false, true));
   const int64_t id = broker.producer;
   CHECK(broker.Mark({id, 0, true, {}, 0, 0}, topic) == wire::kInvalidProducerEpoch);
-  CHECK(broker.Mark({id, 1, true, {}, 0, 2}, topic) == wire::kInvalidProducerEpoch);  // the first one's marker again
+  CHECK(broker.Mark({id, 1, true, {}, 0, 2}, topic) == wire::kInvalidProducerEpoch);  // the first transaction's marker
   CHECK(broker.Mark({id, 2, true, {}, -1, 2}, topic) == wire::kTransactionCoordinatorFenced);
   CHECK(broker.ReadCommitted().last_stable_offset == 2);
   CHECK(broker.CommittedOffset(false) == 1);
