@@ -78,7 +78,7 @@ TEST_CASE("configs refuses nonsense, and says what is wrong", "[cli]") {
   cluster.topics["t"].name = "t";
   CHECK(Configs(&cluster, {"--alter", "--topic", "t", "--add-config", "cleanup.policy=burn"}).err ==
         "Error while executing config command : Invalid value burn for configuration cleanup.policy.\n");
-  // What isn't set can be deleted all the same, as with Kafka's tool.
+  // Deleting a key that isn't set succeeds, as with Kafka's tool.
   CHECK(Configs(&cluster, {"--alter", "--topic", "t", "--delete-config", "never.set"}).exit_code == 0);
   const CommandResult missing = Configs(&cluster, {"--describe", "--topic", "gone"});
   CHECK(missing.exit_code == 0);

@@ -1,4 +1,4 @@
-// Consumer groups as text, and what is typed to reset their offsets. The expected tables are those of Kafka 4.4.
+// The text output for consumer groups, and the arguments that reset their offsets. The expected tables are Kafka 4.4's.
 #include <sstream>
 #include <string>
 #include <vector>

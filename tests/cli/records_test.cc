@@ -1,5 +1,5 @@
-// Records as text: what console-producer understands of a line, what console-consumer prints, and what both say to a
-// command line that can't be meant. The expected texts are those of Kafka 4.4's own tools.
+// Records as text: how console-producer parses a line, what console-consumer prints, and the errors of both for an
+// invalid command line. The expected texts are those of Kafka 4.4's own tools.
 #include <string>
 #include <utility>
 #include <vector>

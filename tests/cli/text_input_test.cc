@@ -1,4 +1,4 @@
-// Text as people have it: byte order marks, UTF-16, the line ends of Windows, and pieces of any size.
+// Real-world text input: byte order marks, UTF-16, Windows line endings, and chunks of any size.
 #include "cli/common/text_input.h"
 
 #include <algorithm>
@@ -22,7 +22,7 @@ std::string Utf16(const std::u16string& text, bool little) {
   return bytes;
 }
 
-// The lines of `bytes`, which come in pieces of `piece` bytes.
+// The lines of `bytes`, which arrive in chunks of `piece` bytes.
 std::vector<std::string> Lines(const std::string& bytes, size_t piece) {
   size_t at = 0;
   LineReader reader([&](char* to, size_t size, absl::Duration) -> absl::StatusOr<std::optional<size_t>> {
@@ -59,7 +59,7 @@ TEST_CASE("Lines are the same whatever wrote them, and however they arrive", "[c
 TEST_CASE("Bytes that are in no encoding known here stay what they are", "[cli]") {
   CHECK(Lines("gr\xfc\xdf\x65\n", 1) == std::vector<std::string>{"gr\xfc\xdf\x65"});
   CHECK(Lines(std::string("a\0b\rc\n", 6), 2) == std::vector<std::string>{std::string("a\0b\rc", 5)});
-  CHECK(DecodeText("\xef\xbb") == "\xef\xbb");              // the beginning of a mark alone
+  CHECK(DecodeText("\xef\xbb") == "\xef\xbb");              // a truncated byte order mark
   CHECK(DecodeText("\xff\xfe\x3d\xd8") == "\xef\xbf\xbd");  // half a character
 }
 
