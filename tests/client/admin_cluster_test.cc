@@ -25,7 +25,7 @@ T Must(absl::StatusOr<T> result) {
   return *std::move(result);
 }
 
-// "mail-0:3 mail-1:UNKNOWN_TOPIC_OR_PARTITION "
+// Formats the results as "mail-0:3 mail-1:UNKNOWN_TOPIC_OR_PARTITION ".
 std::string Shown(const absl::StatusOr<std::vector<PartitionOffset>>& results) {
   std::string text;
   for (const auto& [partition, offset, epoch, status] : Must(results)) {
