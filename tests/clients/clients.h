@@ -1,4 +1,4 @@
-// What the tests with real Kafka clients share.
+// Helpers for the tests with real Kafka clients.
 #ifndef QUORATE_TESTS_CLIENTS_CLIENTS_H_
 #define QUORATE_TESTS_CLIENTS_CLIENTS_H_
 
@@ -9,14 +9,14 @@
 
 namespace quorate::testing {
 
-// For one run of a client. type_page.py gives up before.
+// The timeout for one run of a client. type_page.py has a shorter one.
 inline constexpr absl::Duration kClientPatience = absl::Seconds(300);
 
-// The brokers of a cluster of three, as clients want to be told.
+// The bootstrap servers of a cluster of three brokers.
 std::string ServersOf(const Cluster& cluster);
 
-// Whether a client can be run, by a command that finds out. If not, the test says so, and is to return; with
-// QUORATE_NO_SKIPS set, as CI has it, it fails.
+// Runs `probe` to find out whether a client is installed. If it isn't, this prints a notice and the test should return.
+// With QUORATE_NO_SKIPS set, as in CI, the test fails instead.
 bool Have(const std::string& what, const std::vector<std::string>& probe);
 
 // The command that runs a class or a source file with Kafka's Java libraries.

@@ -1,6 +1,6 @@
 // Real Kafka clients, as people install them, write to three real nodes and read everything back.
 //
-// A client that isn't installed is skipped with a sentence; with QUORATE_NO_SKIPS set, as CI has it, that is a failure.
+// A client that isn't installed is skipped with a notice. With QUORATE_NO_SKIPS set, as in CI, that is a failure.
 #include "clients/clients.h"
 
 #include <string>
@@ -17,7 +17,7 @@
 namespace quorate::testing {
 namespace {
 
-// Three nodes for all cases: what is tested here is what clients see, and each case has a topic of its own.
+// All cases share three nodes, because they test only what clients see. Each case has its own topic.
 Cluster& ThreeNodes() {
   static Cluster* const cluster = [] {
     static Cluster made;
@@ -134,7 +134,7 @@ TEST_CASE("The first record of a partition doesn't wait for the fetches that its
   Cluster cluster(3, 3, "replica.fetch.wait.max.ms=200000\nreplica.lag.time.max.ms=400000\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
-  // Each broker leads two of them, and its followers wait for the first when the second is written to.
+  // Each broker leads two partitions. Its followers' fetches are parked on the first when the second gets a record.
   REQUIRE(cluster.Create(NewTopic{.name = "wide", .partitions = 6, .replication_factor = 3}, {1, 2, 3}).ok());
   REQUIRE(cluster.WaitUntilKnown("wide", {1, 2, 3}));
   for (int partition = 0; partition < 6; ++partition) {

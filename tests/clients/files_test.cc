@@ -1,4 +1,4 @@
-// The files of a partition are Kafka's: its own tools read ours, and we take over what it left.
+// A partition's files have Kafka's format: Kafka's tools read quorate's files, and quorate imports Kafka's.
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -39,7 +39,7 @@ class OneNode {
     INFO(made.text);
     REQUIRE(made.exit_code == 0);
   }
-  // Of one suffix, in order; all of them belong to partition 0.
+  // The topic's files with this suffix, in order. All of them belong to partition 0.
   [[nodiscard]] std::vector<std::string> Files(const std::string& topic, const std::string& suffix) const {
     std::vector<std::string> files;
     for (const auto& entry : std::filesystem::directory_iterator(Directory(topic))) {
@@ -59,7 +59,7 @@ class OneNode {
   Cluster cluster;
 };
 
-// What kafka-dump-log says of these files, and that it finds nothing wrong with them.
+// Returns kafka-dump-log's output for these files, and checks that it reports no problem.
 std::string Dump(const std::vector<std::string>& files, std::vector<std::string> flags) {
   std::vector<std::string> args = Java({"org.apache.kafka.tools.DumpLogSegments"});
   args.insert(args.end(), flags.begin(), flags.end());
@@ -99,7 +99,7 @@ TEST_CASE("kafka-dump-log finds nothing wrong with files of ours, compacted ones
   };
   REQUIRE(node.Files("table", ".log").size() > 1);
   node.Start();
-  // Whoever asks for it opens it, and then it is compacted, if it wasn't already. Both topics got the same.
+  // The request opens the partition, which lets compaction run. "orders" got the same records, so it is the baseline.
   RunCommand(Java({"org.apache.kafka.tools.GetOffsetShell", "--bootstrap-server", node.server(), "--topic", "table"}),
              kClientPatience);
   REQUIRE(WaitUntil([&] { return size_of("table") < size_of("orders") * 3 / 4; }, kClientPatience));

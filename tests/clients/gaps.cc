@@ -11,7 +11,7 @@
 namespace quorate::testing {
 namespace {
 
-// A gap begins with the last answer before the blow.
+// A gap begins at the last response before the fault, so up to this long before the fault itself.
 constexpr absl::Duration kBetweenAnswers = absl::Milliseconds(50);
 
 std::string Summary(std::vector<absl::Duration> times) {

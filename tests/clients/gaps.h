@@ -1,4 +1,4 @@
-// What a steady producer waited for: each of its gaps belongs to what had been done to the cluster when it began.
+// Attributes each gap in a steady producer's acknowledgements to the fault that preceded it.
 #ifndef QUORATE_TESTS_CLIENTS_GAPS_H_
 #define QUORATE_TESTS_CLIENTS_GAPS_H_
 
@@ -13,13 +13,13 @@ namespace quorate::testing {
 
 class Gaps {
  public:
-  // Is about to be done.
+  // Records a fault that is about to be injected.
   void Note(std::string what);
-  // How long the cluster took to be whole again after what was noted last.
+  // Records how long the cluster took to recover fully from the last noted fault.
   void NoteWhole(absl::Duration after);
 
-  // A line for each kind of thing that was noted: how often, and the median and the longest gap. `output` is the
-  // producer's, which tells its gaps as "gap BEGAN ENDED", in seconds of the monotonic clock.
+  // Returns a line for each kind of fault, with its count and its median and longest gap. `output` is the producer's,
+  // which prints each gap as "gap BEGAN ENDED", in seconds of the monotonic clock.
   [[nodiscard]] std::string Report(const std::string& output) const;
 
  private:

@@ -1,8 +1,8 @@
 // Three members of a group share a topic while brokers and members are killed, alone and together. Each record is
 // processed, and none after a later one of its partition was committed.
 //
-// QUORATE_GROUP_KILLS_SECONDS says for how long; the test suite does with a few kills. It also asks for a table of how
-// long partitions had to wait.
+// QUORATE_GROUP_KILLS_SECONDS sets the duration; the default allows for a few kills. Setting it also prints a table of
+// how long partitions stalled.
 #include <cstdlib>
 #include <random>
 #include <string>
@@ -33,12 +33,12 @@ absl::Duration Wanted() {
   return wanted != nullptr && absl::SimpleAtod(wanted, &seconds) ? absl::Seconds(seconds) : absl::ZeroDuration();
 }
 
-// librdkafka waits longer before each connection to a broker, up to ten seconds, and that would be all there is to see.
+// librdkafka's reconnect backoff grows to ten seconds by default, which would dominate the measured stalls.
 const std::string kSoonAgain = "reconnect.backoff.max.ms=500";
 
-// For measuring the shortest session that Kafka allows, so that a dead member is missed soon. Else a longer one: a
-// member that a busy machine holds up for a whole session is taken for dead, and may have a record in its hands still.
-// The first member has a name of its own (KIP-345): its next life gets the same partitions, and nobody else notices.
+// Measurements use the shortest session that Kafka allows, so that a dead member is detected soon. Tests use a longer
+// one, because a busy machine could get a live member expelled while it still processes a record. The first member is
+// static (KIP-345): after a restart it gets the same partitions without a rebalance.
 std::vector<std::string> SettingsOf(int member) {
   std::vector<std::string> settings = {
       absl::StrCat("session.timeout.ms=", Wanted() > absl::ZeroDuration() ? 6000 : 12'000), "heartbeat.interval.ms=500",

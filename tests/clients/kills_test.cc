@@ -1,7 +1,7 @@
 // An ordinary idempotent producer writes at a steady rate while nodes are killed at random: leaders, followers, all at
-// once. Whatever it was told is written is there afterwards, once and in order.
+// once. Afterwards every acknowledged record must be there, once and in order.
 //
-// QUORATE_KILLS says how many kills; the test suite does with a few. It also asks for a table of how long the producer
+// QUORATE_KILLS sets the number of kills; the default is a few. Setting it also prints a table of how long the producer
 // had to wait after each kind of kill.
 #include <cstdlib>
 #include <random>
@@ -21,10 +21,9 @@ namespace {
 
 constexpr int kKills = 6;
 constexpr int kPartitions = 6;
-// librdkafka waits longer before each connection to a broker, up to ten seconds, also when the last one succeeded. With
-// a kill every other second that would be all that there is to see. For measuring only: in such a hurry it sometimes
-// meets a new leader that doesn't know of its election yet, and librdkafka 2.0 may give up when that one knows a moment
-// later.
+// librdkafka's reconnect backoff grows to ten seconds, even after successful connections. With a kill every other
+// second it would dominate the figures. Only measurements shorten it: the client then sometimes reaches a new leader
+// that doesn't know of its election yet, and librdkafka 2.0 may give up when the leader learns of it a moment later.
 const std::vector<std::string> kWithoutBackoff = {"reconnect.backoff.ms=10", "reconnect.backoff.max.ms=50",
                                                   "retry.backoff.ms=10", "topic.metadata.refresh.fast.interval.ms=10"};
 
@@ -46,7 +45,7 @@ std::string KindOf(Cluster& cluster, const std::vector<int>& victims) {
 
 TEST_CASE("An idempotent producer's records survive kills of any node, once and in order", "[clients]") {
   if (!HaveSteadyProducer()) return;
-  // A node that is killed again and again waits longer before each start; here that is meant.
+  // Disable the crash-loop backoff, because the repeated kills are intended.
   Cluster cluster(3, 3, "quorate.start.backoff.max.ms=0\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
@@ -85,7 +84,7 @@ TEST_CASE("An idempotent producer's records survive kills of any node, once and 
   }
 }
 
-// Nobody fetches from such a broker, and the leader would wait for it at each record.
+// No follower fetches from such a broker and notices its death, yet the leader would wait for it on every record.
 TEST_CASE("A broker that leads nothing is missed as soon as it dies", "[clients]") {
   Cluster cluster(3, 3, "broker.session.timeout.ms=300000\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);

@@ -1,5 +1,5 @@
-// Whoever comes from Kafka types what they know, and the manual says what happens then (docs/manual/quickstart.md).
-// Here its commands are typed as they stand there, one after the other, with quorate's own tools.
+// Runs the commands of the quickstart for Kafka users (docs/manual/quickstart.md) verbatim and in order, with quorate's
+// own tools, and compares the results with the manual's.
 #include <string>
 #include <vector>
 

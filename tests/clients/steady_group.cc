@@ -20,7 +20,7 @@ namespace quorate::testing {
 namespace {
 
 constexpr absl::Duration kGroupPatience = absl::Seconds(120);
-constexpr double kPauseSeconds = 0.2;  // shorter ones are how records come
+constexpr double kPauseSeconds = 0.2;  // shorter pauses are normal between records
 
 }  // namespace
 
@@ -41,7 +41,7 @@ void SteadyGroup::Kill(int member) {
   members_.erase(member);
 }
 
-// What members said since the last time, but for a line that isn't whole.
+// Reads the members' output since the last call, except for an incomplete last line.
 void SteadyGroup::Read() {
   for (Life& life : lives_) {
     std::ifstream in(life.output);

@@ -1,4 +1,4 @@
-// A consumer group whose members (steady_member.py) may be killed, and what became of the records.
+// A consumer group whose members (steady_member.py) may be killed, and the checks of the records that they processed.
 #ifndef QUORATE_TESTS_CLIENTS_STEADY_GROUP_H_
 #define QUORATE_TESTS_CLIENTS_STEADY_GROUP_H_
 
@@ -15,27 +15,27 @@
 
 namespace quorate::testing {
 
-// What goes wrong fails the test.
+// Any error fails the test.
 class SteadyGroup {
  public:
   SteadyGroup(const Cluster& cluster, std::string topic, int partitions)
       : cluster_(cluster), topic_(std::move(topic)), committed_(static_cast<size_t>(partitions)) {}
 
-  // A new life of a member. `settings`: of the client, as KEY=VALUE.
+  // Starts a new process for the member. `settings` are client settings, as KEY=VALUE.
   void Start(int member, const std::vector<std::string>& settings);
   void Kill(int member);  // SIGKILL
 
-  // Until each partition has gone on from where it is now.
+  // Waits until each partition has advanced from its current position.
   void AwaitProgress();
-  // Until all records before these offsets, one for each partition, are committed.
+  // Waits until all records before these offsets, one for each partition, are committed.
   void AwaitCommitted(const std::vector<int64_t>& ends);
 
-  // Each record before `ends` was processed, and none after a later one of its partition had been committed. Returns
-  // the pauses of partitions, as Gaps::Report takes them.
+  // Checks that each record before `ends` was processed, and none after a later one of its partition had been
+  // committed. Returns the partitions' pauses in the format of Gaps::Report.
   [[nodiscard]] std::string Check(const std::vector<int64_t>& ends);
 
  private:
-  // One thing that a member said.
+  // One line of a member's output.
   struct Word {
     double time;
     bool commits;

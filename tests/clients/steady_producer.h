@@ -13,21 +13,22 @@
 
 namespace quorate::testing {
 
-// Whether it can run here; as Have.
+// Whether the producer can run on this machine; see Have.
 bool HaveSteadyProducer();
 
-// What goes wrong fails the test.
+// Any error fails the test.
 class SteadyProducer {
  public:
-  // `settings`: of the client, as KEY=VALUE.
+  // `settings` are client settings, as KEY=VALUE.
   SteadyProducer(const Cluster& cluster, const std::string& topic, int records_per_second,
                  const std::vector<std::string>& settings = {});
 
-  // Until so many more records were acknowledged.
+  // Waits until `records` more records are acknowledged.
   void AwaitMore(int64_t records);
-  // Ends it once all that it acknowledged was read back, each record once and in order; what it says about that.
+  // Stops the producer, which checks that each acknowledged record reads back once and in order. Returns its summary
+  // line.
   std::string Finish();
-  // All that it said.
+  // The producer's output so far.
   [[nodiscard]] std::string output() const { return ReadText(output_); }
 
  private:
