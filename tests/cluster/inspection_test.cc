@@ -1,5 +1,5 @@
-// What only brokers know, asked with the program and as Kafka's own tools have it: disks, and groups for which the
-// broker assigns.
+// State that only brokers have, queried with the program and shown as Kafka's tools show it: log directories, and
+// groups on the consumer protocol (KIP-848).
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -67,7 +67,7 @@ TEST_CASE("consumer-groups describes groups for which the broker assigns", "[clu
   REQUIRE(cluster.WaitUntilInService({1}));
   REQUIRE(cluster.Create("mail", {1}).ok());
 
-  // A member of the newer protocol, which stays for its session's time.
+  // A member on the consumer protocol (KIP-848). It stays in the group until its session expires.
   kafka::testing::TestClient member(static_cast<uint16_t>(cluster.broker_port(1)));
   wire::ConsumerGroupHeartbeatRequest join;
   join.group_id = "new";
@@ -75,7 +75,7 @@ TEST_CASE("consumer-groups describes groups for which the broker assigns", "[clu
   join.rebalance_timeout_ms = 60'000;
   join.subscribed_topic_names = {"mail"};
   join.topic_partitions.emplace();
-  // Who looks for a coordinator has the topic for groups created.
+  // FindCoordinator creates the offsets topic.
   wire::FindCoordinatorRequest find;
   find.coordinator_keys = {join.group_id};
   int16_t error = -1;

@@ -1,4 +1,5 @@
-// Files that Kafka takes, from formatting to a topic: in real processes, on ports and in a directory of this test.
+// Real processes run from configuration files that Kafka accepts, from formatting to creating a topic. Only the ports
+// and the directory are the test's own.
 #include <signal.h>
 #include <unistd.h>
 
@@ -20,7 +21,7 @@ namespace {
 
 using Catch::Matchers::Contains;
 
-// A node from one of the files, as somebody sets it up who has only that.
+// A node that is set up from one of the files and nothing else.
 class Borrowed {
  public:
   explicit Borrowed(const std::string& file) : ports_(FreePorts(2)) {
@@ -52,7 +53,7 @@ class Borrowed {
     REQUIRE(formatted.exit_code == 0);
   }
 
-  // Until it is ready.
+  // Starts the node, and waits until it is ready.
   void Start(std::vector<std::string> more = {}) {
     const size_t before = log().size();
     more.insert(more.begin(), {Program(), "server", config()});
@@ -75,7 +76,7 @@ class Borrowed {
     CHECK(Says("stopped in order", before));
   }
 
-  // From this place in the log on.
+  // Whether the log contains `text` at or after position `from`.
   [[nodiscard]] bool Says(const std::string& text, size_t from = 0) const {
     return log().find(text, from) != std::string::npos;
   }
@@ -112,7 +113,7 @@ TEST_CASE("Files that Kafka takes start a node", "[cluster]") {
 }
 
 TEST_CASE("A node stops in order when its terminal goes, and says that the log has other voters", "[cluster]") {
-  ::signal(SIGHUP, SIG_DFL);  // what this program ignores, its children do, too
+  ::signal(SIGHUP, SIG_DFL);  // children would inherit an ignored signal
   Borrowed node("latin1.properties");
   node.Format({"--standalone"});
   node.Start({"--override", "controller.quorum.voters=1@elsewhere.example:9093"});

@@ -1,4 +1,4 @@
-// What an operator asks and does when a broker is lost for good: real processes, of which one dies.
+// An operator's queries and actions when a broker is lost permanently, with real processes.
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -29,7 +29,7 @@ TEST_CASE("A broker that is lost is seen, forgotten, and nobody's leader", "[clu
   CHECK(run({"cluster", "cluster-id"}).text == "Cluster ID: " + cluster.cluster_id() + "\n");
   REQUIRE(run({"topics", "--create", "--topic", "t", "--replica-assignment", "3:1:2,1:2:3"}).exit_code == 0);
   const auto brokers = [&] { return Json::parse(run({"brokers", "--output", "json"}).text, nullptr, false); };
-  // Empty while nobody can say.
+  // Returns an empty value while the cluster can't respond.
   const auto state_of_3 = [&] {
     const Json all = brokers();
     return all.is_object() && all["brokers"].size() == 3 ? all["brokers"][2] : Json::object();
@@ -39,7 +39,7 @@ TEST_CASE("A broker that is lost is seen, forgotten, and nobody's leader", "[clu
   CHECK_THAT(run({"leader-election", "--election-type", "preferred", "--topic", "t", "--partition", "0"}).text,
              Contains("Valid replica already elected for partitions t-0"));
 
-  // It dies, and comes back: its partition goes to another leader, and back when that is asked for.
+  // Broker 3 dies and returns. Its partition moves to another leader, and moves back on request.
   cluster.Kill(3);
   REQUIRE(
       WaitUntil([&] { return state_of_3()["state"] == "fenced" && state_of_3()["leads"] == 0; }, kOperatorPatience));
@@ -52,7 +52,7 @@ TEST_CASE("A broker that is lost is seen, forgotten, and nobody's leader", "[clu
              Contains("Successfully completed leader election (PREFERRED) for partitions t-0"));
   CHECK(WaitUntil([&] { return state_of_3()["leads"] == 1; }, kOperatorPatience));
 
-  // It dies for good.
+  // Broker 3 dies permanently.
   cluster.Kill(3);
   REQUIRE(WaitUntil([&] { return state_of_3()["state"] == "fenced"; }, kOperatorPatience));
   CHECK(run({"cluster", "unregister", "--id", "3"}).text ==

@@ -1,5 +1,5 @@
-// The commands about records, as a user types them, against a real node: what is written is read, by its key, from its
-// place; and what can't be done is said in a sentence.
+// The record commands, as a user types them, against a real node. Written records are read back by key and by offset,
+// and failures give a readable error message.
 #include <csignal>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -23,21 +23,21 @@ class Shell {
     server_ = "localhost:" + std::to_string(cluster_.broker_port(1));
   }
 
-  // `quorate COMMAND --bootstrap-server …`, with `input` to read. Both outputs.
+  // Runs `quorate COMMAND --bootstrap-server …` with `input` on stdin. Returns stdout and stderr.
   CommandOutput Run(const std::string& command, const std::string& input = "") {
     std::ofstream(cluster_.path("input"), std::ios::binary) << input;
     const std::string line =
         "'" + Program() + "' " + command + " --bootstrap-server " + server_ + " <'" + cluster_.path("input") + "'";
     return RunCommand({"/bin/sh", "-c", line});
   }
-  // What must work: its output.
+  // Runs a command that must succeed, and returns its output.
   std::string Text(const std::string& command, const std::string& input = "") {
     const CommandOutput output = Run(command, input);
     INFO(command << "\n" << output.text);
     CHECK(output.exit_code == 0);
     return output.text;
   }
-  // The same in the background. The process is the program itself, and `output` gets both outputs.
+  // Runs a command in the background. The process is the program, not a shell. `output` gets stdout and stderr.
   std::unique_ptr<Process> Start(const std::string& command, const std::string& output) {
     return Process::Start({"/bin/sh", "-c", "exec '" + Program() + "' " + command + " --bootstrap-server " + server_},
                           output);
@@ -56,7 +56,7 @@ class Shell {
 TEST_CASE("Lines become records, and records lines", "[cluster]") {
   Shell shell;
   shell.Text("topics --create --topic mail --partitions 2");
-  // From Windows, the last line without an end; then keys, headers and nulls.
+  // First Windows line endings and an unterminated last line, then keys, headers and nulls.
   CHECK(shell.Text("console-producer --topic mail --compression-codec GZIP", "one\r\n\r\nlast").empty());
   const nlohmann::json sent = nlohmann::json::parse(
       shell.Text("console-producer --topic mail --output json --property parse.key=true --property parse.headers=true "
@@ -79,7 +79,7 @@ TEST_CASE("Lines become records, and records lines", "[cluster]") {
   const std::string one = shell.Text("console-consumer --topic mail --max-messages 1 --output json" + place);
   CHECK(nlohmann::json::parse(one.substr(0, one.find('\n')))["offset"] == offset);
 
-  // Nothing new comes: it ends by itself, without an error.
+  // Without new records, the consumer times out and exits without an error.
   CHECK_THAT(shell.Text("console-consumer --topic mail --timeout-ms 300"), Contains("Processed a total of 0 messages"));
 }
 
@@ -93,7 +93,7 @@ TEST_CASE("Offsets are found by place and by time, and records deleted up to one
   CHECK(shell.Text("get-offsets --topic log --time 1") == "log:0:0\n");
   CHECK(shell.Text("get-offsets --topic log --time 99999999999999") == "log:0:\n");
   CHECK(shell.Text("get-offsets --topic-partitions 'log,other:1-'") == "log:0:3\nother:1:0\nother:2:0\n");
-  // One batch at one time, or more: the youngest is one of the three.
+  // The records may share a timestamp, so any of the three may have the highest.
   const std::string youngest = shell.Text("get-offsets --topic log --time max-timestamp");
   CHECK((youngest == "log:0:0\n" || youngest == "log:0:1\n" || youngest == "log:0:2\n"));
   const CommandOutput none = shell.Run("get-offsets --topic nosuch");
