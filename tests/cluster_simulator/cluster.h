@@ -1,4 +1,4 @@
-// The machines and their network, and the way in for clients: Kafka requests to the nodes' real handlers.
+// The machines and their network. Clients send their Kafka requests through this class to the nodes' real handlers.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_CLUSTER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_CLUSTER_H_
 
@@ -27,7 +27,7 @@ class Cluster {
   // `observer` runs whenever image() has changed.
   void OnImage(absl::AnyInvocable<void()> observer) { observer_ = std::move(observer); }
 
-  // Restarts the machines that have extreme settings without them. Returns whether there were any.
+  // Restarts each machine that has extreme settings, and drops those settings. Returns whether there were any.
   bool EndExtremeSettings();
 
   // The newest metadata that any node has had. Clients find leaders through it, so they never use a deposed leader

@@ -47,7 +47,7 @@ class Disk::WatchedFile final : public File {
     return written;
   }
   absl::Status Sync() override {
-    // One byte stands for the zeros that ZeroFill has left out, or the file would look cut short.
+    // Write one byte in place of the zeros that ZeroFill skipped. Otherwise the file would look truncated.
     if (const uint64_t size = file_->Size().value_or(UINT64_MAX); size < allocated_ && size % 4096 == 0) {
       file_->ZeroFill(size, 1).IgnoreError();
     }
@@ -57,7 +57,7 @@ class Disk::WatchedFile final : public File {
   }
   absl::Status ZeroFill(uint64_t offset, uint64_t length) override {
     if (LacksSpaceUpTo(offset + length)) return ErrnoError("write", path_, ENOSPC);
-    // Zeros behind the journal's end would be most of a seed's work, so they only count as allocated.
+    // Writing zeros past the journal's end would dominate a seed's run time, so only record the range as allocated.
     if (is_journal_ && offset >= file_->Size().value_or(UINT64_MAX)) {
       allocated_ = offset + length;
       return absl::OkStatus();

@@ -40,7 +40,7 @@ class Disk final : public FileSystem {
   void set_full(bool full) { full_ = full; }
   void set_failing(bool failing) { failing_ = failing; }
 
-  // All calls fail from Freeze until Thaw, which leaves what `survival` says.
+  // All calls fail from Freeze until Thaw. `survival` decides which unsynced writes remain.
   void Freeze() { files_.Crash(); }
   void Thaw(testing::Survival survival);
   // The non-empty files below `path`.

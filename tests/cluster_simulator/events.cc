@@ -147,7 +147,7 @@ void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Rando
       return admin_.Configure(topic, {{"unclean.leader.election.enable", "true"}});
     case EventKind::kDeleteRecords:
       if (partition->by_offset.empty()) return;
-      // Only a deletion of everything leaves a producer's state without a batch behind it.
+      // Sometimes delete all records, which is the only way to leave producer state without a batch in the log.
       if (random.Below(3) == 0) {
         admin_.DeleteRecords(partition, partition->by_offset.rbegin()->first + 1);
         return;
@@ -213,7 +213,7 @@ void Events::RestartFromStalePolicy(Random& random) {
   admin_.Configure(kPermanentTopic, {{"retention.ms", "-1"}, {"cleanup.policy", "delete"}});
   cluster_->RunFor(absl::Seconds(2.5));
   for (Machine* each : Shuffled(random)) each->Kill();
-  // Policies work on segments. One node stays alone until the last records have reached theirs.
+  // Cleanup policies work on segments, so run one node alone until the last records have settled into segments.
   Shuffled(random).front()->Start().IgnoreError();
   cluster_->RunFor(absl::Seconds(12));
   StartAll(random);
@@ -235,7 +235,7 @@ void Events::DamageLastReplica(Machine& last, Random& random) {
   StopGracefully(stale);
   cluster_->RunFor(absl::Seconds(3));
   workload_->set_traffic(false);
-  cluster_->RunFor(absl::Seconds(22));  // two rounds bring the records to their segments
+  cluster_->RunFor(absl::Seconds(22));  // two rounds of the settler move the records into segments
   workload_->set_traffic(true);
   StopGracefully(intact);
   const std::string directory = absl::StrCat(kPermanentTopic, "-0");
@@ -251,7 +251,7 @@ void Events::DamageLastReplica(Machine& last, Random& random) {
 }
 
 void Events::Damage(EventKind kind, Machine& broker, Random& random) {
-  // The files of partitions, and for flipped bits sometimes the journal and the catalog.
+  // Damage goes to partitions' files. A flipped bit sometimes goes to the journal or the catalog.
   const bool shared = kind == EventKind::kFlipBit && random.Below(4) == 0;
   std::vector<std::pair<std::string, std::string>> candidates;  // directory and path
   for (std::string& path : broker.disk().FilesBelow(kDataPath)) {

@@ -31,11 +31,11 @@ class Events {
   void StopGracefully(Machine& machine);
   void CutPower(Machine& machine);
   void ReplaceDisk(Machine& broker, bool keep_directory_id);
-  // All nodes restart from snapshots that hold a policy which has ended since.
+  // Restarts all nodes from snapshots that hold a cleanup policy which has since been removed.
   void RestartFromStalePolicy(Random& random);
   // Restarts this machine, or all of them.
   void RestartWithExtremeSettings(Machine& machine, Random& random);
-  // Two brokers stop in turn, and the last one gets a flipped bit. Then the first returns, which lacks records.
+  // Two brokers stop in turn, and `last` gets a flipped bit. Then the first broker, which lacks records, returns.
   void DamageLastReplica(Machine& last, Random& random);
   void Damage(EventKind kind, Machine& broker, Random& random);
   void StartAll(Random& random);

@@ -9,7 +9,7 @@ namespace quorate::cluster_simulator {
 
 void CheckOneWitness(Cluster& cluster) {
   const auto& machines = cluster.machines();
-  // A damaged replica leaves its ISR whenever the damage is found.
+  // A damaged replica may leave its ISR at any time, which this check would blame on the witness.
   const bool damaged = std::ranges::any_of(machines, [](const auto& machine) { return machine->has_damage(); });
   if (cluster.plan().shape != Shape::kDedicated || damaged) return;
   cluster.report().Trace("PHASE one witness");
@@ -28,7 +28,7 @@ void CheckOneWitness(Cluster& cluster) {
     cluster.report().Violate("one-witness", absl::StrCat("only broker ", witness, " misses a broker that is demoted"));
   }
   cluster.network().HealLinks();
-  cluster.RunFor(absl::Seconds(1.5));  // its reports expire
+  cluster.RunFor(absl::Seconds(1.5));  // the witness's reports expire
 }
 
 void CheckShutdownsHaveEnded(Cluster& cluster) {

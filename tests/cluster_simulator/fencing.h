@@ -1,4 +1,4 @@
-// Checks of the controller's verdicts on brokers.
+// Checks of the controller's decisions to fence brokers.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_FENCING_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_FENCING_H_
 
@@ -6,8 +6,8 @@
 
 namespace quorate::cluster_simulator {
 
-// A firewall rejects one broker's calls to the other brokers, but not to the controller. Its reports must take nothing
-// away from them. The cluster must be healthy and quiet.
+// A firewall rejects one broker's calls to the other brokers, but not to the controller. Its reports alone must not get
+// them fenced or removed from an ISR. The cluster must be healthy and quiet.
 void CheckOneWitness(Cluster& cluster);
 
 // A controlled shutdown is over once its broker is fenced.

@@ -1,5 +1,5 @@
-// A member of a classic group. It joins, commits growing offsets for one partition, and checks before each commit that
-// the last acknowledged one stands.
+// A member of a classic group. It joins, and commits growing offsets for one partition. Before each commit it checks
+// that the last acknowledged one is still stored.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_GROUP_MEMBER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_GROUP_MEMBER_H_
 
@@ -11,7 +11,7 @@
 
 namespace quorate::cluster_simulator {
 
-inline constexpr char kPermanentTopic[] = "permanent";  // never deleted, so its commits never go
+inline constexpr char kPermanentTopic[] = "permanent";  // never deleted, so its committed offsets stay
 
 class GroupMember {
  public:
@@ -37,7 +37,7 @@ class GroupMember {
   Ledger* const ledger_;
   const int32_t partition_;
   std::string member_id_;
-  int32_t generation_ = -1;  // -1: it must join
+  int32_t generation_ = -1;  // -1: the member must join
   bool in_flight_ = false;
   int16_t last_error_ = 0;
   std::vector<RecordId> acknowledged_;  // a commit's id is also the offset that it commits

@@ -79,7 +79,7 @@ void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& i
   const TopicId& topic = partition->id.topic;
   partition->min_isr = std::stoi(Setting(image, topic, "min.insync.replicas", "1"));
   partition->unclean |= Setting(image, topic, "unclean.leader.election.enable", "false") == "true";
-  // A policy ends once every running node has seen its end. A node that later starts from older metadata doesn't
+  // A policy ends once every running node has seen its removal. A node that later starts from older metadata doesn't
   // bring it back.
   const auto applies = [&](bool applied, bool (*has)(const MetadataImage&, const TopicId&)) {
     const auto& machines = cluster_->machines();
@@ -142,7 +142,7 @@ void Ledger::OnCommitted(PartitionHistory* partition, RecordId id, int64_t offse
   record.offset = offset;
   record.committed = true;
   CheckCopies(id);
-  // A partition has one producer, and its ids grow.
+  // A partition has one producer, whose record ids grow, so the ids must grow with the offsets.
   const bool in_order = (placed == partition->by_offset.begin() || std::prev(placed)->second < id) &&
                         (std::next(placed) == partition->by_offset.end() || std::next(placed)->second > id);
   if (!in_order && !partition->lossy && !partition->unclean) {
@@ -198,7 +198,7 @@ void Ledger::OnAbsent(const PartitionHistory& partition, int64_t from, int64_t t
 void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64_t committed_before,
                         int64_t log_start) {
   if (partition->deleted) return;
-  // A log start has no marker, so the ledger can't tell whether its last copy was destroyed.
+  // Disks track records but not log start offsets, so any data loss excuses a lost log start offset.
   if (log_start < committed_before && !partition->unclean && data_losses_ == 0) {
     cluster_->report().Violate(
         "log-start", absl::StrCat(partition->name, " started at ", committed_before, " and now at ", log_start));
@@ -212,8 +212,8 @@ void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64
   partition->log_start = log_start;
 }
 
-// The first batch may be older than the log start. The second makes the log start durable on the leader, and the
-// followers get it with the third.
+// A pending log start offset is committed after three acknowledged batches. The first may be older than the change, the
+// second makes it durable on the leader, and the third carries it to the followers.
 void Ledger::OnBatchAcknowledged(PartitionHistory* partition) {
   std::optional<PendingLogStart>& pending = partition->pending_log_start;
   const std::optional<PartitionInfo> info = cluster_->Find(partition->id);

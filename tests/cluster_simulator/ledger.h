@@ -25,20 +25,21 @@ inline bool IsOrdinaryTopic(const std::string& topic) {
   return topic != kOffsetsTopic && topic != kTransactionsTopic && topic != kOutputTopic && topic != kCompactedTopic;
 }
 
-// A log start that a leader has shown and may not have replicated yet. As in Kafka, it can be lost with that leader.
+// A log start offset that a leader has reported but may not have replicated. As in Kafka, it can be lost with that
+// leader.
 struct PendingLogStart {
   int64_t offset = 0;
   int32_t leader_epoch = 0;
-  int acknowledgements = 0;  // of batches, since then
+  int acknowledgements = 0;  // batches acknowledged since the report
 };
 
 // One partition of one incarnation of a topic.
 struct PartitionHistory {
   PartitionId id;
   std::string topic;
-  std::string name;  // also its directory's
+  std::string name;  // also the name of its directory
   int replicas = 0;
-  ReplicaList brokers;  // of those replicas
+  ReplicaList brokers;  // the brokers that hold the replicas
   int min_isr = 1;
   int32_t traced_epoch = -1;
   bool deleted = false;
@@ -47,11 +48,11 @@ struct PartitionHistory {
   bool had_retention = false;
   bool unclean = false;             // an unclean election was allowed at some time
   bool lossy = false;               // records may have been lost with an excuse, so offsets may be used again
-  int64_t log_start = 0;            // the highest that a client was told
+  int64_t log_start = 0;            // the highest that a client has seen
   int64_t committed_log_start = 0;  // every replica that may lead has it
   std::optional<PendingLogStart> pending_log_start;
   std::vector<RecordId> records;
-  std::map<int64_t, RecordId> by_offset;  // acknowledged or read
+  std::map<int64_t, RecordId> by_offset;  // the records that were acknowledged or read
 };
 
 class Ledger {
@@ -83,7 +84,7 @@ class Ledger {
 
   // The offset after the last committed record that must still be there.
   [[nodiscard]] int64_t RequiredEnd(const PartitionHistory& partition) const;
-  // False if every replica is damaged: then the partition may stay offline.
+  // False if every replica is damaged, in which case the partition may stay offline.
   bool HasIntactReplica(const PartitionHistory& partition);
 
  private:
@@ -104,7 +105,7 @@ class Ledger {
   Cluster* const cluster_;
   std::map<PartitionId, PartitionHistory> partitions_;
   std::vector<Record> records_;
-  // By partition name, because a delayed DeleteRecords may reach the topic's next incarnation.
+  // Keyed by partition name, because a delayed DeleteRecords may reach the topic's next incarnation.
   std::map<std::string, int64_t> deletable_below_;
   int data_losses_ = 0;
 };

@@ -25,7 +25,7 @@ std::vector<Voter> VotersOf(const Plan& plan) {
   return voters;
 }
 
-// Opens the metadata log with smaller segments than the configuration allows, because they are filled with zeros.
+// Opens the metadata log with smaller segments than the configuration allows, because zero-filling large ones is slow.
 absl::StatusOr<std::unique_ptr<Node>> CreateNode(const NodeOptions& options, NodeDependencies dependencies) {
   FileStorageOptions storage;
   storage.path = options.metadata_dir();
@@ -106,7 +106,7 @@ absl::Status Machine::Start() {
   if (node_ != nullptr) return absl::OkStatus();
   NodeOptions options = options_;
   ApplySettings(extreme_settings_, &options);
-  // Some extreme settings contradict others, and the operator takes back what the node refuses.
+  // Extreme settings may contradict each other. If the node rejects them, drop them, as an operator would.
   if (has_extreme_settings() && !ValidateNodeOptions(options).ok()) {
     extreme_settings_.clear();
     options = options_;

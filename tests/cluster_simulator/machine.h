@@ -37,7 +37,7 @@ class Machine final : private Clock, private ExecutorFactory {
   // The data disk is empty afterwards. The process must not run.
   void ReplaceDisk(bool keep_directory_id);
 
-  // They replace the earlier ones, from the next start on.
+  // The settings replace the earlier ones, and take effect at the next start.
   void SetExtremeSettings(config::Values settings) { extreme_settings_ = std::move(settings); }
   [[nodiscard]] bool has_extreme_settings() const { return !extreme_settings_.empty(); }
 

@@ -11,7 +11,7 @@
 
 namespace quorate::cluster_simulator {
 
-// The part of all plans in which a bug shows. The seed still decides nodes, settings and the schedule.
+// Narrows the plans to those in which a bug can show. The seed still decides nodes, settings and the schedule.
 struct Focus {
   struct Step {
     EventKind kind;
@@ -27,7 +27,7 @@ struct Focus {
 struct Mutant {
   std::string id;
   std::string description;
-  std::set<std::string> properties;  // a violation of any other one is no find
+  std::set<std::string> properties;  // only a violation of one of these counts as finding the bug
   Focus focus;
 };
 

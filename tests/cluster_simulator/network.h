@@ -16,7 +16,7 @@
 
 namespace quorate::cluster_simulator {
 
-inline constexpr int kClientHost = 0;  // nodes are the hosts from 1 on
+inline constexpr int kClientHost = 0;  // nodes are hosts 1, 2, …
 
 enum class Link : uint8_t {
   kUp,
@@ -38,7 +38,7 @@ class Network {
   Network(Scheduler* scheduler, absl::Duration latency);
   ~Network();
 
-  // The view of one process. Its handlers and callbacks run behind `gate`.
+  // Returns the network as one process sees it. `gate` delays the process's handlers and callbacks.
   std::shared_ptr<NodeNetwork> Attach(int host, const Gate* gate);
   void SetHostState(int host, HostState state);
   void SetLink(int from, int to, Link link);

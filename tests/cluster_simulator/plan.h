@@ -57,12 +57,12 @@ enum class EventKind : uint8_t {
   kExtremeSettings,
   kIdle,
   kHeal,
-  // These are drawn from a random stream of their own, and inserted between the others.
+  // The kinds below come from a separate random stream, and are inserted between the other events.
   kReassign,
   kCancelReassignment,
   kThrottle,
 };
-inline constexpr size_t kEventKinds = static_cast<size_t>(EventKind::kHeal) + 1;  // of the first stream
+inline constexpr size_t kEventKinds = static_cast<size_t>(EventKind::kHeal) + 1;  // the main stream's kinds
 absl::string_view NameOf(EventKind kind);
 
 struct Event {
@@ -78,8 +78,8 @@ struct Plan {
   NodeOptions options;  // the part that all nodes share
   absl::Duration latency;
   std::vector<Event> events;
-  Event lasting_fault;      // of one broker, for the liveness check
-  bool calms_down = false;  // before that fault, so that the adaptive timeouts are at their minimum
+  Event lasting_fault;      // hits one broker, for the liveness check
+  bool calms_down = false;  // idle before that fault, so that the adaptive timeouts are at their minimum
   bool transactions = false;
 
   [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }

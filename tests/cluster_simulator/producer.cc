@@ -62,11 +62,13 @@ void ProducerClient::Send() {
   }
 
   if (std::exchange(leader_epoch_, info->leader_epoch) != info->leader_epoch) {
-    // A new leader may make followers truncate the copies of earlier attempts, which the disks can't see.
+    // A new leader may make followers truncate earlier attempts. The disks can't see a truncation, so forget those
+    // copies.
     for (const auto& machine : cluster_->machines()) {
       for (const RecordId id : records_) machine->disk().Forget(id);
     }
-    // A repeated batch takes the same offsets again, and would hide a replica that keeps the deposed leader's tail.
+    // Sometimes give up. A retried batch gets the same offsets again, which would hide a replica that keeps the deposed
+    // leader's tail.
     if (cluster_->scheduler().random().Below(3) == 0) {
       Abandon();
       return Produce();

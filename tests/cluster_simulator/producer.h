@@ -38,7 +38,7 @@ class ProducerClient {
   int64_t producer_id_ = -1;
   size_t id_attempts_ = 0;
   int32_t sequence_ = 0;
-  int32_t leader_epoch_ = -1;  // of the last attempt
+  int32_t leader_epoch_ = -1;  // the leader epoch of the last attempt
   int16_t last_error_ = 0;
   uint64_t generation_ = 0;  // cancels the callbacks of an abandoned batch
 };

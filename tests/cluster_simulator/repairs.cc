@@ -14,7 +14,7 @@ std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& par
   const std::optional<PartitionInfo> info = cluster.Find(partition.id);
   // Each replica applies retention by itself, so the leader's log start says nothing about the others.
   if (!info.has_value() || partition.had_retention) return std::nullopt;
-  // No intact copy of the damaged range may be left.
+  // Skip such a partition, because no intact copy of the damaged range may be left.
   if (info->replicas.size() > 1 && (partition.lossy || partition.unclean)) return std::nullopt;
   std::vector<int> damaged;
   for (const NodeId replica : info->replicas) {
@@ -24,7 +24,7 @@ std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& par
   return damaged.front();
 }
 
-// Lost records may have had higher offsets.
+// Finds the newest record by its id, because older records that were lost may have had higher offsets.
 int64_t EndOfNewestRecord(const PartitionHistory& partition) {
   const auto newest = std::ranges::max_element(partition.by_offset, {}, [](const auto& entry) { return entry.second; });
   return newest == partition.by_offset.end() ? 0 : newest->first + 1;
@@ -33,7 +33,7 @@ int64_t EndOfNewestRecord(const PartitionHistory& partition) {
 }  // namespace
 
 void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit) {
-  // New partitions add clients, so no iterator is kept.
+  // New partitions add clients during the loop, which would invalidate an iterator.
   for (size_t i = 0; i < workload.clients().size(); ++i) {  // NOLINT(modernize-loop-convert)
     Workload::Clients& clients = workload.clients()[i];
     const std::optional<int> replica = ReplicaToRepair(cluster, *clients.partition);

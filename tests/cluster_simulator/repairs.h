@@ -6,8 +6,8 @@
 
 namespace quorate::cluster_simulator {
 
-// Reads each partition with exactly one damaged replica from that replica. It must come to serve the whole log, or all
-// the intact ranges if it is the sole replica. The cluster must be free of other faults, and quiet.
+// For each partition with exactly one damaged replica, reads from that replica. It must eventually serve the whole log,
+// or all the intact ranges if it is the sole replica. The cluster must be quiet and free of other faults.
 void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit);
 
 }  // namespace quorate::cluster_simulator

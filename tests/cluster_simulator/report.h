@@ -16,7 +16,7 @@ namespace quorate::cluster_simulator {
 
 struct RunOptions {
   bool trace = false;
-  std::set<std::string> ignored = {};  // properties
+  std::set<std::string> ignored = {};  // properties whose violations are ignored
 };
 
 struct Verdict {

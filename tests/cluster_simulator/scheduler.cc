@@ -16,7 +16,7 @@ Executor::TimerId Scheduler::PostAt(Instant when, Task task) {
 bool Scheduler::Cancel(TimerId id) { return !tasks_.extract(id).empty(); }
 
 bool Scheduler::RunFor(absl::Duration span) {
-  constexpr uint64_t kTasksPerSecondMax = 15'000;  // twenty times a busy cluster's
+  constexpr uint64_t kTasksPerSecondMax = 15'000;  // twenty times the rate of a busy cluster
   const int64_t end = (Now() + span).nanos();
   while (!due_.empty() && due_.top().first <= end) {
     if (const int64_t second = now_ / 1'000'000'000; std::exchange(second_, second) != second) tasks_in_second_ = 0;

@@ -31,7 +31,7 @@ class Scheduler final : public Executor, public Clock {
   bool Cancel(TimerId id) override;
   void After(absl::Duration delay, Task task) { PostAt(Now() + delay, std::move(task)); }
 
-  // Runs the tasks that are due within `span`. False if they are too many for anything but a busy loop.
+  // Runs the tasks that are due within `span`. Returns false if their number indicates a busy loop.
   bool RunFor(absl::Duration span);
   // Drops all tasks.
   void Clear();
@@ -47,20 +47,20 @@ class Scheduler final : public Executor, public Clock {
   int64_t second_ = 0;
   uint64_t tasks_in_second_ = 0;
   using Due = std::pair<int64_t, TimerId>;
-  std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;  // cancelled tasks too
+  std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;  // includes cancelled tasks
   absl::flat_hash_map<TimerId, Task> tasks_;
 };
 
-// The speed of a group of lanes.
+// Pauses or slows a group of lanes.
 struct Gate {
   bool closed = false;
-  int64_t delay_nanos_max = 20'000;  // before each task
+  int64_t delay_nanos_max = 20'000;  // the longest delay before a task
   const Gate* outer = nullptr;       // a closed outer gate closes this one, too
 
   [[nodiscard]] bool IsClosed() const { return closed || (outer != nullptr && outer->closed); }
 };
 
-// A serial executor. The scheduler and the gate outlive it.
+// A serial executor. The scheduler and the gate must outlive it.
 class Lane final : public Executor {
  public:
   Lane(Scheduler* scheduler, const Gate* gate) : scheduler_(scheduler), gate_(gate) {}
@@ -78,7 +78,7 @@ class Lane final : public Executor {
   Scheduler* const scheduler_;
   const Gate* const gate_;
   std::deque<std::pair<TimerId, Task>> ready_;
-  std::map<TimerId, TimerId> timers_;  // this lane's id to the scheduler's
+  std::map<TimerId, TimerId> timers_;  // maps this lane's timer ids to the scheduler's
   TimerId last_timer_ = kNoTimer;
   TimerId turn_ = kNoTimer;
 };

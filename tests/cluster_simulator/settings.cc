@@ -73,7 +73,7 @@ std::string DrawValue(Random& random, config::Resource resource, const LiveRange
 int64_t DrawNumber(Random& random, int64_t min, int64_t max) {
   if (random.Below(4) == 0) return Pick(random, {min, min, max});
   const uint64_t span = static_cast<uint64_t>(max) - static_cast<uint64_t>(min);
-  // Only small sizes and times take effect within a seed.
+  // Prefer small values, because only small sizes and times take effect within one run.
   const auto width = static_cast<uint64_t>(std::bit_width(span));
   const uint64_t bits = random.Below(1 + (random.Below(4) == 0 ? width : std::min<uint64_t>(width, 16)));
   const uint64_t distance = bits == 0 ? 0 : random.Next() >> (64 - bits);

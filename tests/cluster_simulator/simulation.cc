@@ -21,7 +21,7 @@ namespace {
 constexpr absl::Duration kRecoveryLimit = absl::Seconds(75);
 // Electing a controller and a leader, and the client's retry, come on top of the detector's timeout.
 constexpr absl::Duration kFailoverMargin = absl::Seconds(2);
-// The peak of an adaptive timeout halves six times.
+// Long enough for the peak of an adaptive timeout to halve six times.
 constexpr absl::Duration kCalmTime = absl::Seconds(30);
 
 Report* current_report = nullptr;  // for the invariant hook, which has no context
@@ -99,7 +99,7 @@ class Simulation {
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
     faulty_node_ = 0;
     events_.Heal();
-    // The metadata may still show the state from before the last fault.
+    // Wait first, because the metadata may still show the state from before the last fault.
     cluster_.RunFor(absl::Seconds(1));
     events_.EndThrottles();
     Require("rejoins", kRecoveryLimit, [this] { return MissingReplica(); });
@@ -145,8 +145,8 @@ class Simulation {
     return healthy >= partition.min_isr;
   }
 
-  // A broker that responds to probes but can't reach the controller never learns of its election. Its session ends
-  // that.
+  // A broker that responds to probes but can't reach the controller never learns that it was elected leader. The
+  // partition then recovers only when that broker's session expires.
   bool WasGivenToFaultyNode(const PartitionHistory& partition) {
     const PartitionId& id = partition.id;
     const std::optional<PartitionInfo> before = image_before_fault_->FindPartition(id.topic, id.partition);
@@ -202,8 +202,8 @@ class Simulation {
     image_before_fault_ = cluster_.At(fault.node).node()->image();
     events_.Apply(fault);
     WriteEverywhere();
-    // A short lag timeout leaves a leader that its followers can't reach to Kafka's rule
-    // (docs/internals/failure-detection.md).
+    // With a short lag timeout, a leader that its followers can't reach falls under Kafka's lag rule instead of early
+    // failover (docs/internals/failure-detection.md).
     const bool has_short_lag = cluster_.plan().options.broker.replica_lag_time_max <= absl::Seconds(5);
     if (!has_short_lag || fault.kind != EventKind::kRejectingLinks) {
       const partition::SilenceBounds bounds = node::SilenceBoundsOf(cluster_.plan().options);
@@ -213,7 +213,7 @@ class Simulation {
     // Below the floor of early removal, a hung replica may get the leadership just before it would leave the ISR.
     const absl::Duration limit = kRecoveryLimit + 2 * cluster_.plan().options.broker.replica_lag_time_max;
     Require("writable", limit, [this] { return PendingWrite(false); });
-    // A full disk is noticed only after a moment. The partitions that can't take a write get one, too.
+    // Wait until a full disk has been noticed. Then write to every partition, even those that can't accept it.
     cluster_.RunFor(absl::Milliseconds(300));
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Produce();
     Require("writable", limit, [this] { return PendingWrite(false); });
@@ -244,7 +244,8 @@ class Simulation {
     constexpr uint64_t kSeconds = 3;
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
     cluster_.RunFor(absl::Seconds(1));
-    // Earlier traffic reaches its segments in one burst, but a loop exceeds a ceiling in every period.
+    // Earlier traffic settles into segments in one burst, so one quiet period is enough to pass. A busy loop exceeds a
+    // ceiling in every period.
     std::string excess;
     for (int period = 0; period < 3; ++period) {
       const std::vector<Meter> before = read();
@@ -267,7 +268,7 @@ class Simulation {
       if (partition->topic != kPermanentTopic || partition->compaction || MayBeStuck(*partition)) continue;
       const int64_t below = partition->log_start + 1;
       if (below >= ledger_.RequiredEnd(*partition)) continue;
-      // A leader may change during one attempt.
+      // Retry, because the leader may change during an attempt.
       for (int attempt = 0; attempt < 3; ++attempt) {
         if (admin.DeleteRecords(partition, below) != wire::kRequestTimedOut) return;
       }
@@ -276,7 +277,7 @@ class Simulation {
   }
 
   void ReadEverything() {
-    // The vector stays valid while new partitions appear.
+    // Copy the pointers, because new partitions may add clients meanwhile.
     std::vector<Workload::Clients*> readers;
     for (Workload::Clients& clients : workload_.clients()) readers.push_back(&clients);
     for (Workload::Clients* clients : readers) clients->consumer.Rewind();
@@ -301,7 +302,7 @@ class Simulation {
     CheckTransactions();
   }
 
-  // Their producers are dead, so only the coordinator can end the open ones.
+  // The producers are dead, so only the coordinator can end their open transactions.
   void CheckTransactions() {
     TransactionLoops& loops = workload_.transactions();
     if (!cluster_.plan().transactions || loops.MayHaveLostData() || report_.failed()) return;
@@ -373,7 +374,7 @@ class Simulation {
   Workload workload_;
   Events events_;
   Report& report_;
-  MetadataImagePtr image_before_fault_;  // of the faulty node
+  MetadataImagePtr image_before_fault_;  // the faulty node's image
   int faulty_node_ = 0;                  // 0: none, and the operator restarts halted nodes
 };
 

@@ -40,7 +40,7 @@ int TransactionLedger::LeaderOf(NamedPartition partition) {
 }
 
 bool TransactionLedger::MayHaveLostData() const {
-  const bool moved = cluster_->report().CountOf("changes of replicas") > 0;  // which may have left a single replica
+  const bool moved = cluster_->report().CountOf("changes of replicas") > 0;  // a move may leave one replica
   return ledger_->data_losses() >= (moved ? 1 : std::min(cluster_->plan().brokers(), 2));
 }
 

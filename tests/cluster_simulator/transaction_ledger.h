@@ -21,7 +21,7 @@ struct NamedPartition {
 };
 inline constexpr std::array<NamedPartition, 3> kOutputs = {
     {{kOutputTopic, 0}, {kOutputTopic, 1}, {kCompactedTopic, 0}}};
-// The key and the value of each record in them that belongs to no transaction.
+// The key and the value of each non-transactional record in these partitions.
 inline constexpr char kPlainRecord[] = "plain";
 
 // Turns one input offset into one record in each of its outputs, and commits the next offset.
@@ -32,8 +32,8 @@ struct SentTransaction {
   std::vector<size_t> outputs = {};  // indexes of kOutputs
   bool commit_requested = false;
   bool fenced = false;     // a successor had been initialised before the commit was requested
-  bool committed = false;  // acknowledged or read
-  bool aborted = false;    // acknowledged
+  bool committed = false;  // the commit was acknowledged, or its records were read
+  bool aborted = false;    // the abort was acknowledged
 };
 
 class TransactionLedger {
@@ -45,7 +45,8 @@ class TransactionLedger {
   // 0: the partition has no leader, or doesn't exist.
   int LeaderOf(NamedPartition partition);
 
-  // Every committed record is on two disks, if there are several. The checks end once that many may have lost data.
+  // Every committed record is on two disks, if there are several. The checks stop once that many disks may have lost
+  // data.
   [[nodiscard]] bool MayHaveLostData() const;
   void Violate(const std::string& property, const std::string& detail);
 
@@ -53,7 +54,7 @@ class TransactionLedger {
   void Rewind(size_t output);
   // These return an empty text if their property holds for the records that were read since the last Rewind.
   [[nodiscard]] std::string UnstableOutput() const;
-  // `committed_offset`: of the loop's group, once all its transactions have ended.
+  // `committed_offset` is the offset of the loop's group after all its transactions have ended.
   [[nodiscard]] std::string PartialTransaction(const std::string& loop, int64_t committed_offset) const;
 
  private:

@@ -41,7 +41,7 @@ std::optional<int64_t> StableOffsetIn(const wire::OffsetFetchResponse& response)
 
 }  // namespace
 
-// One incarnation of a loop. It repeats each step until that succeeds, and dies of an error that no retry mends.
+// One incarnation of a loop. It retries each step until it succeeds, and dies on a non-retriable error.
 class TransactionLoops::Process {
  public:
   Process(TransactionLoops* loops, Loop* loop) : loops_(*loops), ledger_(loops->ledger_), loop_(*loop) {}
@@ -92,7 +92,7 @@ class TransactionLoops::Process {
     });
   }
 
-  // Nobody reads the response, which may arrive during a later step. `bytes` owns the request's records.
+  // The response is ignored, and may arrive during a later step. `bytes` owns the request's records.
   template <typename Response, typename Request>
   void SendAndForget(NamedPartition to, const Request& request, int16_t version, const std::shared_ptr<void>& bytes) {
     const int broker = ledger_.LeaderOf(to);
@@ -184,7 +184,7 @@ class TransactionLoops::Process {
     const int16_t version = loop_.bumps_epochs ? 12 : 11;
     if (OneIn(8)) SendLate<wire::ProduceResponse>(output, request, version, batch);
     if (OneIn(10)) {
-      // It aborts with the batch in flight. Under the old protocol only a new epoch keeps that batch out of the next
+      // Abort with the batch in flight. Under the old protocol only a new epoch keeps that batch out of the next
       // transaction.
       commits_ = false;
       needs_new_epoch_ = !loop_.bumps_epochs;
@@ -193,7 +193,7 @@ class TransactionLoops::Process {
         SendLate<wire::ProduceResponse>(output, request, version, batch);
         return Poll();
       }
-      // The coordinator confirms the batch, and the marker overtakes its response.
+      // Delay the coordinator's verification of the batch, so that the marker overtakes that response.
       loops_.delays_next_verification_ = true;
       return SendAndForget<wire::ProduceResponse>(output, request, version, batch);
     }
@@ -262,7 +262,7 @@ class TransactionLoops::Process {
   std::array<int32_t, kOutputs.size()> sequences_ = {};
   int64_t input_ = 0;
   SentTransaction* transaction_ = nullptr;
-  size_t produced_ = 0;  // of the transaction's outputs
+  size_t produced_ = 0;  // the number of the transaction's outputs that are written
   bool commits_ = false;
   bool needs_new_epoch_ = false;
 };

@@ -40,9 +40,9 @@ class TransactionLoops {
   struct Loop {
     std::string name;
     bool bumps_epochs = false;
-    int16_t newest_epoch = -1;  // that InitProducerId has given to a process
+    int16_t newest_epoch = -1;  // the newest that InitProducerId has returned
     Process* newest = nullptr;
-    // For the checks at the end.
+    // The final checks use these fields.
     bool in_flight = false;
     std::string state = "unknown";
     std::optional<int64_t> committed_offset = std::nullopt;
