@@ -1,4 +1,4 @@
-// Files of the kinds that Kafka 4.4 takes, from here and there in the world: each is read, checked and understood.
+// Real-world configuration files that Kafka 4.4 accepts. Each must parse, validate and give the expected options.
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -79,7 +79,7 @@ TEST_CASE("A file of Kafka's doesn't hide a slip of the pen") {
   };
   CHECK(ParseKafkaFile("vendor.properties", "num.partitons=3\n").Lines("did you mean 'num.partitions'?") == 1);
   CHECK(absl::StrContains(problem("quorate.no.such.key=3\n"), "is not known to this version"));
-  // Kafka's numbers and switches are these, whether they have an effect here or not.
+  // Kafka's numeric and boolean keys are validated, even those that have no effect in quorate.
   CHECK(absl::StrContains(problem("num.io.threads=eight\n"),
                           "f:23: num.io.threads=eight: must be a whole number from 1 to 2147483647"));
   CHECK(absl::StrContains(problem("num.io.threads=0\n"), "must be a whole number from 1 to 2147483647"));

@@ -1,4 +1,4 @@
-// The table of keys says what a real Kafka 4.4 says: its topics' keys with types and defaults, and its errors.
+// The table of keys matches a real Kafka 4.4: the topic keys with their types and defaults, and the error messages.
 #include "config/keys.h"
 
 #include <string>
@@ -13,7 +13,7 @@
 namespace quorate::config {
 namespace {
 
-// What Kafka 4.4 answered to DescribeConfigs about a topic: type, name, value.
+// Kafka 4.4's DescribeConfigs response for a topic: type, name, value.
 constexpr char kKafkasTopicKeys[] = R"(
 7 cleanup.policy delete
 3 compression.gzip.level -1
@@ -95,7 +95,7 @@ TEST_CASE("Brokers have the defaults of topics under names of their own") {
 struct Case {
   std::string name;
   std::string value;
-  std::string error;  // Kafka's; empty: the value is right
+  std::string error;  // Kafka's message; empty if the value is valid
 };
 
 TEST_CASE("Values are judged as Kafka judges them, in its words") {

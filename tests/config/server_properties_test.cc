@@ -500,7 +500,7 @@ TEST_CASE("A key that restricts access and wouldn't work stops the start") {
     INFO(key << ": " << message);
     CHECK(absl::StrContains(message, absl::StrCat(":18: the key '", key, "' ")));
     CHECK(absl::StrContains(message, cause));
-    CHECK_FALSE(absl::StrContains(message, "4711"));  // it may be a secret
+    CHECK_FALSE(absl::StrContains(message, "4711"));  // the value may be a secret
   }
   CHECK_FALSE(ParseServerProperties(kCombined, "f", {{"authorizer.class.name", "A"}}, nullptr).ok());
   for (const char* harmless : {"authorizer.class.name= ", "max.connection.creation.rate=2147483647",

@@ -1,4 +1,4 @@
-// Where a topic's settings come from: its own, those of running brokers, the file, the defaults.
+// The sources of a topic's settings: the topic itself, dynamic broker settings, the file, and the defaults.
 #include "config/topic_settings.h"
 
 #include <string>
@@ -72,7 +72,7 @@ TEST_CASE("A value that can't be read counts as not set") {
   CHECK(Resolve({.topic = &topic, .cluster = &cluster}).retention_ms == 3);
 }
 
-// Seen at Kafka 4.4.
+// The expected values were recorded from Kafka 4.4.
 TEST_CASE("Synonyms are told as Kafka tells them") {
   const Values topic = {{"cleanup.policy", ""}, {"flush.ms", "55"}};
   const Values cluster = {{"log.cleanup.policy", "compact"}};
