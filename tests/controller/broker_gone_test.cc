@@ -154,7 +154,7 @@ TEST_CASE("a broker that refuses all others, and wasn't heard since, is fenced a
   CHECK(cluster.At(id).leader == NodeId(2));
   CHECK(cluster.At(id).isr == Nodes({2}));
   const size_t logged = cluster.log().size();
-  CHECK(Fences(cluster, Report(cluster, 3, 1)));  // others see it, too
+  CHECK(Fences(cluster, Report(cluster, 3, 1)));  // a second report changes nothing
   CHECK(cluster.log().size() == logged);
 }
 
@@ -183,7 +183,7 @@ TEST_CASE("a new controller, which heard nobody yet, believes a report") {
   CHECK(Fences(cluster, report));
 }
 
-// A broker behind a wall of its own finds everybody gone. They don't go out of service again and again for it.
+// A broker behind a firewall reports all others as dead. Its reports must not get them fenced repeatedly.
 TEST_CASE("who came back after a false report is fenced once it is silent itself") {
   Cluster cluster;
   cluster.Start({1, 2});
@@ -213,11 +213,11 @@ TEST_CASE("F-B06: who comes back from a power cut needn't wait for the session o
   CHECK(KafkaErrorOf(back(2).status()) == kDuplicateBrokerRegistration);
   cluster.Pass(absl::Milliseconds(10));
   CHECK_FALSE(Fences(cluster, Report(cluster, 1, 3)));
-  CHECK(cluster.At(id).isr == Nodes({1, 2, 3}));  // nobody left alone
+  CHECK(cluster.At(id).isr == Nodes({1, 2, 3}));  // no broker has left the ISR
   CHECK(cluster.Take(back(1)).ok());
   CHECK(cluster.image()->FindBroker(NodeId(3))->fenced);
   CHECK(cluster.At(id).isr == Nodes({1, 2, 3}));
-  // Should the first one fail again, the next one leads.
+  // If the first broker fails again, the next one leads.
   CHECK(cluster.Take(back(2)).ok());
   CHECK_FALSE(cluster.Send(cluster.Beat(2)).is_fenced);
   CHECK(cluster.At(id).leader == NodeId(2));

@@ -1,4 +1,4 @@
-// Settings of topics and brokers, with Kafka's errors; and what the controller itself makes of them.
+// Topic and broker settings, with Kafka's errors, and their effect on the controller's own decisions.
 #include "controller/configs.h"
 
 #include <string>
@@ -54,7 +54,7 @@ TEST_CASE("a topic whose configs are wrong isn't created") {
       {{"retention.ms"}, "Null value not supported for topic configs: retention.ms"},
   };
   for (const Case& c : cases) {
-    CreateTopicsRequest::Topic topic{"t", 0, 1};  // the configs are looked at before the partitions
+    CreateTopicsRequest::Topic topic{"t", 0, 1};  // configs are validated before partitions
     topic.configs = {c.config};
     const absl::Status status = cluster.Create(topic).status;
     CHECK(KafkaErrorOf(status) == wire::kInvalidConfig);
@@ -73,7 +73,7 @@ TEST_CASE("KIP-339: settings are set, deleted, and lists changed piece by piece"
   REQUIRE(Alter(cluster, kTopic, {{"segment.ms", {}, ConfigOperation::kDelete}}).ok());
   CHECK(configs() == ConfigMap{{"retention.ms", "5"}});
 
-  // From the default on, which is "delete".
+  // The append starts from the default, which is "delete".
   REQUIRE(Alter(cluster, kTopic, {{"cleanup.policy", "compact", ConfigOperation::kAppend}}).ok());
   CHECK(configs().at("cleanup.policy") == "delete,compact");
   REQUIRE(Alter(cluster, kTopic, {{"cleanup.policy", "compact, delete", ConfigOperation::kAppend}}).ok());
@@ -186,7 +186,7 @@ TEST_CASE("each topic says for itself whether its leader may come from outside t
   REQUIRE(cluster.Take(cluster.controller().Tick(cluster.ctx())).ok());
   CHECK(cluster.At(strict).leader == kNoNode);
 
-  // Allowed later, for all topics that don't say: it happens at once, with the next tick.
+  // A later default applies to all topics without their own setting. The election happens at the next tick.
   CHECK(cluster.controller().NextDeadline() > cluster.now());
   REQUIRE(Alter(cluster, kAllBrokers, {{"unclean.leader.election.enable", "true"}}).ok());
   CHECK(cluster.controller().NextDeadline() <= cluster.now());

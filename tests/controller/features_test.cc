@@ -1,4 +1,4 @@
-// Levels of features on request: what can't be is refused with the reason.
+// Requests to change feature levels. An impossible change is rejected with its reason.
 #include <string>
 
 #include "absl/strings/match.h"

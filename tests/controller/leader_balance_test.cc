@@ -1,4 +1,4 @@
-// Leaderships go back to the preferred replicas by themselves.
+// Leadership returns to the preferred replicas automatically.
 #include <string>
 #include <vector>
 
@@ -12,11 +12,11 @@ namespace {
 ControllerConfig Config(absl::Duration interval) {
   ControllerConfig config = TestConfig();
   config.leader_balance_interval = interval;
-  config.broker_session_timeout = absl::Hours(10);  // brokers that say nothing stay
+  config.broker_session_timeout = absl::Hours(10);  // brokers stay unfenced without heartbeats
   return config;
 }
 
-// One of these brokers leaves and comes back, and its partitions are in sync again.
+// The broker leaves and comes back, and rejoins the ISRs of these partitions.
 void Restart(Cluster& cluster, int broker, const std::vector<PartitionId>& partitions) {
   cluster.Fence(broker);
   cluster.PartitionSweeper();
@@ -61,7 +61,7 @@ TEST_CASE("A preferred leader that is in sync again leads after the interval, an
   CHECK(cluster.At(moved).isr == before.isr);
   CHECK(cluster.At(still).leader == NodeId(2));
 
-  // All is in order: the next look is an interval away.
+  // The leaders are balanced, so the next check is a full interval away.
   CHECK(cluster.controller().NextDeadline() == cluster.now() + absl::Seconds(60));
   cluster.Pass(absl::Seconds(60));
   CHECK(Tick(cluster) == 0);
@@ -114,7 +114,7 @@ TEST_CASE("Thousands of leaderships go back in slices, also when the log refuses
   cluster.Start({1, 2});
   CreateMoved(cluster);
   cluster.Pass(absl::Seconds(60));
-  // Nobody carries this one out.
+  // This decision is never applied.
   REQUIRE(cluster.controller().Tick(cluster.ctx())->records.size() == 500);
   size_t moved = 0;
   while (cluster.controller().NextDeadline() <= cluster.now()) {

@@ -1,4 +1,4 @@
-// Elections on request: preferred replicas, and anybody at all.
+// Elections on request: preferred and unclean.
 #include "controller/leader_elections.h"
 
 #include <optional>
@@ -33,7 +33,7 @@ TEST_CASE("a preferred replica that is back in sync leads when asked to") {
         std::vector<int16_t>{wire::kPreferredLeaderNotAvailable});
 
   REQUIRE_FALSE(cluster.Send(cluster.Beat(1)).is_fenced);
-  // In service, but not in sync yet.
+  // The preferred replica is unfenced, but not in sync yet.
   CHECK(ElectionErrors(cluster, false, Asked{{"moved", 0}}) ==
         std::vector<int16_t>{wire::kPreferredLeaderNotAvailable});
   const PartitionInfo now = cluster.At(moved);
@@ -66,7 +66,7 @@ TEST_CASE("an unclean election takes whoever is there, and only without a leader
   CHECK(ElectionErrors(cluster, false, Asked{{"t", 0}}) == std::vector<int16_t>{wire::kPreferredLeaderNotAvailable});
   REQUIRE_FALSE(cluster.Send(cluster.Beat(2)).is_fenced);
   CHECK(cluster.At(id).leader == kNoNode);
-  CHECK(ElectionErrors(cluster, true, std::nullopt) == std::vector<int16_t>{0});  // all that have none
+  CHECK(ElectionErrors(cluster, true, std::nullopt) == std::vector<int16_t>{0});  // all leaderless partitions
   CHECK(cluster.At(id).leader == NodeId(2));
   CHECK(cluster.At(id).recovery == LeaderRecoveryState::kRecovering);
 }

@@ -1,5 +1,5 @@
-// Events that concern more partitions than one decision may change: how much is done at once, and that nothing is
-// forgotten when the controller, or the broker, changes in between.
+// Events that affect more partitions than one decision may change. The work is split into slices, and none is lost if
+// the controller or the broker changes in between.
 #include "controller/partition_sweeper.h"
 
 #include <string>
@@ -72,7 +72,7 @@ TEST_CASE("a dead broker is out of service at once, and what it led is led by ot
   }
   CHECK(slices == large.Slices(led));
   CHECK(large.image().IsrCount(NodeId(1)) == static_cast<size_t>(kPartitions - led));
-  // One more: a slice isn't filled up with partitions of another kind.
+  // Allow one extra slice, because a slice never mixes partitions that need different kinds of change.
   CHECK(large.cluster.PartitionSweeper() <= large.Slices(kPartitions - led) + 1);
   CHECK(large.image().IsrCount(NodeId(1)) == 0);
   CHECK(large.cluster.TakeLargest() <= kSlice);
@@ -84,7 +84,7 @@ TEST_CASE("F-B07: a new controller goes on in the middle of a fence, and the dea
   REQUIRE(large.cluster.Take(large.cluster.controller().Tick(large.cluster.ctx())).ok());
   large.cluster.Elect();
   REQUIRE(large.cluster.controller().has_sweeps());
-  // A leader that hasn't heard of it takes it back in.
+  // A leader that hasn't seen the fencing tries to add broker 1 back to the ISR.
   PartitionId id;
   PartitionInfo info;
   large.image().ForEachLedBy(NodeId(2), [&](const PartitionId& led, const PartitionInfo& partition) {
@@ -113,7 +113,7 @@ TEST_CASE("who returns in the middle leads again only in new leader epochs") {
   }
   CHECK(large.image().LeaderCount(NodeId(1)) == 0);
   large.cluster.PartitionSweeper();
-  // It has all that was acknowledged, so what it only followed needn't change at all.
+  // Broker 1 has every acknowledged record, so the partitions that it only followed keep their leader epoch.
   large.CheckEach([](const PartitionInfo& p) { return p.leader_epoch == (p.replicas[0] == NodeId(1) ? 1 : 0); });
 }
 
@@ -124,7 +124,7 @@ TEST_CASE("F-B03: who lost its disk leaves all ISRs before it is registered") {
     large.cluster.PartitionSweeper();
   }
   REQUIRE(large.image().IsrCount(NodeId(3)) == kPartitions);
-  // The last one died alone, so it is alone in the ISRs and stays there.
+  // Broker 3 died last, so it is the only member of the ISRs and stays in them.
   REQUIRE(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx())).ok());
 
   Large together;

@@ -1,5 +1,5 @@
-// Brokers that go together: whatever was acknowledged is on each member of an ISR, so whichever comes back with it may
-// lead, and nobody has to wait for the one that was noticed last.
+// Brokers that fail together. Every ISR member has all acknowledged records, so any member that returns with its data
+// may lead. The partition needn't wait for the broker whose death was noticed last.
 #include <vector>
 
 #include "controller/cluster.h"
@@ -7,7 +7,7 @@
 namespace quorate::controller {
 namespace {
 
-// The process is new, the directory the same, and everything that was acknowledged is in it.
+// Registers a new process on the same directory, which holds every acknowledged record.
 BrokerRegistrationRequest Back(int id, uint64_t incarnation = 2) {
   BrokerRegistrationRequest request = Registration(id, incarnation);
   request.previous_epoch = BrokerEpoch(INT64_MAX);
@@ -32,7 +32,7 @@ TEST_CASE("F-B06: after a power cut, an ISR is whole, and whoever comes back lea
   cluster.Start({1, 2, 3});
   const PartitionId p = cluster.CreateOn("t", {3, 1, 2});
   const int32_t before = cluster.At(p).leader_epoch;
-  cluster.Elect();  // the machines are on again, and a new controller gives everybody a full session
+  cluster.Elect();  // power returns, and a new controller gives each broker a full session
   cluster.Pass(absl::Seconds(10));
   CHECK(TickOnce(cluster) == Nodes({1, 2, 3}));
   CHECK(cluster.At(p).isr == Nodes({3, 1, 2}));
@@ -40,7 +40,7 @@ TEST_CASE("F-B06: after a power cut, an ISR is whole, and whoever comes back lea
 
   Return(cluster, Back(2));
   CHECK(cluster.At(p).leader == NodeId(2));
-  CHECK(cluster.At(p).isr == Nodes({2}));  // who isn't there holds nobody up
+  CHECK(cluster.At(p).isr == Nodes({2}));  // absent brokers leave the ISR, so they don't block writes
   CHECK(cluster.At(p).leader_epoch == before + 2);
   Return(cluster, Back(1));
   CHECK(cluster.At(p).leader == NodeId(2));
@@ -54,7 +54,7 @@ TEST_CASE("F-B06: brokers register before anybody noted that their sessions ende
   cluster.Pass(absl::Seconds(10));
   Return(cluster, Back(1));
   CHECK(cluster.At(p).leader == NodeId(1));
-  CHECK(cluster.At(p).leader_epoch == 2);  // not in the epoch of its former life
+  CHECK(cluster.At(p).leader_epoch == 2);  // its previous incarnation's epoch isn't reused
   CHECK(cluster.image()->FindBroker(NodeId(2))->fenced);
   CHECK(TickOnce(cluster).empty());
 }
@@ -89,7 +89,7 @@ TEST_CASE("F-B03: a broker that can't prove that it has everything leaves the IS
     Return(cluster, cases[i]);
     CHECK(cluster.At(p).isr == Nodes({2, 3}));
     CHECK(cluster.At(p).leader == kNoNode);
-    // The last member has nobody to learn from.
+    // The only member of an ISR leads anyway, because no other replica has more.
     CHECK(cluster.At(alone).leader == NodeId(1));
     Return(cluster, Back(3));
     CHECK(cluster.At(p).leader == NodeId(3));
@@ -128,11 +128,11 @@ TEST_CASE("Brokers that died together are fenced together, though each was last 
   }
   cluster.Pass(absl::Seconds(5));
   cluster.Send(cluster.Beat(4));
-  cluster.Pass(absl::Seconds(3));  // broker 1's session ended, that of the others is about to
+  cluster.Pass(absl::Seconds(3));  // broker 1's session has expired; the others' soon will
   CHECK(TickOnce(cluster).empty());
   const Instant deadline = cluster.controller().NextDeadline();
   CHECK(deadline > cluster.now());
-  // Until then its id isn't free, or it would leave the ISR by itself.
+  // Until that deadline, broker 1 gets DUPLICATE_BROKER_REGISTRATION. Otherwise it would leave the ISR alone.
   CHECK(KafkaErrorOf(cluster.controller().RegisterBroker(Back(1), cluster.ctx()).status()) == 101);
   cluster.Pass(deadline - cluster.now());
   CHECK(TickOnce(cluster) == Nodes({1, 2, 3}));
@@ -150,7 +150,7 @@ TEST_CASE("A partition that was left without a leader, though one could lead, ge
   auto back = cluster.controller().Heartbeat(cluster.Beat(2), cluster.ctx());
   REQUIRE(back.ok());
   REQUIRE(back->records.size() == 2);
-  // A change of many partitions is cut into several batches, and the controller dies behind the first.
+  // A change of many partitions is split into several batches, and the controller dies after the first.
   metadata::ImageBuilder builder(cluster.image());
   REQUIRE(builder.Replay(back->records.front()).ok());
   const MetadataImagePtr cut = std::move(builder).Build({cluster.end() + 1, cluster.epoch()}).image;

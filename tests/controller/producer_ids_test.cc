@@ -1,4 +1,4 @@
-// Producer ids are given away in blocks, each of them once.
+// Producer ids are allocated in blocks, and no id is allocated twice.
 #include "controller/cluster.h"
 #include "controller/errors.h"
 #include "controller/registry.h"
@@ -32,7 +32,7 @@ TEST_CASE("a block that isn't committed yet isn't offered again") {
   cluster.Start({1, 2});
   auto first = cluster.controller().AllocateProducerIds(RequestOf(cluster, 1), cluster.ctx());
   REQUIRE(first.ok());
-  REQUIRE(first->records.size() == 1);  // the answer waits for it
+  REQUIRE(first->records.size() == 1);  // the response waits for this record
   REQUIRE(cluster.controller().Replay(first->records, cluster.end(), cluster.epoch()).ok());
   RequestContext later = cluster.ctx();
   later.next_offset += 1;

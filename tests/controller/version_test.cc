@@ -7,7 +7,7 @@
 namespace quorate::controller {
 namespace {
 
-// A cluster that release 0.1 began.
+// A cluster that release 0.1 created.
 Cluster OldCluster() {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 0;
@@ -34,7 +34,7 @@ TEST_CASE("quorate.version rises when all brokers and the whole quorum know the 
   RaiseVersionResponse answer = Raise(updated, cluster, {NodeId(5), 0});
   CHECK(answer.level == 0);
   CHECK(answer.waits_for == "node 5 knows levels up to 0");
-  // A broker that is registered and doesn't run may come back as it was.
+  // A registered broker that is down may return with its old release, so it holds the level back.
   answer = Raise(updated, cluster, {NodeId(1), kQuorateVersionMax});
   CHECK(answer.level == 0);
   CHECK(answer.waits_for == "the registered broker 3 knows levels up to 0");
