@@ -1,5 +1,5 @@
-// The bytes of a connection, before anything is known of them: which protocol they are, and where frames end. The first
-// byte says into which parts the stream is cut; frames must not depend on that.
+// The raw bytes of a connection: protocol detection and frame boundaries. The first byte decides how the stream is
+// split into reads, and the frames must not depend on that split.
 #include <algorithm>
 #include <cstring>
 #include <optional>

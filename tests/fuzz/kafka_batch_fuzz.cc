@@ -1,4 +1,4 @@
-// What a producer sends as a partition's records.
+// The input is a partition's records in a Produce request.
 #include <string>
 
 #include "fuzz/fuzz.h"
@@ -10,7 +10,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string bytes(fuzz::AsText(data, size));
   wire::Batch batch;
   if (!wire::TakeProducedBatch(bytes, 9, &batch).ok()) return 0;
-  // With the right CRC, what is behind it is looked at, too.
+  // Correct the CRC, so that the checks after it run too.
   wire::BatchHeader header = batch.header;
   header.crc = wire::CrcOf(header, batch.records());
   wire::WriteBatchHeader(header, bytes.data());
