@@ -1,4 +1,4 @@
-// Both assignors against what Kafka's say, and against rules that a slow check can decide.
+// Both assignors, checked against Kafka's results and against properties that a brute-force check can verify.
 #include "groups/consumer/assignor.h"
 
 #include <algorithm>
@@ -41,7 +41,7 @@ struct AssignedWorld {
 
 TopicId Topic(uint64_t number) { return TopicId(Uuid(7, 1000 + number)); }
 
-// "A=0,1 B= C=2": of topic 1.
+// Parses an assignment of topic 1's partitions, such as "A=0,1 B= C=2".
 AssignedWorld Parse(int32_t partitions, const std::string& text) {
   AssignedWorld world{.topics = {{Topic(1), partitions}}, .members = {}};
   for (const absl::string_view member : absl::StrSplit(text, ' ')) {
@@ -96,7 +96,7 @@ TEST_CASE("range assigns as Kafka does") {
   AssignedWorld world = Parse(5, "A=0,1,2,3,4 B=");
   world.Run(AssignRanges);
   CHECK(Print(world) == "A=0,1,2 B=3,4");
-  // Members with an instance id come first, by that.
+  // Static members come first, ordered by instance id.
   world = Parse(5, "A= B= C=");
   world.members[1].instance = "z";
   world.members[2].instance = "a";
@@ -106,7 +106,7 @@ TEST_CASE("range assigns as Kafka does") {
 
 size_t Load(const AssignedWorld& world, size_t member) { return world.members[member].assigned.size(); }
 
-// Each partition of a topic that somebody subscribes to has one reader, who subscribes to it.
+// Each partition of a subscribed topic has exactly one owner, which subscribes to that topic.
 void CheckComplete(const AssignedWorld& world) {
   std::map<PartitionId, int> readers;
   for (const Groupie& member : world.members) {
@@ -127,10 +127,10 @@ void CheckComplete(const AssignedWorld& world) {
       if (found != readers.end()) readers.erase(found);
     }
   }
-  CHECK(readers.empty());  // nobody reads what isn't there
+  CHECK(readers.empty());  // no member owns a partition that doesn't exist
 }
 
-// No partition could go to somebody who would then still have fewer than its reader had.
+// No partition could move to a subscriber that has at least two partitions fewer than its owner.
 void CheckEven(const AssignedWorld& world) {
   for (size_t reader = 0; reader < world.members.size(); ++reader) {
     for (size_t other = 0; other < world.members.size(); ++other) {
@@ -142,7 +142,7 @@ void CheckEven(const AssignedWorld& world) {
   }
 }
 
-// How many partitions have to change their reader when all subscribe to the same: what lies above the shares.
+// The fewest partitions that must move when all subscriptions are equal: those above each member's fair share.
 size_t FewestMoves(const AssignedWorld& before, const AssignedWorld& after) {
   size_t total = 0;
   for (const Groupie& member : after.members) total += member.assigned.size();
@@ -187,7 +187,7 @@ std::vector<uint32_t> SomeTopics(Xoshiro* random, size_t topics, bool all) {
   return out;
 }
 
-// Something happens to the group. Topics stay where they are in the list, so that subscriptions stay what they are.
+// Makes a random change to the group. Topics keep their indexes, because subscriptions refer to them by index.
 void Change(AssignedWorld* world, Xoshiro* random, bool alike, int step) {
   std::vector<Groupie>& members = world->members;
   const uint64_t what = random->Below(5);
@@ -242,7 +242,7 @@ TEST_CASE("range: complete, contiguous, and equal for equal topics") {
           const PartitionId& last = member.assigned[i - 1];
           const PartitionId& next = member.assigned[i];
           CHECK((last.topic != next.topic || last.partition + 1 == next.partition));
-          // All subscribe to all, and the topics are alike: so are the ranges.
+          // With equal subscriptions and equal partition counts, a member gets the same range of both topics.
           const bool same_size = world.topics[0].partition_count == world.topics[1].partition_count;
           if (seed % 2 == 0 && same_size && next.topic == Topic(1)) {
             CHECK(std::binary_search(member.assigned.begin(), member.assigned.end(),
@@ -254,7 +254,7 @@ TEST_CASE("range: complete, contiguous, and equal for equal topics") {
   }
 }
 
-// What takes the square of this takes minutes.
+// A quadratic algorithm would take minutes at this size.
 TEST_CASE("uniform: a thousand members and ten thousand partitions") {
   for (const bool alike : {true, false}) {
     Xoshiro random(5);

@@ -1,4 +1,4 @@
-// Classic groups: what each rule says (K-C1 to K-C37), one case after the other.
+// Classic groups, rule by rule (K-C1 to K-C37).
 #include "groups/desk.h"
 #include "groups/member.h"
 #include "wire/errors.h"
@@ -20,7 +20,7 @@ TEST_CASE("a first member without an id gets one, and leads when it comes back",
   CHECK(joined.leader == first.member_id);
   REQUIRE(joined.members.size() == 1);
   CHECK(joined.members[0].metadata == Subscription({"t"}));
-  // Up to version 3 without ado.
+  // Up to version 3, a member joins without the MEMBER_ID_REQUIRED round trip.
   CHECK(desk.Ask<wire::JoinGroupResponse>(JoinRequest({.group = "other"}), 3).error_code == 0);
 }
 
@@ -43,7 +43,7 @@ TEST_CASE("a join that can't be is refused", "[groups]") {
   Member member(&desk);
   member.Settle();
   CHECK(error({.protocols = {"other"}}) == wire::kGroupMaxSizeReached);
-  CHECK(error({.id = member.id, .type = "connect"}) == 0);  // alone it may become anything
+  CHECK(error({.id = member.id, .type = "connect"}) == 0);  // a sole member may change the protocol type
 }
 
 TEST_CASE("members of one group have a type and a protocol in common", "[groups]") {
@@ -86,7 +86,7 @@ TEST_CASE("the first members wait for each other", "[groups]") {
   CHECK(one.Joined().members.size() == 2);
   CHECK(two.Joined().members.empty());
 
-  // However many come, not longer than the rebalance timeout.
+  // New members extend the delay, but never beyond the rebalance timeout.
   std::vector<std::unique_ptr<Member>> crowd;
   for (int i = 0; i < 12; ++i) {
     crowd.push_back(std::make_unique<Member>(&desk, JoinFields{.group = "crowd", .rebalance_ms = 10'000}));
@@ -106,7 +106,7 @@ TEST_CASE("a second member: the first hears of it, both join, and the leader's a
   two.Join();
   CHECK_FALSE(two.HasJoined());
   CHECK(one.Heartbeat() == wire::kRebalanceInProgress);
-  CHECK(one.Commit(3) == 0);  // what it has read so far
+  CHECK(one.Commit(3) == 0);  // it may still commit what it has read
   CHECK(one.SyncError() == wire::kRebalanceInProgress);
   one.Join();
   CHECK(one.Joined().generation_id == 2);
@@ -122,7 +122,7 @@ TEST_CASE("a second member: the first hears of it, both join, and the leader's a
   CHECK(two.Synced().assignment.empty());
   CHECK(two.Synced().protocol_name == "range");
   CHECK(one.Commit(4) == 0);
-  // A follower that wants the same isn't worth a rebalance; a leader means it.
+  // A follower that rejoins with the same subscription causes no rebalance. A leader that rejoins does.
   two.Join();
   CHECK(two.Joined().generation_id == 2);
   one.Join();
@@ -147,7 +147,7 @@ TEST_CASE("requests of strangers and of old generations are refused", "[groups]"
   refused("x", 1, wire::kUnknownMemberId);
   refused(id, 2, wire::kIllegalGeneration);
   refused(id, 0, wire::kIllegalGeneration);
-  refused("", -1, wire::kUnknownMemberId);  // somebody from outside, while there are members
+  refused("", -1, wire::kUnknownMemberId);  // a commit without a member, while the group has members
 
   auto sync = member.SyncRequest({});
   sync.protocol_name = "other";
@@ -381,7 +381,7 @@ TEST_CASE("groups with members keep what they need", "[groups]") {
     REQUIRE(member.Heartbeat() == 0);
   }
   CHECK(member.Committed() == 7);
-  // From here on nobody needs it.
+  // The last member leaves, so the offset's retention time starts.
   CHECK(desk.Ask<wire::LeaveGroupResponse>(
                 wire::LeaveGroupRequest{.group_id = "g", .members = {{.member_id = member.id}}})
             .members.at(0)

@@ -1,4 +1,4 @@
-// A coordinator that has one group of KIP-848, and consumers that talk to it in short sentences:
+// A coordinator with one KIP-848 group, and consumers whose responses are summarized as short strings:
 //
 //   OneGroup world;
 //   Consumer a(&world, "A");
@@ -62,7 +62,7 @@ class OneGroup {
     }
     Set(end);
   }
-  // Another broker has the log, and goes on. What a compaction takes out is missing.
+  // Simulates another broker that takes over and loads the compacted log.
   void Restart() {
     group_ = std::make_unique<ConsumerGroup>("g");
     std::map<std::string, size_t> last;
@@ -93,7 +93,7 @@ class OneGroup {
   Options options;
   Topics topics;
   std::vector<Record> log;
-  size_t largest_event = 0;  // in bytes of its records
+  size_t largest_event = 0;  // the most record bytes that one event wrote
 
  private:
   void Set(Instant time) {
@@ -108,7 +108,7 @@ class OneGroup {
   uint64_t last_token_ = 0;
 };
 
-// What a consumer says beside who it is.
+// The fields of a heartbeat other than the member's identity.
 struct Words {
   std::optional<int32_t> epoch = {};
   std::optional<std::vector<std::string>> topics = {};

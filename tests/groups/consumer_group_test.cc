@@ -1,4 +1,4 @@
-// Groups of KIP-848: what members hear, in the words of Kafka 4.4 where it was asked.
+// KIP-848 groups: the responses that members get. They match Kafka 4.4's wherever those were recorded.
 #include "groups/consumer/consumer_group.h"
 
 #include <string>
@@ -17,9 +17,9 @@ TEST_CASE("the first member gets everything at once") {
   CHECK(a.Join({"t"}) == "2 t:0,1,2,3");
   CHECK(world.State() == "Stable 2 2");
   CHECK(a.Beat() == "2");
-  CHECK(a.Join({"t"}) == "2 t:0,1,2,3");  // the answer was lost
+  CHECK(a.Join({"t"}) == "2 t:0,1,2,3");  // a retry after a lost response
   CHECK(a.Beat({.owns = "t:0,1,2,3"}) == "2");
-  // Who says everything hears everything.
+  // A full heartbeat gets the full assignment.
   CHECK(a.Beat({.topics = {{"t"}}, .owns = "t:0,1,2,3", .rebalance_timeout_ms = 60'000}) == "2 t:0,1,2,3");
 }
 
@@ -29,7 +29,7 @@ TEST_CASE("partitions are given up before somebody else gets them") {
   Consumer a(&world, "A");
   Consumer b(&world, "B");
   CHECK(a.Join({"t"}) == "2 t:0,1,2,3");
-  CHECK(b.Join({"t"}) == "2 nothing");  // the last assignment is too young
+  CHECK(b.Join({"t"}) == "2 nothing");  // the last assignment is too recent to recompute
   CHECK(world.State() == "Assigning 3 2");
   CHECK(a.Beat() == "2");
   world.Pass(absl::Seconds(1));
@@ -58,7 +58,7 @@ TEST_CASE("epochs that can't be are fenced") {
   CHECK(a.Beat({.epoch = 7}) == "error 110");
   CHECK(a.Beat() == "2 t:0,1");
   CHECK(a.Beat({.owns = "t:0,1"}) == "3");
-  // The answer was lost: it says the epoch before, and has no more than it was given.
+  // After a lost response, the previous epoch is accepted if the member owns no more than its assignment.
   CHECK(a.Beat({.epoch = 2, .owns = "t:0,1"}) == "3");
   CHECK(a.Beat({.epoch = 2, .owns = "t:0,1,2,3"}) == "error 110");
   CHECK(a.Beat({.epoch = 2}) == "error 110");
@@ -80,7 +80,7 @@ TEST_CASE("members come, go, and want something else") {
   CHECK(b.Beat() == "3 t:2,3");
   world.topics.Create("u", 2);
   world.Pass(absl::Seconds(1));
-  CHECK(b.Beat() == "3 t:2");  // the new topic is its own: it has too many
+  CHECK(b.Beat() == "3 t:2");  // only B subscribes to u, so it gives up a partition of t
   CHECK(b.Beat({.owns = "t:2"}) == "4 t:2 u:0,1");
   CHECK(a.Beat() == "4 t:0,1,3");
   world.Pass(absl::Seconds(1));
@@ -92,7 +92,7 @@ TEST_CASE("members come, go, and want something else") {
   world.Pass(absl::Seconds(1));
   CHECK(b.Beat() == "5 u:0,1");
   CHECK(b.Beat({.owns = "u:0,1"}) == "6 u:0,1,2");
-  CHECK(b.Beat({.topics = {{}}}) == "6 nothing");  // at once, whatever the target says
+  CHECK(b.Beat({.topics = {{}}}) == "6 nothing");  // revoked immediately, regardless of the target assignment
   CHECK(b.Leave() == "-1");
   CHECK(world.State() == "Empty 8 8");
   CHECK(a.Join({"u"}) == "9 u:0,1,2");
@@ -126,7 +126,7 @@ TEST_CASE("an instance id is free again once its member has another one") {
   OneGroup world;
   world.topics.Create("t", 2);
   Consumer(&world, "A", "i1").Join({"t"});
-  if (GENERATE(false, true)) {  // the other id is that of a member which is away
+  if (GENERATE(false, true)) {  // the other id belongs to a static member that has left temporarily
     Consumer b(&world, "B", "i2");
     b.Join({"t"});
     CHECK(b.Beat({.epoch = -2}) == "-2");
@@ -160,7 +160,7 @@ TEST_CASE("a member with an instance id may be away for a while") {
   CHECK(a.Leave() == "error 82");
   CHECK(c.Beat({.epoch = -2}) == "error 42");
   CHECK(Consumer(&world, "D", "i2").Beat({.epoch = 3}) == "error 25");
-  // The same id, too; and it may want something else now.
+  // A static member may also return with the same member id, and with another subscription.
   CHECK(b.Beat({.epoch = -2}) == "-2");
   CHECK(b.Join({"t", "u"}) == "3 t:0,1");
   CHECK(world.State() == "Assigning 4 3");
@@ -205,7 +205,7 @@ TEST_CASE("many expressions take turns, and cause one change") {
   for (Consumer& member : members) CHECK(member.Beat() == "21");
   CHECK(world.State() == "Stable 21 21");
   for (int i = 0; i < 10; ++i) world.topics.Create(absl::StrCat("t", i), 2);
-  world.Pass(absl::Seconds(1));  // topics are looked at once a second at most
+  world.Pass(absl::Seconds(1));  // topics are checked at most once a second
   CHECK(members.front().Beat() == "21");
   CHECK(world.State() == "Stable 21 21");
   world.Pass(absl::Seconds(1));
@@ -244,7 +244,7 @@ TEST_CASE("commits are taken from members in their epoch") {
     world.With([&](Event* event) { error = world.group().CheckCommit(event, {version, "", ""}, commit); });
     return error;
   };
-  CHECK(check("", -1, 9) == 0);  // nobody else commits
+  CHECK(check("", -1, 9) == 0);  // an empty group accepts commits without a member
   Consumer a(&world, "A");
   a.Join({"t"});
   CHECK(check("", -1, 9) == wire::kUnknownMemberId);
@@ -259,7 +259,7 @@ TEST_CASE("commits are taken from members in their epoch") {
   CHECK(world.group().CheckFetch(fetch) == wire::kStaleMemberEpoch);
   fetch.member_id = "B";
   CHECK(world.group().CheckFetch(fetch) == wire::kUnknownMemberId);
-  // Offsets live for as long as somebody reads the topic, and then from the moment the group is empty.
+  // Offsets don't expire while a member subscribes to their topic. Their retention starts when the group becomes empty.
   CHECK_FALSE(world.group().UnusedSince("t", 5).has_value());
   CHECK(world.group().UnusedSince("u", 5) == 5);
   world.Pass(absl::Seconds(10));
@@ -293,7 +293,7 @@ TEST_CASE("another broker goes on where the last one ended") {
   CHECK(world.Describe().error_code == wire::kGroupIdNotFound);
 }
 
-// No log takes a batch that is too large: the coordinator, and all other groups with it, would begin anew for ever.
+// The log rejects an oversized batch. That would make the coordinator reload forever, along with all its other groups.
 TEST_CASE("what is shared out fits into a batch, or isn't shared out") {
   for (const size_t batch : {4000, 4320, 5000}) {
     INFO("batches of " << batch << " bytes");
@@ -304,7 +304,7 @@ TEST_CASE("what is shared out fits into a batch, or isn't shared out") {
     std::vector<std::string> reads;
     for (int i = 0; i < 41; ++i) {
       members.emplace_back(&world, absl::StrCat("m", 10 + i));
-      if (i == 40) world.Pass(absl::Seconds(1));  // the last one brings about the assignment
+      if (i == 40) world.Pass(absl::Seconds(1));  // the last join triggers the assignment
       reads.push_back(members.back().Join({"t"}));
     }
     for (int round = 0; round < 5; ++round) {

@@ -1,4 +1,4 @@
-// Random lives of groups of KIP-848: what must hold meanwhile is in consumer_world.h.
+// Random runs of KIP-848 groups. consumer_world.h lists the invariants.
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,7 +56,7 @@ ConsumerWorld::Totals LiveAll(uint64_t first, uint64_t last) {
 
 TEST_CASE("random lives of consumer groups: one reader for each partition, and peace in the end") {
   const ConsumerWorld::Totals totals = LiveAll(1, 300);
-  // Lives in which nothing happens would test nothing.
+  // Make sure that the runs do enough to test something.
   CHECK(totals.moves > 5000);
   CHECK(totals.fenced > 50);
   CHECK(totals.restarts > 500);

@@ -14,14 +14,14 @@ std::string Bytes(absl::string_view hex) { return absl::HexStringToBytes(hex); }
 
 const TopicId kTopic(Uuid(0x4b9024f74d1b4e14, 0x967436aad987b552));
 
-// Both ways, byte for byte.
+// Checks decoding and encoding, byte for byte.
 template <typename Value, typename Encode, typename Decode>
 void CheckValue(absl::string_view hex, const Value& value, Encode encode, Decode decode) {
   CHECK(Hex(encode(value)) == hex);
   const absl::StatusOr<Value> read = decode(Bytes(hex));
   REQUIRE(read.ok());
   CHECK(*read == value);
-  // Whatever ends early is refused, and nothing else happens.
+  // Every truncated value is rejected cleanly.
   for (size_t length = 0; length < hex.size(); length += 2) CHECK_FALSE(decode(Bytes(hex.substr(0, length))).ok());
 }
 

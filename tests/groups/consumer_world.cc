@@ -125,7 +125,7 @@ void ConsumerWorld::Wish(ModelConsumer* consumer) {
   consumer->Subscribe(std::move(topics), std::move(regex));
 }
 
-// ---- What happens to them ----
+// ---- Random events ----
 
 void ConsumerWorld::OneChange() {
   const size_t one = stage_.random.Below(consumers_.size() + 1);
@@ -136,7 +136,7 @@ void ConsumerWorld::OneChange() {
       if (consumers_.size() < 8)
         Add(stage_.random.Below(3) == 0 ? std::optional(absl::StrCat("i", last_id_)) : std::nullopt);
       return;
-    case 2:  // dies without a word, or leaves
+    case 2:  // crashes, or leaves
     case 3: {
       if (one == consumers_.size()) return;
       const ModelConsumer gone = std::move(consumers_[one]);

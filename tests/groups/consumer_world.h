@@ -1,9 +1,9 @@
-// A group of KIP-848 with consumers that behave as Kafka's do, and all that can go wrong: requests and answers get
-// lost, consumers die or are away for a while, topics come, grow and go, and the coordinator moves to another broker,
-// which has what was committed.
+// Simulates a KIP-848 group whose consumers behave like Kafka's. Requests and responses get lost, consumers die or
+// leave temporarily, and topics are created, grown and deleted. The coordinator moves to another broker, which has only
+// the committed records.
 //
-// Checked at each step: no partition is read by two consumers. A consumer reads what it was told to, until it hears
-// something else, or nothing for a whole session.
+// Each step checks that no partition is read by two consumers. A consumer reads its assignment until it gets another
+// one, or gets no response for a whole session.
 #ifndef QUORATE_TESTS_GROUPS_CONSUMER_WORLD_H_
 #define QUORATE_TESTS_GROUPS_CONSUMER_WORLD_H_
 
@@ -22,10 +22,10 @@ namespace quorate::groups {
 struct ConsumerWorldOptions {
   uint64_t seed = 1;
   int lost_percent = 0;
-  int uncommitted_percent = 0;  // of events that aren't committed before the next one comes
-  int failed_percent = 0;       // of appends: another broker takes over then
-  int classic_percent = 0;      // of consumers
-  bool same_topics = false;     // everybody wants the same
+  int uncommitted_percent = 0;  // share of events that aren't committed before the next event
+  int failed_percent = 0;       // share of appends that fail; another broker then takes over
+  int classic_percent = 0;      // share of consumers on the classic protocol
+  bool same_topics = false;     // all consumers have the same subscription
 };
 
 class ConsumerWorld {
@@ -33,13 +33,13 @@ class ConsumerWorld {
   explicit ConsumerWorld(const ConsumerWorldOptions& options);
 
   void RunFor(absl::Duration time);
-  // Something happens.
+  // Makes one random change.
   void OneChange();
-  // From now on nothing gets lost, and nobody comes or goes.
+  // From now on no message is lost, and no consumer joins or leaves.
   void Calm();
-  // Everybody has what it is to have, and all that somebody wants is read.
+  // Whether each consumer has its target assignment, and every subscribed partition is read.
   [[nodiscard]] bool Settled();
-  // What another broker makes of the log is what this one has in memory.
+  // Checks that replaying the log gives the state that this coordinator has in memory.
   void CheckReplay();
 
   [[nodiscard]] const std::vector<std::string>& violations() const { return stage_.violations; }

@@ -1,5 +1,5 @@
-// Records that somebody damaged, or that come from a program with bugs: the coordinator refuses them or makes do, and
-// goes on.
+// Records that are corrupt, or that a buggy program wrote. The coordinator rejects or tolerates them, and keeps
+// running.
 #include "groups/desk.h"
 #include "groups/member.h"
 

@@ -1,5 +1,5 @@
-// One coordinator in virtual time, with a log that takes everything at once. Whoever asks sees the answer when it is
-// there, and each request gets one.
+// One coordinator in virtual time, with a log that commits immediately. Each request gets exactly one response, which
+// the test looks up by its token.
 #ifndef QUORATE_TESTS_GROUPS_DESK_H_
 #define QUORATE_TESTS_GROUPS_DESK_H_
 
@@ -38,7 +38,7 @@ class Desk {
     Take(effects);
     return token;
   }
-  // Nothing: it waits.
+  // Returns nullopt while the request is still waiting.
   template <typename Answered>
   [[nodiscard]] std::optional<Answered> Answer(uint64_t token) const {
     const auto found = answers_.find(token);
@@ -52,7 +52,7 @@ class Desk {
     return *std::move(answer);
   }
 
-  // ---- Time, and what happens around ----
+  // ---- Time and external events ----
   void Pass(absl::Duration time) {
     const Instant until = now_ + time;
     for (int steps = 0; coordinator_->next_deadline() <= until; ++steps) {

@@ -91,9 +91,9 @@ TEST_CASE("a group that its members have just left is empty, not gone", "[groups
   const auto other_kind = desk.Ask<wire::ConsumerGroupDescribeResponse>(describe).groups.at(0);
   CHECK(other_kind.error_code == wire::kGroupIdNotFound);
   CHECK(other_kind.error_message == "Group g is not a consumer group.");
-  desk.Pass(absl::Seconds(10));  // its session
+  desk.Pass(absl::Seconds(10));  // the member's session expires
   CHECK(TypeOf(&desk) == "classic Empty");
-  // What has groups looked at, besides the time: a new coordinator, and a topic that is deleted.
+  // Besides the timer, a new coordinator and a topic's deletion also trigger a check of the groups.
   desk.Restart();
   desk.Pass(absl::Seconds(1));
   CHECK(TypeOf(&desk) == "classic Empty");

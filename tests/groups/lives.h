@@ -1,5 +1,5 @@
-// One random life of a group: members that come, crash, leave and sleep, appends that fail; then quiet, in which
-// everything must come right.
+// One random run of a group. Members join, crash, leave and stall, and appends fail. Then the faults stop, and the
+// group must converge.
 #ifndef QUORATE_TESTS_GROUPS_LIVES_H_
 #define QUORATE_TESTS_GROUPS_LIVES_H_
 
@@ -46,7 +46,7 @@ inline void OneFault(World& world, Xoshiro& random, int members) {
       if (world.members().alive(member)) world.members().StopMember(member);
       return;
     case 5:
-      // Restarted at once: its former life isn't over yet for the others.
+      // Restart immediately, while the group still counts the previous incarnation as a member.
       if (world.members().alive(member)) world.members().CrashMember(member);
       return world.members().StartMember(member);
     case 6:
@@ -70,7 +70,7 @@ inline Life LiveOnce(uint64_t seed) {
     if (!world.members().alive(member)) world.members().StartMember(member);
   }
   Life life;
-  // A fenced member stops, and somebody starts it again.
+  // A fenced member stops, so restart it.
   for (int i = 0; i < 30 && !life.settled; ++i) {
     life.settled = world.RunUntil([&] { return world.members().Settled(); }, absl::Seconds(10));
     for (int member = 0; member < options.members; ++member) {

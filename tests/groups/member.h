@@ -14,7 +14,7 @@
 
 namespace quorate::groups {
 
-// What consumers say that they want, in version 1 of their protocol.
+// Encodes a subscription in version 1 of the consumer protocol.
 inline std::string Subscription(const std::vector<std::string>& topics) {
   wire::Writer out;
   out.Int<int16_t>(1);
@@ -140,7 +140,7 @@ class Member {
   uint64_t sync_ = 0;
 };
 
-// All of them are in the group's next generation, and each has its own id as its assignment. The first one leads.
+// Brings all members into the group's next generation, each with its own id as its assignment. The first one leads.
 inline void SettleAll(const std::vector<Member*>& members) {
   for (Member* member : members) member->Join();
   if (!members.front()->HasJoined() || members.front()->Joined().members.size() < members.size()) {

@@ -1,4 +1,4 @@
-// Consumers of both protocols in one group (K-G9): it is updated one member after the other, and back.
+// Consumers of both protocols in one group (K-G9). The group is upgraded member by member, and downgraded again.
 #include <string>
 #include <utility>
 #include <vector>
@@ -92,7 +92,7 @@ TEST_CASE("a classic consumer joins a group of KIP-848") {
   CHECK(x.generation == 2);
   CHECK(x.Heartbeat() == 0);
   desk.Pass(absl::Seconds(1));
-  CHECK(x.Heartbeat() == wire::kRebalanceInProgress);  // there is a target for it
+  CHECK(x.Heartbeat() == wire::kRebalanceInProgress);  // it has a new target assignment
   CHECK(a.Beat() == "reads 0 1");
   CHECK(a.Beat() == "reads 0 1");
   CHECK(JoinAndSync(&x) == "reads 2 3");
@@ -117,7 +117,7 @@ TEST_CASE("a classic consumer joins a group of KIP-848") {
 TEST_CASE("a classic member that doesn't follow is out") {
   Desk desk;
   NewMember a(&desk, "A");
-  Member x(&desk);  // with 5 s for a rebalance
+  Member x(&desk);  // its rebalance timeout is 5 s
   CHECK(a.Join() == "reads 0 1 2 3");
   CHECK(JoinAndSync(&x) == "reads");
   desk.Pass(absl::Seconds(1));
@@ -126,7 +126,7 @@ TEST_CASE("a classic member that doesn't follow is out") {
     desk.Pass(absl::Seconds(1));
   }
   CHECK(x.Heartbeat() == wire::kUnknownMemberId);
-  // And one that joins, but doesn't fetch what it is to read.
+  // Now the member joins, but never sends SyncGroup.
   x.id.clear();
   x.Join();
   CHECK(x.Heartbeat() != wire::kUnknownMemberId);
@@ -159,7 +159,7 @@ TEST_CASE("a classic consumer may go on reading while it joins") {
   x.Sync({{x.id, WriteAssignment(1, {{"t", {0, 1, 2, 3}}})}});
   NewMember a(&desk, "A");
   CHECK(a.Join() == "reads");
-  // The end of a subscription says what a member still has.
+  // The subscription ends with the partitions that the member still owns.
   const auto join = [&](const Numbers& owned) {
     std::string metadata = Subscription({"t"});
     metadata.resize(metadata.size() - sizeof(int32_t));
@@ -172,7 +172,7 @@ TEST_CASE("a classic consumer may go on reading while it joins") {
   x.join = 0;
   CHECK(join({0, 1, 2, 3}) == "reads 0 1");
   CHECK(x.generation == 1);
-  CHECK(x.Heartbeat() == wire::kRebalanceInProgress);  // to say that it has given up the rest
+  CHECK(x.Heartbeat() == wire::kRebalanceInProgress);  // it must rejoin to confirm the revocation
   CHECK(a.Beat() == "reads");
   CHECK(join({0, 1}) == "reads 0 1");
   CHECK(x.generation == 2);
@@ -209,7 +209,7 @@ TEST_CASE("a static consumer changes its protocol") {
   NewMember a(&desk, "A", "i1");
   CHECK(a.Join() == "reads 0 1 2 3");
   CHECK(x.Heartbeat() == wire::kFencedInstanceId);
-  // And back.
+  // The member returns to the classic protocol.
   Member y(&desk, {.instance = "i1"});
   CHECK(JoinAndSync(&y) == "reads 0 1 2 3");
   CHECK(a.Beat() == "error 82");
@@ -223,7 +223,7 @@ TEST_CASE("a commit may say the epoch before for what the member has had since t
   desk.Pass(absl::Seconds(1));
   b.Join();
   CHECK(a.Beat() == "reads 0 1");
-  CHECK(a.Commit(2, 3) == 0);  // until it says that it has given it up
+  CHECK(a.Commit(2, 3) == 0);  // allowed until it confirms the revocation
   CHECK(a.Beat() == "reads 0 1");
   CHECK(a.epoch == 3);
   CHECK(b.Beat() == "reads 2 3");

@@ -49,10 +49,10 @@ Request ModelConsumer::Leave(bool for_good) const {
 }
 
 void ModelConsumer::OnAnswer(Instant sent, const Response& response) {
-  // It doesn't listen to answers of questions that it has given up.
+  // Ignore responses to requests that the consumer has abandoned.
   if (sent < heard_ || stage_->now.time - sent >= kSession) return;
   if (!settings_.classic) return OnHeartbeat(sent, std::get<wire::ConsumerGroupHeartbeatResponse>(response));
-  // Each question follows the answer before, or gives it up.
+  // A classic consumer has one request at a time, so only the response to the latest counts.
   if (sent != asked_) return;
   heard_ = sent;
   if (const auto* joined = std::get_if<wire::JoinGroupResponse>(&response)) return OnJoined(*joined);
@@ -69,7 +69,7 @@ void ModelConsumer::Obey() {
   for (const PartitionId& id : *told_) stage_->totals.moves += reads_.contains(id) ? 0 : 1;
   const int64_t before = stage_->totals.revocations;
   for (const PartitionId& id : reads_) stage_->totals.revocations += told_->contains(id) ? 0 : 1;
-  // The classic protocol has no other way to say that something was given up.
+  // The classic protocol can report a revocation only by rejoining.
   next_ = stage_->totals.revocations > before ? Next::kJoin : Next::kBeat;
   reads_ = *std::move(told_);
   told_.reset();
@@ -101,15 +101,15 @@ Request ModelConsumer::Beat() {
     request.server_assignor = settings_.assignor;
   }
   if (all || says_reads_) {
-    // The broker counts on what it hears here, and answers with all that the consumer is to read. So it no longer does
-    // what it was told before, and hasn't done yet.
+    // The broker relies on the partitions that this heartbeat reports, and responds with the full assignment. So drop
+    // any earlier assignment that isn't applied yet.
     told_.reset();
     std::map<TopicId, std::vector<int32_t>> reads;
     for (const PartitionId& id : reads_) reads[id.topic].push_back(id.partition);
     request.topic_partitions.emplace();
     for (const auto& [topic, partitions] : reads) request.topic_partitions->push_back({topic.value(), partitions});
   }
-  says_all_ = true;  // until there is an answer
+  says_all_ = true;  // until a response arrives
   beats_at_ = stage_->now.time + kBeat;
   return request;
 }
@@ -218,7 +218,7 @@ void ModelConsumer::OnSynced(const wire::SyncGroupResponse& response) {
 void ModelConsumer::OnBeaten(int16_t error) {
   if (error == wire::kNone) return;
   if (error == wire::kRebalanceInProgress) {
-    // What it was told is still to be done, unless it gives up everything anyway.
+    // A pending assignment must still be applied, unless the consumer revokes everything anyway.
     next_ = Next::kJoin;
     beats_at_ = stage_->now.time + absl::Milliseconds(1);
   } else if (error == wire::kIllegalGeneration || error == wire::kUnknownMemberId) {

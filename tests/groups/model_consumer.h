@@ -1,4 +1,4 @@
-// A consumer of a ConsumerWorld, in either protocol. It makes requests and takes answers; the world carries them.
+// A consumer of a ConsumerWorld, in either protocol. It builds requests and handles responses; the world carries them.
 #ifndef QUORATE_TESTS_GROUPS_MODEL_CONSUMER_H_
 #define QUORATE_TESTS_GROUPS_MODEL_CONSUMER_H_
 
@@ -51,7 +51,7 @@ class ModelConsumer {
   // Does the work that is due, and returns the request to send now.
   std::optional<Request> Poll();
   void OnAnswer(Instant sent, const Response& response);
-  // `for_good`: a static member gives its place up.
+  // With `for_good`, a static member gives up its membership too.
   [[nodiscard]] Request Leave(bool for_good) const;
 
   [[nodiscard]] const ConsumerSettings& settings() const { return settings_; }
@@ -85,10 +85,10 @@ class ModelConsumer {
   Next next_ = Next::kJoin;  // in the classic protocol
   int32_t epoch_ = 0;
   std::set<PartitionId> reads_;
-  std::optional<std::set<PartitionId>> told_;  // what it will read from `obeys_at_` on
+  std::optional<std::set<PartitionId>> told_;  // the assignment that takes effect at `obeys_at_`
   Instant obeys_at_;
-  bool says_all_ = true;     // an answer was lost
-  bool says_reads_ = false;  // what it reads has changed
+  bool says_all_ = true;     // the next heartbeat is a full one, as after a lost response
+  bool says_reads_ = false;  // the next heartbeat reports the owned partitions, which have changed
   Instant beats_at_;
   Instant asked_;  // when it sent the last request, if it speaks the classic protocol
   Instant heard_;  // when it sent the last request that was answered

@@ -1,5 +1,5 @@
-// The random lives find the mistakes that others have made before us. Each is built into the copy of the room that
-// these tests link, and is switched on by its name.
+// The random runs must find seeded bugs of kinds that other implementations have had. These tests link a copy of the
+// module that contains each bug behind a named switch.
 #include "groups/lives.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
@@ -8,7 +8,7 @@
 namespace quorate::groups {
 namespace {
 
-// The first seed that breaks a promise, or an invariant of the room itself, or finds no peace; 0: none did.
+// Returns the first seed that violates a guarantee or an invariant, or doesn't converge. Returns 0 if none does.
 uint64_t FindBreak(uint64_t seeds) {
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     bool is_found = false;

@@ -107,7 +107,7 @@ TEST_CASE("what can't be committed is refused alone", "[groups]") {
   CHECK(answer.topics[1].partitions[0].error_code == wire::kUnknownTopicOrPartition);
   CHECK(desk.log.size() == 2);
   CHECK(ErrorOf(desk.Ask<OffsetCommitResponse>(Commit(std::string(40'000, 'g'), "t", 0, 1))) == wire::kInvalidGroupId);
-  // A member of a group that nobody ever joined.
+  // A commit names a member of a group that has never had members.
   request = Commit("other", "t", 0, 1);
   request.member_id = "x";
   request.generation_id_or_member_epoch = 3;

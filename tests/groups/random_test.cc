@@ -1,4 +1,4 @@
-// Thousands of random lives of a group. What must hold meanwhile is in world.h.
+// Thousands of random runs of a group. world.h lists the invariants.
 #include "groups/lives.h"
 #include "support/catch.h"
 
@@ -24,7 +24,7 @@ World::Totals LiveAllClassic(uint64_t first, uint64_t last) {
 
 TEST_CASE("random lives of a group keep every promise and end in peace", "[groups]") {
   const World::Totals totals = LiveAllClassic(1, 1000);
-  // Lives in which nothing happens would test nothing.
+  // Make sure that the runs do enough to test something.
   CHECK(totals.generations > 10'000);
   CHECK(totals.commits > 50'000);
   CHECK(totals.fenced > 2000);
@@ -32,7 +32,7 @@ TEST_CASE("random lives of a group keep every promise and end in peace", "[group
   CHECK(totals.replays_compared > 20'000);
 }
 
-// A minute or two: test_groups "[long]".
+// Takes a minute or two. Run it with test_groups "[long]".
 TEST_CASE("many more random lives of a group", "[.][long]") { (void)LiveAllClassic(1001, 100'000); }
 
 }  // namespace

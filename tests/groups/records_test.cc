@@ -53,7 +53,8 @@ TEST_CASE("a classic group is written as Kafka does", "[groups]") {
 }
 
 TEST_CASE("values of older versions are read", "[groups]") {
-  // offset, metadata "m", commit time; with the time of expiry in version 1, with the leader epoch from 3 on.
+  // Each value has an offset, the metadata "m" and a commit time. Version 1 adds the expiry time, and versions from 3
+  // on the leader epoch.
   const OffsetValue expected{.offset = 7, .metadata = "m", .commit_ms = 9};
   CHECK(*DecodeOffsetValue(FromHex("0000"
                                    "0000000000000007"

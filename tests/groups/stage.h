@@ -1,4 +1,4 @@
-// The ground that all parts of a World stand on: time, dice and the topic.
+// The state that all parts of a World share: the clock, the random generator and the topic.
 #ifndef QUORATE_TESTS_GROUPS_STAGE_H_
 #define QUORATE_TESTS_GROUPS_STAGE_H_
 
@@ -17,8 +17,8 @@ struct WorldOptions {
   uint64_t seed = 1;
   int members = 3;
   int partitions = 5;
-  int static_members = 1;  // the first ones
-  int fail_permille = 0;   // of appends
+  int static_members = 1;  // this many members, from the first on, are static
+  int fail_permille = 0;   // the chance that an append fails
   absl::Duration delay_max = absl::Milliseconds(20);
   absl::Duration append_max = absl::Milliseconds(10);
   absl::Duration initial_rebalance_delay = absl::ZeroDuration();
@@ -28,7 +28,7 @@ struct WorldOptions {
 struct WorldTotals {
   int generations = 0;
   int commits = 0;
-  int fenced = 0;  // requests of former lives and old generations
+  int fenced = 0;  // requests from previous incarnations and old generations
   int coordinators = 0;
   int replays_compared = 0;
 };

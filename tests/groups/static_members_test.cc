@@ -24,12 +24,12 @@ TEST_CASE("a static member comes back in its place, and nobody notices", "[group
   CHECK(other.Heartbeat() == 0);
   again.Sync({});
   CHECK(again.Synced().assignment == assigned);
-  // Its former life is over.
+  // The previous incarnation is fenced.
   CHECK(fixed.Heartbeat() == wire::kFencedInstanceId);
   CHECK(fixed.Commit(1) == wire::kFencedInstanceId);
   CHECK(desk.Ask<wire::JoinGroupResponse>(JoinRequest({.id = fixed.id, .instance = "i1"})).error_code ==
         wire::kFencedInstanceId);
-  // It brought another session timeout.
+  // The new incarnation has a different session timeout.
   for (int i = 0; i < 3; ++i) {
     desk.Pass(absl::Seconds(5));
     CHECK(other.Heartbeat() == 0);

@@ -1,4 +1,4 @@
-// Which topics an expression stands for.
+// The topics that a regular expression matches.
 #include <string>
 #include <vector>
 
@@ -38,7 +38,7 @@ TEST_CASE("an expression stands for the topics whose whole name matches") {
 
 TEST_CASE("expressions that can't be, or would take too much, are refused") {
   CHECK(CheckRegex("(").message() == "missing ): (");
-  CHECK_FALSE(CheckRegex("(?=x)y").ok());  // RE2 never looks ahead
+  CHECK_FALSE(CheckRegex("(?=x)y").ok());  // RE2 doesn't support lookahead
   CHECK_FALSE(CheckRegex("((a{100}){100}){100}").ok());
   CHECK_FALSE(CheckRegex(std::string(40'000, 'a')).ok());
   std::string list = "t0";
@@ -46,7 +46,7 @@ TEST_CASE("expressions that can't be, or would take too much, are refused") {
   CHECK(CheckRegex(list).ok());
 }
 
-// Each step of this one takes as long as it can: what was read may still match in hundreds of ways.
+// This regex is a worst case: at each character, hundreds of partial matches are still alive.
 TEST_CASE("a slow expression is searched for in slices") {
   std::vector<NamedTopic> topics;
   for (int i = 0; i < 3000; ++i) topics.push_back({absl::StrCat("ab", std::string(100, i % 2 == 0 ? 'a' : 'b'), i), 1});

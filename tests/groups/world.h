@@ -1,8 +1,7 @@
-// A classic group in virtual time: its members, a network that delays, and a host that appends what the coordinator
-// decides to a log. Appends fail sometimes; then the coordinator is thrown away, and another one begins with what the
-// log got.
+// Simulates a classic group in virtual time: its members, a network with delays, and a broker that appends the
+// coordinator's records to a log. When an append fails, the coordinator is discarded and a new one loads the log.
 //
-// What the referee demands at every moment:
+// The invariant checker requires at every moment:
 //   - a committed offset that was acknowledged never goes back
 //   - no partition belongs to two members of one generation
 //   - every request is answered exactly once

@@ -1,5 +1,5 @@
-// The coordinator's host in a World. It appends the coordinator's records to a log and holds answers back until they
-// are committed. After a failed append another coordinator begins with the log.
+// The broker around the coordinator in a World. It appends the coordinator's records to a log, and holds responses back
+// until the records are committed. After a failed append, a new coordinator loads the log.
 #ifndef QUORATE_TESTS_GROUPS_WORLD_HOST_H_
 #define QUORATE_TESTS_GROUPS_WORLD_HOST_H_
 
@@ -30,7 +30,7 @@ class WorldHost {
     Request request;
     int16_t version = 0;
     std::function<void(const Response&)> done;
-    OffsetByPartition acknowledged;  // when it was asked
+    OffsetByPartition acknowledged;  // the offsets acknowledged before the request arrived
     Instant since;
   };
 

@@ -58,7 +58,7 @@ void WorldMembers::AskForStrayId() {
   Ask(0, JoinRequest({.session_ms = kSessionMs}), 9, [](const Response&) {});
 }
 
-// One that no member of the group needs.
+// Deletes an offset of another group, so that the members aren't affected.
 void WorldMembers::DeleteOffset() {
   wire::OffsetDeleteRequest request{.group_id = "simple", .topics = {{.name = "t", .partitions = {{0}}}}};
   wire::OffsetCommitRequest commit;
@@ -75,7 +75,7 @@ void WorldMembers::Join(int number) {
   JoinFields fields{.id = m.id, .session_ms = kSessionMs, .instance = m.instance};
   Ask(number, JoinRequest(fields), 9,
       [=, this](const Response& r) { OnJoined(number, std::get<wire::JoinGroupResponse>(r)); });
-  // Sometimes it doesn't want to wait, and asks again.
+  // Sometimes the member abandons the request and joins again.
   if (stage_.random.Below(20) != 0) return;
   ++m.life;
   stage_.After(stage_.Below(absl::Seconds(2)), [=, this, life = m.life] {
@@ -109,7 +109,7 @@ void WorldMembers::OnJoined(int number, const wire::JoinGroupResponse& answer) {
   stage_.totals.generations = std::max(stage_.totals.generations, m.generation);
   std::map<std::string, std::vector<int32_t>> shares;
   for (int32_t p = 0; p < stage_.options.partitions && !answer.members.empty() && !answer.skip_assignment; ++p) {
-    // Another one gets the first each time, so that partitions move.
+    // Rotate the assignment with each generation, so that partitions move.
     const auto turn = static_cast<size_t>(p + answer.generation_id) % answer.members.size();
     shares[answer.members[turn].member_id].push_back(p);
   }
@@ -145,7 +145,7 @@ void WorldMembers::OnFetched(int number, const wire::OffsetFetchResponse& answer
   Work(number);
 }
 
-// Reads for a while, and commits or says that it lives.
+// Reads for a while, then commits or sends a heartbeat.
 void WorldMembers::Work(int number) {
   Member& m = member(number);
   const absl::Duration pause = stage_.Below(absl::Seconds(3)) + std::exchange(m.suspended_for, absl::ZeroDuration());
@@ -159,7 +159,7 @@ void WorldMembers::Work(int number) {
         .group_id = "g", .generation_id = m.generation, .member_id = m.id, .group_instance_id = m.instance};
     Ask(number, beat, 4, [=, this](const Response& r) {
       const int16_t error = std::get<wire::HeartbeatResponse>(r).error_code;
-      // Before its partitions go to others, it says how far it is.
+      // The member commits its positions before its partitions are reassigned.
       const bool commits = error == wire::kRebalanceInProgress && !member(number).positions.empty();
       commits ? Commit(number, [=, this](int16_t) { JoinLater(number, error); }) : go_on(error);
     });

@@ -24,9 +24,9 @@ class WorldMembers {
 
   void StartMember(int number);
   void CrashMember(int number);
-  void StopMember(int number);     // it says good-bye
-  void SuspendMember(int number);  // for so long that others think that it is dead; then it goes on as if nothing was
-  void AskForStrayId();            // somebody gets a member id, and never comes back
+  void StopMember(int number);     // sends LeaveGroup
+  void SuspendMember(int number);  // stalls until its session expires, then continues unaware
+  void AskForStrayId();            // a client gets a member id, and never joins with it
   void DeleteOffset();
   [[nodiscard]] bool Settled() const;
   [[nodiscard]] std::string Describe() const;
@@ -40,7 +40,7 @@ class WorldMembers {
     std::string id;
     int32_t generation = -1;
     bool working = false;
-    OffsetByPartition positions;  // of the partitions that it has
+    OffsetByPartition positions;  // its position in each assigned partition
     absl::Duration suspended_for;
   };
 
@@ -52,7 +52,7 @@ class WorldMembers {
   void OnFetched(int number, const wire::OffsetFetchResponse& answer);
   void Work(int number);
   void Commit(int number, const std::function<void(int16_t)>& done);
-  // The answer comes back to the member unless that has crashed since.
+  // The member gets the response unless it has crashed in the meantime.
   void Ask(int number, Request request, int16_t version, std::function<void(const Response&)> done);
 
   Stage& stage_;

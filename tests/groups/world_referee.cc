@@ -20,7 +20,7 @@ Answered Probe(Coordinator* coordinator, Now now, Asked request, int16_t version
   return std::get<Answered>(effects.responses.at(0).response);
 }
 
-// Everything that has to survive, as text.
+// Formats all the state that must survive a reload.
 std::string Known(Coordinator* coordinator, Now now, bool members) {
   std::string text;
   for (const char* group : {"g", "simple"}) {
@@ -96,7 +96,7 @@ void WorldReferee::CheckClaim(const wire::SyncGroupRequest& sync, const std::str
   }
 }
 
-// Once nobody is left, the generations may begin anew.
+// Once the group is empty, its generations may start over.
 void WorldReferee::LookAtLog(const std::vector<Record>& records) {
   for (const Record& record : records) {
     if (record.key != EncodeGroupKey("g")) continue;

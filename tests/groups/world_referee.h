@@ -1,4 +1,4 @@
-// Looks at each answer and at the log of a World whether the promises in world.h hold.
+// Checks each response and the log of a World against the invariants in world.h.
 #ifndef QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
 #define QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
 
