@@ -1,5 +1,5 @@
-// A stranger's program: the pure core under an event loop of his own, with nothing but quorate::raft. Three replicas
-// elect a leader, commit a record, and go on from their logs after all of them were restarted.
+// A third-party program that runs the pure core in its own event loop, and links only quorate::raft. Three replicas
+// elect a leader, commit a record, and recover from their logs after each is restarted.
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -20,7 +20,7 @@ using quorate::NodeId;
 using quorate::Offset;
 namespace raft = quorate::raft;
 
-// splitmix64: what the core draws decides when it stands for election, and nothing else.
+// splitmix64. The core uses random numbers only to time its candidacies.
 class Dice final : public quorate::Random {
  public:
   uint64_t Next() override {
@@ -34,7 +34,8 @@ class Dice final : public quorate::Random {
   uint64_t state_ = 1;
 };
 
-// What a replica keeps when its process ends. A real one writes it to a disk, and tells the core when it is there.
+// The state that survives a replica's restart. A real replica writes it to a disk, and notifies the core once it is
+// durable.
 struct Disk {
   std::vector<Batch> log;
   std::optional<quorate::ElectionState> election;
@@ -50,7 +51,7 @@ class Trio {
     for (size_t i = 0; i < cores_.size(); ++i) Begin(i);
   }
 
-  // One after the other, so that two of them are always there.
+  // Restarts the replicas one at a time, so that two of them are always running.
   void RestartEach() {
     for (size_t i = 0; i < cores_.size(); ++i) {
       Begin(i);
@@ -96,7 +97,7 @@ class Trio {
     Do(i);
   }
 
-  // Carries out what a core wants: first what it has to remember, then what it says.
+  // Carries out a core's effects. It stores state first, and then sends messages.
   void Do(size_t i) {
     for (bool more = true; more;) {
       raft::Effects effects = cores_[i]->TakeEffects();
@@ -124,7 +125,7 @@ class Trio {
     return nullptr;
   }
 
-  // Until all that a leader has is committed, and all replicas know it. Time passes only where nothing else happens.
+  // Runs until the leader's whole log is committed and all replicas know that. Time advances only when they are idle.
   bool AwaitCommitted() {
     for (const Instant limit = now_ + absl::Minutes(1); now_ < limit;) {
       while (!on_the_way_.empty()) {
