@@ -89,7 +89,7 @@ TEST_CASE("A full journal has room again though nobody appends until then", "[jo
     int64_t end = machine.Open(Key(0)).value().end.value();
     while (machine.journal->HasQueueSpace()) {
       REQUIRE(end < 1000);
-      // Each is a group of its own, which fills a block.
+      // Each append is a group commit of its own, which takes a whole block.
       REQUIRE(machine.Append(Key(0), MakeBatch(end, 1, 1, 10), end) == absl::OkStatus());
       ++end;
     }

@@ -1,4 +1,4 @@
-// A catalog is written while the journal goes on.
+// A catalog is written while appends to the journal continue.
 #include "journal/catalog/catalog_file.h"
 #include "journal/fixtures.h"
 #include "journal/names.h"
@@ -17,7 +17,7 @@ struct Written {
   std::string body;
 };
 
-// Appends to the first partition and to the last one, as the journal's writer does once that is on disk.
+// Appends to the first and the last partition, as the journal's writer does once the frames are on disk.
 void AppendToEnds(SharedCatalog* catalog, std::vector<Written>* frames) {
   for (const PartitionKey& key : {Key(0), Key(kPartitions - 1)}) {
     catalog->With([&](Catalog& now) {
@@ -34,7 +34,7 @@ void AppendToEnds(SharedCatalog* catalog, std::vector<Written>* frames) {
   }
 }
 
-// Writes a catalog, with appends between its parts, and does what a start does. Whether that leads to the same state.
+// Writes a catalog with appends between its parts, then recovers from it. Returns whether the state is the same.
 bool ComesBack() {
   SharedCatalog catalog;
   catalog.With([](Catalog& now) {

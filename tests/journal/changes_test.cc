@@ -1,4 +1,4 @@
-// What happens to a partition beside appends: truncated, reset, shortened at its beginning, removed and made anew.
+// Changes to a partition other than appends: truncation, reset, a new log start offset, removal and re-creation.
 #include "journal/fixtures.h"
 
 namespace quorate::journal {
@@ -31,7 +31,7 @@ TEST_CASE("A truncation cuts at the batch that holds the offset, wherever it lie
   CHECK(state.end == Offset(9));
   CHECK(state.high_watermark == Offset(9));
   CHECK(state.epochs == std::vector<EpochStart>{{Epoch(1), Offset(0)}, {Epoch(2), Offset(6)}});
-  // What comes next takes the place of what is gone, also on the disk.
+  // The next append replaces the truncated batches, on disk too.
   const std::string next = MakeBatch(9, 7, 2, 900);
   REQUIRE(machine.Append(Key(0), next) == absl::OkStatus());
   machine.Settle();
@@ -52,7 +52,7 @@ TEST_CASE("Whoever still sends from a file that was truncated sends what it was 
   machine.Settle();
   machine.Stop();
   REQUIRE(machine.Start() == absl::OkStatus());
-  const std::string all = machine.ReadAll(Key(0), 0, 1 << 20).value();  // checked once, then it is a range of the file
+  const std::string all = machine.ReadAll(Key(0), 0, 1 << 20).value();  // later reads return a file range
   const std::vector<BufferSlice> held = machine.Read(Key(0), 0, 1 << 20).value();
   REQUIRE(held.size() == 1);
   REQUIRE(held[0].file != nullptr);
@@ -203,7 +203,7 @@ TEST_CASE("Retention drops whole files from the beginning, below the high waterm
   CHECK(retain({}) == Offset(0));
   CHECK(retain({.age = absl::Hours(7) + absl::Minutes(1)}) == Offset(3));
   CHECK(retain({.bytes = 9000}) == Offset(5));
-  CHECK(retain({.bytes = 0}) == Offset(8));  // the high watermark
+  CHECK(retain({.bytes = 0}) == Offset(8));  // retention stops at the high watermark
   machine.RunFor(absl::Minutes(1));
   CHECK_FALSE(machine.files.Exists(absl::StrCat(kPath, "/orders-0/00000000000000000007.log")).value());
   CHECK(machine.files.Exists(absl::StrCat(kPath, "/orders-0/00000000000000000008.log")).value());

@@ -1,4 +1,4 @@
-// Compaction: of each key the newest record stays, at its offset.
+// Compaction keeps the newest record of each key, at its original offset.
 #include <map>
 #include <set>
 
@@ -39,7 +39,7 @@ std::map<int64_t, Record> RecordsIn(absl::string_view batches) {
   return out;
 }
 
-// What a table made of the log holds in the end.
+// The final contents of a table that is built from these records.
 std::map<std::string, std::string> TableOf(const std::map<int64_t, Record>& records) {
   std::map<std::string, std::string> out;
   for (const auto& [offset, record] : records) {
@@ -49,7 +49,7 @@ std::map<std::string, std::string> TableOf(const std::map<int64_t, Record>& reco
   return out;
 }
 
-// One partition whose files are small.
+// One partition with small segments.
 class Compacted {
  public:
   Compacted() {
@@ -77,7 +77,7 @@ class Compacted {
     end = wire::ReadBatchHeader(batch.data()).next_offset();
     REQUIRE(machine.Append(Key(0), batch, end) == absl::OkStatus());
   }
-  // Closes the last file: compaction leaves it alone.
+  // Rolls the active segment, because compaction skips it.
   void Roll() {
     Append({}, {{kNow, "(roll)", std::string(6000, 'r')}});
     Append({}, {{kNow, "(roll)", "r"}});
@@ -109,7 +109,7 @@ TEST_CASE("The scrubber takes nothing that a compaction replaces under it for da
   log.Append({}, {{kNow, "kept", std::string(200, 'k')}});
   for (int i = 0; i < 100; ++i) log.Append({}, {{kNow, absl::StrCat("key ", i % 7), std::string(1000 + i, 'v')}});
   log.Roll();
-  // The scrubber rebuilds it, unless the segment is another by then.
+  // The scrubber rebuilds the removed index, unless compaction has replaced the segment by then.
   REQUIRE(log.machine.files.Remove("/data/orders-0/00000000000000000000.index").ok());
   int scrubbed = 0;
   log.machine.files.SetHook([&](const testing::FileCallInfo& call) {
@@ -128,7 +128,7 @@ TEST_CASE("The scrubber takes nothing that a compaction replaces under it for da
   CHECK(reports == 0);
   CHECK(log.Bytes() == compacted);
   CHECK(TableOf(log.Records()) == table);
-  // It still looks at the new segments.
+  // The scrubber still checks the new segments.
   log.machine.files.FlipBit("/data/orders-0/00000000000000000000.log", 800);
   log.machine.RunFor(absl::Minutes(5));
   CHECK(reports == 1);
@@ -148,7 +148,7 @@ TEST_CASE("Files that were small because of their index lose nothing when they b
   log.machine.Settle();
   log.Compact();
   const std::map<int64_t, Record> left = log.Records();
-  CHECK(left.size() == kBatches + 1);  // the newest record lies in the last file, which stays as it is
+  CHECK(left.size() == kBatches + 1);  // the newest record is in the active segment, which isn't compacted
   CHECK(TableOf(left).size() == kBatches);
 }
 
@@ -342,7 +342,7 @@ TEST_CASE("A partition that is written to all the time is compacted all the same
     log.machine.journal->Compact(Key(0), log.limits, [](const absl::Status& status) { CHECK(status.ok()); });
   }
   log.machine.RunFor(absl::Seconds(5));  // the last pass ends
-  CHECK(largest < 1'000'000);            // of 3 MB
+  CHECK(largest < 1'000'000);            // 3 MB were written
 }
 
 TEST_CASE("Without room for the new files beside the old ones nothing is compacted, until there is some", "[journal]") {

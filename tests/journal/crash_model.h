@@ -1,5 +1,5 @@
-// What a journal must hold, in memory: the naive twin of lib/journal. Each frame that is on its way makes a new
-// version; after a crash the directory must be one of the versions from the last answered one on.
+// An in-memory reference model of lib/journal. Each submitted frame creates a new version of the model. After a crash
+// the directory must match the last acknowledged version or a later one.
 #ifndef QUORATE_TESTS_JOURNAL_CRASH_MODEL_H_
 #define QUORATE_TESTS_JOURNAL_CRASH_MODEL_H_
 
@@ -14,7 +14,7 @@ namespace quorate::journal {
 
 struct ModelBatch {
   int64_t base = 0;
-  int64_t next = 0;  // the offset behind it
+  int64_t next = 0;  // the offset after the batch
   int32_t epoch = 0;
   std::string bytes;
   friend bool operator==(const ModelBatch&, const ModelBatch&) = default;
@@ -26,19 +26,19 @@ struct ModelPartition {
   std::vector<ModelBatch> batches;
   std::vector<EpochStart> epochs;
   std::map<int64_t, std::string> snapshots;
-  bool newest_snapshot_kept = true;  // a truncation may go back to where only some are kept
+  bool newest_snapshot_kept = true;  // false once a truncation or corruption may have lost the newest snapshot
 
   void Append(const ModelBatch& batch);
   void StartEpoch(int32_t epoch, int64_t offset);
   void AdvanceLogStart(int64_t offset);
-  int64_t Truncate(int64_t offset);  // the end that results
+  int64_t Truncate(int64_t offset);  // returns the new end offset
   void Reset(int64_t offset);
-  [[nodiscard]] std::string Bytes() const;  // of all batches from the start on
+  [[nodiscard]] std::string Bytes() const;  // all batches from the log start offset on
 };
 
 using ModelState = std::map<PartitionKey, ModelPartition>;
 
-// Empty if `found` is what the model says, but for the high watermark.
+// Returns an empty text if `found` matches the model, ignoring the high watermark.
 std::string Difference(const ModelPartition& model, const PartitionState& found, const std::string& bytes);
 
 }  // namespace quorate::journal

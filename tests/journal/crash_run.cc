@@ -24,7 +24,7 @@ std::string BatchOfValues(int64_t base, int32_t epoch, int records, const std::s
   options.base_offset = base;
   options.leader_epoch = epoch;
   wire::BatchBuilder builder(options);
-  // No key comes twice, so that compaction changes files and no batch.
+  // Keys are unique, so compaction rewrites files but changes no batch.
   for (int i = 0; i < records; ++i) {
     const std::string key = absl::StrCat(base + i, " ", epoch);
     builder.Add({.timestamp = 1000 + base, .key = key, .value = absl::string_view(value)});
@@ -32,7 +32,7 @@ std::string BatchOfValues(int64_t base, int32_t epoch, int records, const std::s
   return builder.Build();
 }
 
-// An error: the disk says no, as the run wants it to.
+// Fails if a read meets one of the run's injected disk errors.
 absl::StatusOr<std::string> JoinPieces(const std::vector<BufferSlice>& pieces) {
   std::string out;
   for (const BufferSlice& piece : pieces) {
@@ -124,7 +124,7 @@ void CrashRun::LiveWithCorruption() {
   if (const absl::Status started = Start(); !started.ok()) return Fail(std::string(started.message()));
   Check();
   Live();
-  // By then a later frame says of all that was answered that it was durable.
+  // After this wait, a later frame proves that all acknowledged writes were durable.
   executor_.RunFor(absl::Seconds(3));
   const size_t proven = answered_;
   for (uint64_t i = Below(10); i > 0; --i) Act();
@@ -143,7 +143,7 @@ void CrashRun::LiveWithCorruption() {
   if (!started.ok() && ReasonOf(started) == Reason::kCorruption) return;
   if (started.ok()) Check();
   if (started.ok() && error_.empty()) {
-    executor_.RunFor(absl::Seconds(30));  // what rotted in the journal settles
+    executor_.RunFor(absl::Seconds(30));  // corrupt batches in the journal settle into segments
     Check();
   }
   if (!started.ok()) Fail(std::string(started.message()));
@@ -204,7 +204,7 @@ ModelState& CrashRun::Next() {
 }
 
 void CrashRun::Live() {
-  // After a failed write or sync the journal does nothing any more.
+  // After a failed write or sync the journal rejects all further work.
   for (int i = 0; i < kActionsMax && journal_->CheckAppend().ok() && error_.empty(); ++i) {
     Act();
     Advance();
@@ -227,7 +227,7 @@ void CrashRun::Act() {
     executor_.RunFor(absl::Seconds(1));
     return;
   }
-  // Topic 1 or 2 has the name; a partition exists in one of them at most.
+  // Topics 1 and 2 share a name, so a partition exists in at most one of them.
   const int32_t partition = static_cast<int32_t>(Below(kCrashPartitions));
   const ModelState& now = versions_.back();
   PartitionKey key{Uuid(0, 1), partition};
@@ -260,7 +260,7 @@ void CrashRun::Append() {
       PartitionAppend append{key, {}, Offset(0)};
       ModelPartition& partition = Next()[key];
       for (uint64_t i = 1 + Below(2); i > 0; --i) {
-        // An offset that rots and stays in a gap goes unnoticed.
+        // Runs with corruption have no gaps, because a corrupt offset that falls into a gap can't be detected.
         const int64_t gap = !options_.corruption && Below(8) == 0 ? static_cast<int64_t>(Below(5)) : 0;
         const int records = 1 + static_cast<int>(Below(3));
         const std::string value(Below(Below(10) == 0 ? 9000 : 700), static_cast<char>('a' + Below(26)));
@@ -334,7 +334,7 @@ void CrashRun::Truncate(const PartitionKey& key) {
   });
   executor_.RunUntilIdle();
   if (!done) Fail("a truncation isn't answered");
-  if (refused && journal_->CheckAppend().ok()) versions_.pop_back();  // the disk didn't say where the batches begin
+  if (refused && journal_->CheckAppend().ok()) versions_.pop_back();  // a rejected truncation changed nothing
 }
 
 void CrashRun::ReadSomething() {
@@ -361,7 +361,7 @@ absl::StatusOr<std::string> CrashRun::ReadAll(const PartitionKey& key, int64_t f
   const size_t step = 500 + Below(8000);
   while (true) {
     std::optional<std::vector<BufferSlice>> tail;
-    // What isn't durable yet is only in memory.
+    // Batches that aren't durable yet can be read only from the tail cache.
     if (options_.flush == FlushMode::kNone || Below(2) == 0) tail = journal_->ReadTail(key, Offset(from), step);
     if (!tail.has_value()) {
       std::optional<absl::StatusOr<std::vector<BufferSlice>>> answer;
@@ -410,7 +410,7 @@ std::string CrashRun::CompareWith(const ModelState& model) {
     if (corrupt_ && ReasonOf(bytes.status()) == Reason::kCorruption) continue;
     if (!bytes.ok()) return absl::StrCat(name, bytes.status().message());
     ModelPartition partition = expected->second;
-    if (corrupt_) partition.newest_snapshot_kept = false;  // one that rotted is done without
+    if (corrupt_) partition.newest_snapshot_kept = false;  // recovery skips a corrupt snapshot
     const std::string difference = Difference(partition, **state, *bytes);
     if (!difference.empty()) return name + difference;
   }

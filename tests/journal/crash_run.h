@@ -1,7 +1,6 @@
-// A random life of a data directory: all operations on several partitions, one crash after the other, also during
-// starts.
+// A random run on one data directory: all operations on several partitions, with repeated crashes, also during startup.
 //
-// Plain strings for results, and no Catch: the same run must find seeded bugs (mutants_test.cc).
+// Results are plain strings instead of Catch assertions, because the same run must find seeded bugs (mutants_test.cc).
 #ifndef QUORATE_TESTS_JOURNAL_CRASH_RUN_H_
 #define QUORATE_TESTS_JOURNAL_CRASH_RUN_H_
 
@@ -25,20 +24,20 @@ class CrashRun {
   struct Options {
     int crashes = 12;
     FlushMode flush = FlushMode::kJournal;
-    bool process_dies_only = false;  // the machine goes on: nothing that was written is lost
+    bool process_dies_only = false;  // the machine stays up, so no written data is lost
     bool corruption = false;         // at the end a bit flips somewhere
     bool direct = false;             // busy partitions are written straight to their segments
   };
   CrashRun(uint64_t seed, Options options);
   ~CrashRun();
 
-  // Empty, or what went wrong.
+  // Returns an empty text, or a description of the failure.
   std::string Run();
   [[nodiscard]] uint64_t crashes() const { return crashes_; }
   [[nodiscard]] uint64_t answers() const { return answers_; }
 
  private:
-  // Something that a reader was given, and what it held then.
+  // Buffer slices that a read returned, and their contents at that time.
   struct Held {
     std::vector<BufferSlice> pieces;
     std::string bytes;
@@ -54,12 +53,12 @@ class CrashRun {
   void Truncate(const PartitionKey& key);
   void Advance();
   void ReadSomething();
-  // Versions that are on their way become certain when this is called with OK.
+  // Returns a callback that marks the versions in flight as acknowledged when it gets OK.
   [[nodiscard]] Journal::Done Answered(bool may_be_unflushed = false);
-  ModelState& Next();  // one version more, to be changed
+  ModelState& Next();  // adds a version for the caller to change
 
-  // ---- What rots ----
-  void SpoilNewestCatalog();  // if there is another one
+  // ---- Corruption ----
+  void SpoilNewestCatalog();  // only if an older catalog exists
   void LiveWithCorruption();
   std::vector<std::string> AllFiles();
 
@@ -79,12 +78,12 @@ class CrashRun {
   testing::ManualExecutorFactory executors_;
   std::unique_ptr<Journal> journal_;
   std::vector<ModelState> versions_;
-  size_t answered_ = 0;  // the version that is certain
+  size_t answered_ = 0;  // the last acknowledged version
   std::vector<Held> held_;
   uint64_t crashes_ = 0;
   uint64_t answers_ = 0;
   int32_t epoch_ = 1;
-  bool corrupt_ = false;  // a partition may say that it is damaged
+  bool corrupt_ = false;  // a partition may report damage
   std::string error_;
 };
 

@@ -1,4 +1,4 @@
-// Random lives with crashes before and after any call, compared with a model in memory. QUORATE_JOURNAL_SEEDS=N runs
+// Random runs with crashes before and after any call, compared with a model in memory. QUORATE_JOURNAL_SEEDS=N runs
 // more.
 #include <cstdlib>
 

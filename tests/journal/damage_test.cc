@@ -1,4 +1,4 @@
-// What rots is named with file and offset, and never served; all else goes on.
+// Corrupt data is reported with its file and offset, and is never served. Everything else keeps working.
 #include "absl/strings/match.h"
 #include "journal/catalog/catalog_file.h"
 #include "journal/fixtures.h"
@@ -13,7 +13,7 @@ struct Place {
   uint64_t position = 0;
 };
 
-// Where `batch` lies.
+// Returns the file and the position of `batch`.
 Place FindOnDisk(Machine* machine, const std::string& directory, const std::string& batch) {
   const std::vector<std::string> names = machine->files.List(directory).value();
   for (const std::string& name : names) {
@@ -39,7 +39,7 @@ struct Log {
       batches.push_back(MakeBatch(i, 1, 1, 2000 + i));
       REQUIRE(machine->Append(Key(0), batches.back(), i + 1) == absl::OkStatus());
     }
-    machine->RunFor(absl::Seconds(3));  // and a later frame says that they were durable
+    machine->RunFor(absl::Seconds(3));  // a later frame then proves that they were durable
   }
 };
 
@@ -67,12 +67,12 @@ TEST_CASE("A batch that rotted in the journal is found by the start", "[journal]
   REQUIRE(machine.Start() == absl::OkStatus());
   CheckOnlyThird(&machine, log, place);
   CHECK(machine.Open(Key(1)).value().damage.empty());
-  CHECK(machine.journal->LastBrokerEpoch() == 7);  // the other partition keeps its claim
-  // It settles as it is, and whoever reads it is still told.
+  CHECK(machine.journal->LastBrokerEpoch() == 7);  // the other partition can still prove itself intact
+  // The corrupt batch settles unchanged, and reads of it still fail.
   machine.Settle();
   CHECK(ReasonOf(machine.Read(Key(0), 2, 1 << 20).status()) == Reason::kCorruption);
   CHECK(Join(machine.Read(Key(0), 3, 1).value()) == log.batches[3]);
-  // A follower begins anew.
+  // A follower resets its log, which clears the damage.
   REQUIRE(machine.Call([&](auto done) { machine.journal->Reset(Key(0), Offset(0), std::move(done)); }).ok());
   CHECK(machine.Open(Key(0)).value().damage.empty());
 }
@@ -123,7 +123,7 @@ TEST_CASE("What rots in the journal while the node runs isn't served, and doesn'
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
   const Log log(&machine);
   machine.Stop();
-  REQUIRE(machine.Start() == absl::OkStatus());  // nothing of it is in memory any more
+  REQUIRE(machine.Start() == absl::OkStatus());  // the restart has emptied the cache
   const Place place = FindOnDisk(&machine, kPath, log.batches[2]);
   const uint64_t byte = GENERATE(7, 15, 100);  // base offset, leader epoch, a record
   machine.files.FlipBit(place.path, 8 * (place.position + byte));
@@ -136,7 +136,7 @@ TEST_CASE("What rots in the journal while the node runs isn't served, and doesn'
 }
 
 TEST_CASE("A damaged byte in front of a batch's checksummed part costs that append alone at a start", "[journal]") {
-  const bool is_followed = GENERATE(true, false);  // by a frame that says it was durable
+  const bool is_followed = GENERATE(true, false);  // a later frame proves it durable
   const std::string appended[] = {MakeBatch(0, 1, 2, 30), MakeBatch(2, 1, 2, 40), MakeBatch(7, 2, 1, 50)};
   const std::string& hit = appended[GENERATE(0, 1, 2)];
   const std::string all = appended[0] + appended[1] + appended[2];
@@ -173,7 +173,7 @@ TEST_CASE("A damaged byte in front of a batch's checksummed part costs that appe
 }
 
 TEST_CASE("One damaged byte in a frame's header costs nothing", "[journal]") {
-  const bool is_followed = GENERATE(true, false);  // by a frame that says it was durable
+  const bool is_followed = GENERATE(true, false);  // a later frame proves it durable
   const std::string batches[] = {MakeBatch(0, 1, 1, 30), MakeBatch(1, 1, 2, 400), MakeBatch(3, 1, 1, 50)};
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

@@ -1,4 +1,5 @@
-// Damage has a range of offsets. The rest of the log stays readable and writable, and the range goes with its offsets.
+// Damage covers a range of offsets. The rest of the log stays readable and writable, and deleting those offsets clears
+// the range.
 #include "journal/catalog/damaged_ranges.h"
 
 #include <cerrno>
@@ -327,7 +328,7 @@ TEST_CASE("Compaction finds a moved offset, and then cleans the segments behind 
   CHECK(log.Damaged() == OneRange(9, 10));
   CHECK(compact() == absl::OkStatus());
   CHECK(log.machine.files.Contents(SettledLog::PathOf(0)) == before);
-  CHECK(log.machine.ReadAll(Key(0), 11).value() == SettledLog::Batches(20, 30));  // records without a key go
+  CHECK(log.machine.ReadAll(Key(0), 11).value() == SettledLog::Batches(20, 30));  // compaction drops keyless records
   CHECK(log.Damaged() == OneRange(9, 10));
 }
 

@@ -1,4 +1,4 @@
-// Busy partitions are written straight to their segments. crash_test.cc has the random lives of that path.
+// Busy partitions are written straight to their segments. crash_test.cc has the random runs for that path.
 #include <cerrno>
 #include <optional>
 #include <string>
@@ -264,7 +264,7 @@ TEST_CASE("Direct writes leave the same files as the settler", "[journal]") {
   }
 }
 
-// As docs/internals/formats/journal.md shows it. A release that changes it can't read its predecessors' journals.
+// The bytes are those in docs/internals/formats/journal.md. A release that changes them can't read older journals.
 TEST_CASE("extent, from quorate.version 6", "[journal]") {
   const std::string bytes = absl::HexStringToBytes(
       "0300000044332211"

@@ -86,7 +86,7 @@ class Machine {
   }
   void Stop() { journal.reset(); }
 
-  // Runs a call that takes a Done, and what it needs.
+  // Makes a call that takes a Done, and runs the executors until it completes.
   template <typename F>
   absl::Status Call(F call) {
     std::optional<absl::Status> result;
@@ -101,7 +101,7 @@ class Machine {
     Run();
     return *std::move(result);
   }
-  // All that can settle has settled.
+  // Settles every batch that can be settled.
   void Settle() {
     std::optional<absl::Status> settled;
     journal->Settle(absl::Minutes(1), [&](absl::Status status) { settled = std::move(status); });

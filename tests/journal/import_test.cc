@@ -1,4 +1,4 @@
-// A log that a Kafka broker left becomes a partition's: whole, checked, or not at all.
+// Importing a Kafka broker's log into a partition. The log is verified, and imported completely or not at all.
 #include <optional>
 
 #include "absl/strings/match.h"
@@ -162,7 +162,7 @@ TEST_CASE("A partition that has or had records takes no log from elsewhere", "[j
   REQUIRE(machine.Append(Key(0), MakeBatch(1, 1, 1, 10)) == absl::OkStatus());
 }
 
-// Empty: the machine went on until the end.
+// Returns whether the imported log survived the crash, or nullopt if no crash happened.
 std::optional<bool> IsThereAfterCrash(uint64_t call, testing::CrashMoment moment) {
   Machine machine(call);
   REQUIRE(machine.Start() == absl::OkStatus());
@@ -189,7 +189,7 @@ std::optional<bool> IsThereAfterCrash(uint64_t call, testing::CrashMoment moment
 TEST_CASE("A crash at any moment of an import leaves all of it or nothing", "[journal]") {
   int whole = 0;
   int nothing = 0;
-  int passed = 0;  // calls in a row that no crash followed: reading changes nothing
+  int passed = 0;  // consecutive attempts without a crash; a read triggers none
   for (uint64_t call = 1; passed < 40; ++call) {
     for (const testing::CrashMoment moment : {testing::CrashMoment::kBefore, testing::CrashMoment::kAfter}) {
       INFO("crash at call " << call);

@@ -1,4 +1,4 @@
-// What a caller sees of a journal: appends, reads, starts.
+// The journal as a caller sees it: appends, reads and restarts.
 #include "journal/fixtures.h"
 
 namespace quorate::journal {

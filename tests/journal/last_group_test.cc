@@ -1,4 +1,5 @@
-// A damaged last group looks like a torn one. If it may have been acknowledged, the directory proves nothing.
+// A corrupt last group commit looks like a torn write. If it may have been acknowledged, the directory can no longer
+// prove that its data is complete.
 #include <optional>
 #include <string>
 #include <vector>
@@ -51,10 +52,10 @@ struct LastGroup {
   }
 
   Machine machine;
-  int64_t end = 0;  // before the last batch
+  int64_t end = 0;  // the end offset before the last batch
   std::string batch;
   std::string path;
-  uint64_t frame = 0;  // in the file
+  uint64_t frame = 0;  // the frame's position in the file
 };
 
 TEST_CASE("After a kill, corrupt records in the last group are damage of their partition", "[journal]") {

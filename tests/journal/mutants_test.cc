@@ -1,5 +1,5 @@
-// The crash runs find the mistakes that a journal invites. Each is built into the copy of the room that these tests
-// link, and is switched on by its name.
+// The crash runs must find seeded bugs that are typical of journals. These tests link a copy of the module that
+// contains each bug behind a named switch.
 #include <utility>
 #include <vector>
 
@@ -11,7 +11,7 @@
 namespace quorate::journal {
 namespace {
 
-// The first seed that breaks a promise, or an invariant of the room itself; 0: none did.
+// Returns the first seed that violates a guarantee or an invariant, or 0 if none does.
 uint64_t FindBreak(uint64_t seeds, const CrashRun::Options& options) {
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     bool is_found = false;

@@ -92,7 +92,7 @@ TEST_CASE("A repair brings back a removed directory, segment by segment and in p
   log.Restart();
   REQUIRE(log.machine.Open(Key(0)).value().damaged == DamagedOffsets{{Offset(0), Offset(20)}});
   CHECK(log.Repair(0, 2) == 2);
-  CHECK(log.Repair(2, 6, log.Bytes(4, 6)) == 6);  // with a gap of compaction
+  CHECK(log.Repair(2, 6, log.Bytes(4, 6)) == 6);  // compaction has left a gap
   log.machine.RunFor(absl::Seconds(5));
   CHECK(log.Damaged() == DamagedOffsets{{Offset(6), Offset(20)}});
   CHECK(log.Repair(6, 20) == 8);

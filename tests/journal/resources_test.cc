@@ -36,7 +36,7 @@ TEST_CASE("A journal no larger than one segment takes any amount, in batches of 
   CHECK(machine.ReadAll(Key(0), 0).value() == all);
 }
 
-// Tasks of the lanes for readers that are far behind run only when the test says so.
+// Holds the tasks of the far lanes, which serve readers that are far behind, until the test releases them.
 class HeldFarLanes final : public ExecutorFactory {
  public:
   explicit HeldFarLanes(Machine* machine) : held(&machine->clock), others_(&machine->executors) {}
@@ -223,7 +223,7 @@ TEST_CASE("A journal that starts without a free inode goes on in its last segmen
   REQUIRE(machine.Append(Key(0), all) == absl::OkStatus());
   machine.Settle();
   if (GENERATE(false, true)) {
-    // A crash has lost the first of several groups that were on their way, and left the others.
+    // A crash has lost the first of several group commits in flight, and kept the others.
     const std::string path = JoinPath(kPath, SegmentName(kBlockBytes));
     const std::string lost = MakeBatch(1, 1, 1, 100);
     machine.Stop();

@@ -16,7 +16,7 @@ struct TwoDirectories {
     REQUIRE(machine.files.CreateDirectories("/more").ok());
     REQUIRE(machine.files.SyncDirectory("/").ok());
   }
-  // As a node that has run before, with the placement file in the first directory.
+  // Restarts as a node that has run before does, with the placement file in the first directory.
   absl::Status Restart() {
     machine.options.create = false;
     return Start({kPath, "/more"}, {.placement_path = kPath, .required = kDirectory});
@@ -109,7 +109,7 @@ TEST_CASE("A directory that fails takes only its own partitions offline", "[jour
   CHECK(machine.journal->CheckAppendTo(Key(2)) == absl::OkStatus());
   two.Fill(2, 4);
   CHECK(two.In("/more") == std::vector<int>{1, 2, 3});
-  // Its partition doesn't begin anew in the other directory.
+  // The failed directory's partition isn't re-created in the other directory.
   CHECK_FALSE(machine.Create(Key(0)).ok());
   CHECK_FALSE(machine.journal->Directories().front().status.ok());
 }
@@ -118,7 +118,7 @@ TEST_CASE("The partitions of a directory that is dead at the start are offline u
   TwoDirectories two;
   Machine& machine = two.machine;
   REQUIRE(two.Start() == absl::OkStatus());
-  two.Fill(0, 2);  // by a release without a placement file
+  two.Fill(0, 2);  // as written by a release without a placement file
   REQUIRE(two.Restart() == absl::OkStatus());
   two.Register(7);
   two.Fill(2, 6);

@@ -1,5 +1,5 @@
-// A file system whose files claim to have a descriptor, so that readers are given ranges of files. Whoever has such a
-// range reads it with ReadAt. It counts the files that are open; all must be closed before it goes.
+// A file system whose files claim to have a descriptor, so that reads return file ranges. A test reads such a range
+// with ReadAt. The file system counts its open files, and all must be closed before it is destroyed.
 #ifndef QUORATE_TESTS_JOURNAL_SENDABLE_FILES_H_
 #define QUORATE_TESTS_JOURNAL_SENDABLE_FILES_H_
 

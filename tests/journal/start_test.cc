@@ -1,4 +1,4 @@
-// What a start reads, and what it can vouch for.
+// The files that startup reads, and the guarantees that it can give about the data.
 #include "journal/fixtures.h"
 #include "journal/segments/log_reader.h"
 
@@ -96,7 +96,7 @@ TEST_CASE("However many partitions are written and read, only so many of their f
   machine.Settle();
   for (int p = 1; p < kPartitions; ++p) CHECK(machine.ReadAll(Key(p), 0).value().size() > 5 * 1500);
   CHECK(machine.ReadAll(Key(0), 0).value().size() > 100 * 1500);
-  // The journal's own and a catalog, and the files of the partition that filled the round.
+  // Beyond the limit, the journal's files, a catalog, and the files of the partition that filled the round may be open.
   CHECK(counted.most_open() > 10);
   CHECK(counted.most_open() <= 20 + 2 + 4);
   machine.Stop();
@@ -104,18 +104,18 @@ TEST_CASE("However many partitions are written and read, only so many of their f
 
 TEST_CASE("The files that readers need stay open", "[journal]") {
   testing::SimFileSystem files;
-  OpenFiles open(6);  // with their indexes
+  OpenFiles open(6);  // index files count too
   std::vector<std::weak_ptr<File>> handles;
   for (int i = 0; i < 10; ++i) {
     OpenSegmentFiles log;
     log.file = files.Open(absl::StrCat("/", i), OpenMode::kOpenOrCreate).value();
     handles.push_back(log.file);
     open.Add({Key(i), Offset(0), kNearLane}, std::make_shared<OpenSegmentFiles>(std::move(log)));
-    open.Find({Key(0), Offset(0), kNearLane}, 0);  // the one that is used stays
+    open.Find({Key(0), Offset(0), kNearLane}, 0);  // the recently used entry stays open
   }
   CHECK(std::count_if(handles.begin(), handles.end(), [](const auto& handle) { return !handle.expired(); }) == 3);
   CHECK_FALSE(handles[0].expired());
-  CHECK(open.Find({Key(0), Offset(0), kNearLane}, 1) == nullptr);  // of another generation
+  CHECK(open.Find({Key(0), Offset(0), kNearLane}, 1) == nullptr);  // another generation doesn't match
   CHECK(handles[0].expired());
 }
 
