@@ -146,7 +146,7 @@ TEST_CASE("The first transactional producer has the transactions' topic created"
 
 TEST_CASE("While the groups' topic can't be created there is no coordinator yet", "[kafka]") {
   SmallCluster cluster({1});
-  cluster.properties = {{"offsets.topic.replication.factor", "3"}};  // asked for in so many words
+  cluster.properties = {{"offsets.topic.replication.factor", "3"}};  // set explicitly
   FindCoordinatorRequest request;
   request.coordinator_keys = {"a"};
   const auto response = cluster.Ask<FindCoordinatorResponse>(request, 4);

@@ -76,7 +76,7 @@ TEST_CASE("K-B7: who asks with wrong words gets an error and no APIs", "[kafka]"
     request.client_software_version = bad;
     CHECK(error(request, 3) == wire::kInvalidRequest);
   }
-  CHECK(error({}, 2) == 0);  // these have no names yet
+  CHECK(error({}, 2) == 0);  // these versions carry no software name
   ApiVersionsRequest addressed = Request();
   addressed.node_id = 3;
   CHECK(error(addressed) == wire::kInvalidRequest);

@@ -1,6 +1,6 @@
 // File: tests/kafka/ask.h
 //
-// Asks a table's handler as a connection does, without one:
+// Calls a handler of an ApiTable directly, as a connection would:
 //
 //   Asked asked = Ask(table, wire::MetadataRequest{}, 12);
 //   CHECK(asked.Answer<wire::MetadataResponse>().brokers.size() == 3);
@@ -30,9 +30,9 @@ class RecordedExchange final : public Exchange {
     closed = std::string(why);
   }
 
-  int ends = 0;                       // how often it was answered: 1 in the end
+  int ends = 0;                       // the number of times that the request completed; must end up as 1
   std::optional<std::string> answer;  // the frame, with its length
-  std::optional<std::string> closed;  // why
+  std::optional<std::string> closed;  // the reason, if the handler closed the connection
 };
 
 struct Asked {
@@ -51,7 +51,7 @@ struct Asked {
   }
 };
 
-// `context`: its listener is the one that is asked, "PLAINTEXT" for example.
+// `context` names the listener that gets the request, for example "PLAINTEXT".
 template <typename Request>
 Asked Ask(const ApiTable& table, const Request& request, int16_t version, CallContext context = {},
           Listeners listener = kBrokerListeners) {

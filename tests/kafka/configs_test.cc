@@ -169,7 +169,7 @@ TEST_CASE("A new topic is answered with all that is in force for it", "[kafka]")
     CHECK(config.config_source == (own ? kFromTopic : of_file ? kFromFile : kDefault));
     if (own) CHECK(config.value == "5");
   }
-  CHECK(cluster.Ask<wire::CreateTopicsResponse>(request, 7).topics.at(0).configs->empty());  // it exists
+  CHECK(cluster.Ask<wire::CreateTopicsResponse>(request, 7).topics.at(0).configs->empty());  // the topic exists
 }
 
 TEST_CASE("Topics and brokers are listed as what has a configuration", "[kafka]") {
@@ -186,7 +186,7 @@ TEST_CASE("Topics and brokers are listed as what has a configuration", "[kafka]"
   };
   CHECK(names({}, 1) == std::vector<std::string>{"1", "2", "t"});
   CHECK(names({kTopic}, 1) == std::vector<std::string>{"t"});
-  CHECK(names({}, 0).empty());  // metrics' subscriptions, of which there are none
+  CHECK(names({}, 0).empty());  // client metrics subscriptions; there are none
   CHECK(names({32}, 1).empty());
   wire::ListConfigResourcesRequest unknown;
   unknown.resource_types = {99};

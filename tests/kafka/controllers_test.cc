@@ -1,4 +1,4 @@
-// What Kafka's tools ask when they are given controllers instead of brokers (KIP-919, KIP-853).
+// The requests that Kafka's tools send directly to controllers (KIP-919, KIP-853).
 #include <optional>
 #include <string>
 

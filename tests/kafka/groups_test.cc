@@ -1,4 +1,4 @@
-// Which coordinator a request about groups goes to, and how the answers of several become one.
+// How group requests are routed to coordinators, and how the responses of several coordinators are merged.
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -19,7 +19,8 @@
 namespace quorate::kafka {
 namespace {
 
-// Leads some partitions. Says of each group to which partition it was sent, and answers when it is told to.
+// Fake coordinators for some partitions. They report the partition that each group was routed to, and respond when the
+// test says so.
 class PartitionsOfGroups final : public broker::GroupCoordinators {
  public:
   void Handle(int32_t partition, groups::Caller caller, groups::Request request,
@@ -35,7 +36,7 @@ class PartitionsOfGroups final : public broker::GroupCoordinators {
   }
   [[nodiscard]] std::vector<int32_t> Led() const override { return led; }
 
-  // The last one first.
+  // Responds in reverse order.
   void AnswerAll() {
     while (!answers.empty()) {
       Task answer = std::move(answers.back());
@@ -68,7 +69,7 @@ struct GroupsFixture {
     cluster.backend.groups = &coordinators;
     ServeGroups(cluster.backend, &cluster.table);
   }
-  // As many partitions as by default.
+  // Creates the offsets topic with the default number of partitions.
   void CreateTopic() {
     wire::FindCoordinatorRequest request;
     request.coordinator_keys = {"any"};
@@ -149,7 +150,7 @@ TEST_CASE("the list of groups has those of all partitions here, or an error", "[
   const auto loading = f.cluster.Ask<wire::ListGroupsResponse>(wire::ListGroupsRequest(), 5);
   CHECK(loading.error_code == wire::kCoordinatorLoadInProgress);
   CHECK(loading.groups.empty());
-  // Another broker leads them by now.
+  // Another broker leads these partitions by now.
   f.coordinators.error = wire::kNotCoordinator;
   const auto moved = f.cluster.Ask<wire::ListGroupsResponse>(wire::ListGroupsRequest(), 5);
   CHECK(moved.error_code == 0);

@@ -1,4 +1,4 @@
-// What a client can't do to a server: take its memory, its descriptors or its time.
+// A client can't exhaust a server's memory, descriptors or time.
 #include <sys/resource.h>
 
 #include <atomic>
@@ -31,7 +31,7 @@ using wire::MetadataResponse;
 using wire::ProduceRequest;
 using wire::ProduceResponse;
 
-// Keeps what is produced until the test lets it go.
+// Holds Produce requests until the test releases them.
 class Keeper {
  public:
   ~Keeper() { AnswerAll(); }
@@ -63,7 +63,7 @@ class Keeper {
   std::vector<Reply<ProduceResponse>> kept_;
 };
 
-// A Produce request of about so many bytes: they follow its end, where they are ignored (K-B3).
+// A Produce request of about `bytes`. The padding follows the request's end, where it is ignored (K-B3).
 std::string ProduceOf(size_t bytes, int32_t id) {
   ProduceRequest request;
   request.acks = -1;
@@ -94,7 +94,7 @@ TEST_CASE("One connection has so many bytes under way, and goes on when they are
   TestPort port(keeper.Table());
   Flood flood(port.port(), kRequests, kRequestBytes);
   REQUIRE(WaitUntil([&] { return keeper.seen == kAtOnce; }, absl::Seconds(20)));
-  // Others are served meanwhile, and this one isn't.
+  // Other clients are served meanwhile, while the flooding client waits.
   TestClient other(port.port());
   for (int i = 0; i < 100; ++i) other.Ask<MetadataResponse>(MetadataRequest(), 9, i);
   CHECK(keeper.seen == kAtOnce);
@@ -175,7 +175,7 @@ TEST_CASE("A request that never ends is closed, and named", "[kafka]") {
   client.Write(ProduceOf(1000, 1).substr(0, 500));
   CHECK(client.IsClosed());
   CHECK(WaitUntil([&] { return log->Count("a frame began and never ended") == 1; }, absl::Seconds(10)));
-  // Who waits for an answer is no such client.
+  // A client that waits for a response isn't disconnected.
   TestClient patient(port.port());
   patient.Write(ProduceOf(0, 1));
   REQUIRE(WaitUntil([&] { return keeper.seen == 1; }, absl::Seconds(10)));

@@ -1,4 +1,4 @@
-// One broker on several ports: whoever asks is told the addresses that can be reached from where they are (K-M6).
+// One broker on several ports. A client gets the addresses of the listener that it connected to (K-M6).
 #include <string>
 
 #include "kafka/handlers/backend.h"
@@ -59,7 +59,7 @@ TEST_CASE("Each listener tells the addresses of its own name", "[kafka]") {
     REQUIRE(cluster.brokers.size() == 2);
     CHECK(cluster.brokers[0].host == "broker-1" + expected.host);
   }
-  // A name that no broker has advertised leads nowhere, and says so.
+  // A listener that no broker advertises returns an empty list of brokers.
   CHECK(TestClient(port.port()).Ask<wire::MetadataResponse>(wire::MetadataRequest(), 12).brokers.empty());
 }
 

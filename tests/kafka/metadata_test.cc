@@ -1,4 +1,4 @@
-// What clients hear of brokers, topics and partitions. The expectations are what Kafka 4.4 answered.
+// Metadata responses about brokers, topics and partitions. The expected values were recorded from Kafka 4.4.
 #include "wire/messages/metadata.h"
 
 #include <string>
@@ -141,7 +141,7 @@ TEST_CASE("DescribeCluster lists fenced brokers when it is asked to", "[kafka]")
 using PartitionsRequest = wire::DescribeTopicPartitionsRequest;
 using PartitionsResponse = wire::DescribeTopicPartitionsResponse;
 
-// "a:0,1;b:0 next b:1"
+// Formats a response as "a:0,1;b:0 next b:1".
 std::string ShownPartitions(const PartitionsResponse& response) {
   std::string text;
   for (const PartitionsResponse::Topic& topic : response.topics) {

@@ -1,4 +1,4 @@
-// What the connection has to do with producing; the replicas have tests of their own.
+// The connection's part in handling Produce. The replicas have their own tests.
 #include <string>
 #include <utility>
 
@@ -15,7 +15,7 @@
 namespace quorate::kafka {
 namespace {
 
-// Answers every partition with `error`, and everything else with what it was asked about.
+// Responds with `error` for every partition, and echoes the other fields of the request.
 class EchoingReplicas final : public broker::Replicas {
  public:
   void Produce(const CallContext&, int16_t, wire::ProduceRequest request, std::shared_ptr<const void> frame,

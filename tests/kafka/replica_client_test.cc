@@ -23,7 +23,7 @@ using testing::TestPort;
 
 constexpr NodeId kLeader{2};
 
-// What a call ended with.
+// The result of a call.
 template <typename Response>
 class AnswerHeard {
  public:
@@ -59,7 +59,7 @@ std::shared_ptr<const wire::FetchRequest> Fetch(int32_t id) {
   return request;
 }
 
-// A leader that answers fetches at once, or keeps them.
+// A leader that responds to fetches immediately, or parks them.
 struct Leader {
   explicit Leader(uint16_t port = 0) : server(Table(), {}, kBrokerListeners, port) {}
   ~Leader() {
@@ -110,7 +110,7 @@ struct Follower {
     client = ReplicaClient::Make(threads.get(), std::move(options));
   }
   ~Follower() { client->Stop(); }
-  // Before the first call.
+  // Sets the leader's port. Call it before the first request.
   void Knows(uint16_t port) {
     BrokerInfo broker;
     broker.id = kLeader;
@@ -175,7 +175,7 @@ TEST_CASE("Consumers' reads wait side by side, up to a bound, and each ends once
   AnswerHeard<wire::FetchResponse> one_more;
   follower.client->Read(kLeader, Fetch(64), absl::Minutes(5), one_more.Done());
   CHECK(ReasonOf(one_more.Wait().status()) == Reason::kOverloaded);
-  // One that is answered makes room.
+  // A response frees a slot for the next request.
   {
     const std::lock_guard<std::mutex> lock(leader.mutex);
     std::move(leader.kept.front())({});
@@ -216,7 +216,7 @@ TEST_CASE("A leader that dies is known to be gone, and found again when it is ba
   CHECK(ReasonOf(broken) == Reason::kUnreachable);
   CHECK(OutcomeOf(broken) == quorate::Outcome::kUnknown);
   CHECK(WaitUntil([&] { return follower.gone == 1; }, absl::Seconds(10)));
-  // Refused, and so at once and not at the deadline.
+  // The connection is refused, so the call fails immediately instead of at its deadline.
   AnswerHeard<wire::FetchResponse> refused;
   follower.client->Fetch(kLeader, Fetch(2), absl::Seconds(60), refused.Done());
   CHECK(ReasonOf(refused.Wait().status()) == Reason::kUnreachable);
@@ -235,7 +235,7 @@ TEST_CASE("A broker that is only watched is known to be gone, and looked for aga
   follower.Knows(port);
   follower.client->Watch(kLeader, absl::ZeroDuration());
   REQUIRE(WaitUntil([&] { return leader->server.server->counters().connections == 1; }, absl::Seconds(10)));
-  // Once it has answered the greeting, too.
+  // A successful fetch shows that the connection's handshake is complete.
   AnswerHeard<wire::FetchResponse> answered;
   follower.client->Fetch(kLeader, Fetch(1), absl::Seconds(20), answered.Done());
   REQUIRE(answered.Wait().ok());

@@ -1,5 +1,5 @@
-// The handlers' own part in the requests about ACLs, SCRAM users and quotas. tests/cli/security_test.cc runs them
-// whole.
+// The handlers' own part in the requests about ACLs, SCRAM users and quotas. tests/cli/security_test.cc tests those
+// requests end to end.
 #include "kafka/small_cluster.h"
 #include "metadata/image_state.h"
 #include "quorate/security.h"

@@ -34,7 +34,7 @@ using wire::ProduceResponse;
 
 constexpr int16_t kProduceVersion = 9;
 
-// Keeps the replies until the test gives them. The timeout of a request says which it was.
+// Holds the replies until the test sends them. A request's timeout field identifies it.
 class Parked {
  public:
   ApiTable Table() {
@@ -49,7 +49,7 @@ class Parked {
     table.Serve<MetadataRequest, MetadataResponse>(
         {.listeners = kBrokerListeners}, [](const Call&, MetadataRequest request, Reply<MetadataResponse> reply) {
           MetadataResponse response;
-          // As large as asked for.
+          // The topic name gives the size of the response's padding.
           if (request.topics.has_value() && !request.topics->empty())
             response.cluster_id = std::string(static_cast<size_t>(std::stoi(*request.topics->front().name)), 'x');
           std::move(reply)(std::move(response));
@@ -77,7 +77,7 @@ class Parked {
     dropped.swap(produces_);
   }
 
-  std::vector<int32_t> order;  // as the handler saw them
+  std::vector<int32_t> order;  // the order in which the handler saw the requests
 
  private:
   std::mutex mutex_;
@@ -229,7 +229,7 @@ TEST_CASE("A client that reads late gets everything in the end", "[kafka]") {
   constexpr int kRequests = 400;
   for (int i = 0; i < kRequests; ++i) requests += TestClient::Encode(large, 8, i);
   slow.Write(requests);
-  // The server works for others meanwhile, and stops working for this one.
+  // The server keeps serving other clients, and stops working for this one.
   TestClient other(port.port());
   for (int i = 0; i < 50; ++i) other.Ask<MetadataResponse>(MetadataRequest(), 9, i);
   for (int i = 0; i < kRequests; ++i) REQUIRE(slow.Receive<MetadataResponse>(8, i).cluster_id->size() == 30'000);
@@ -240,7 +240,7 @@ TEST_CASE("F-X06: connections are limited, in total and for one address", "[kafk
   ServerOptions options;
   SECTION("in total") { options.connections_max = 2; }
   SECTION("for one address") { options.connections_per_address_max = 2; }
-  // Half of two is one.
+  // The per-address limit defaults to half of the total, which would be only one.
   if (options.connections_max == 2) options.connections_per_address_max = 2;
   TestPort port(parked.Table(), options);
   auto first = std::make_unique<TestClient>(port.port());
@@ -323,7 +323,7 @@ TEST_CASE("Stop lets answers out that are under way, and waits for no others", "
   SECTION("never") {
     port.Stop(absl::Milliseconds(10));
     CHECK(client.IsClosed());
-    // Late replies reach nobody, and do no harm.
+    // Late replies are dropped harmlessly.
     parked.AnswerOne(0);
     parked.DropAll();
   }

@@ -63,7 +63,7 @@ class SmallCluster {
 
   controller::Cluster cluster;
   requests::FakeRequests requests;
-  config::Values properties;  // of this node's file
+  config::Values properties;  // the settings in this node's file
   StandingClock clock;
   Backend backend{controller::kCluster, NodeId(1), &requests, &clock};
   ApiTable table;

@@ -1,6 +1,6 @@
 // File: tests/kafka/test_client.h
 //
-// A blocking client of Kafka's protocol: sends requests, as many as it likes, and reads the answers.
+// A blocking Kafka client. It can send any number of requests before it reads the responses.
 #ifndef QUORATE_TESTS_KAFKA_TEST_CLIENT_H_
 #define QUORATE_TESTS_KAFKA_TEST_CLIENT_H_
 
@@ -38,7 +38,7 @@ class TestClient {
   void Write(absl::string_view bytes) {
     while (!bytes.empty()) {
       const ssize_t n = ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-      if (n <= 0) return;  // closed by the server: reading tells
+      if (n <= 0) return;  // the server closed the connection; the next Read reports that
       bytes.remove_prefix(static_cast<size_t>(n));
     }
   }
@@ -77,7 +77,7 @@ class TestClient {
     Send(request, version, correlation_id);
     return Receive<Response>(version, correlation_id);
   }
-  // Whether the server closed the connection without a word.
+  // Whether the server closed the connection without a response.
   bool IsClosed() { return !Read().has_value() && !timed_out_; }
 
  private:

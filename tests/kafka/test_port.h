@@ -1,6 +1,6 @@
 // File: tests/kafka/test_port.h
 //
-// A port of its own with a server of Kafka's protocol behind it, as a node has it, but without the node.
+// A Kafka server on its own port, set up as in a node, but without the node.
 #ifndef QUORATE_TESTS_KAFKA_TEST_PORT_H_
 #define QUORATE_TESTS_KAFKA_TEST_PORT_H_
 
@@ -31,7 +31,7 @@ class TestPort {
   }
   [[nodiscard]] uint16_t port() const { return loop->port(); }
 
-  // A further listener of the same server. It ends before this object does.
+  // Opens another listener of the same server. It must be destroyed before this object.
   std::unique_ptr<net::AcceptLoop> Open(const std::string& name, Listeners kind = kBrokerListeners, uint16_t port = 0,
                                         absl::Duration handshake_timeout = absl::Seconds(10)) {
     net::AcceptLoopOptions options;

@@ -1,4 +1,4 @@
-// Topics are made and deleted with Kafka's numbers and sentences.
+// Creating and deleting topics, with Kafka's error codes and messages.
 #include "wire/messages/topics.h"
 
 #include <string>

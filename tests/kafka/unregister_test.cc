@@ -1,4 +1,4 @@
-// UnregisterBroker: the broker leaves the cluster's books, and who isn't in them is refused.
+// UnregisterBroker removes a broker's registration, and fails for a broker that isn't registered.
 #include "kafka/small_cluster.h"
 #include "requests/admin_codec.h"
 #include "support/catch.h"
