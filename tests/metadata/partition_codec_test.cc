@@ -1,4 +1,4 @@
-// The short way of the records that a log mostly consists of, beside protobuf's.
+// The fast codec for the most common metadata records, compared with protobuf.
 #include "metadata/partition_codec.h"
 
 #include <random>
@@ -30,7 +30,7 @@ class Draw {
   uint64_t Wide() { return Chance(8) ? 0 : random_(); }
 
  private:
-  // Of any length.
+  // Returns a number of random bit length.
   int32_t Number() { return static_cast<int32_t>((random_() & 0x7fffffff) >> (random_() % 32)); }
   NodeId Leader() { return Chance(4) ? kNoNode : NodeId(Number()); }
   LeaderRecoveryState Recovery() { return static_cast<LeaderRecoveryState>(random_() % 2); }
@@ -72,7 +72,7 @@ TEST_CASE("F-P12: a damaged partition record is never taken for another one that
     if (!bytes.empty()) bytes[draw.Wide() % bytes.size()] ^= static_cast<char>(1 << draw.Wide() % 8);
     const auto decoded = DecodePartitionRecord(bytes);
     if (!decoded.has_value()) continue;
-    ++taken;  // another number, say
+    ++taken;  // the change gave another valid record
     REQUIRE(EncodeRecord(*decoded) == bytes);
   }
   CHECK(taken > 100);

@@ -1,4 +1,4 @@
-// Configs and producer ids in the image, and what the first release left behind.
+// Configs and producer ids in the image, and compatibility with the first release's data.
 #include <string>
 #include <vector>
 
@@ -86,7 +86,7 @@ TEST_CASE("I-17: the digest follows the settings, not the way to them") {
   CHECK(PlayAndCheck(one, {OfTopic("email", "k", {})}).image->digest() == plain->digest());
 }
 
-// Records and digest as the release without configs and producer ids wrote and computed them.
+// The records and the digest come from the first release, which had no configs or producer ids.
 TEST_CASE("what the first release wrote loads, with the same digest, and is written again as it was") {
   const std::vector<std::string> written = {
       "0142140a106d657461646174612e76657273696f6e1019",
