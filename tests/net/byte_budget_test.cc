@@ -36,8 +36,7 @@ TEST_CASE("Of those with a part of a frame one at a time may go beyond the limit
   CHECK_FALSE(budget.EnterOrWait(&b, true, [&woken] { ++woken; }));
   budget.Leave(&b);
   CHECK(woken == 0);
-  // The first one's frame is complete. The second may finish its own once that is done with, whether or not there is
-  // room by then.
+  // The frame of `a` is complete. Once it is released, `b` may finish its own frame, even if the budget is still full.
   auto above = std::make_unique<BudgetShare>(&budget, 30);
   budget.EndFrame(&a, above.get());
   CHECK_FALSE(budget.EnterOrWait(&a, true, [] {}));
@@ -46,7 +45,7 @@ TEST_CASE("Of those with a part of a frame one at a time may go beyond the limit
   CHECK(woken == 1);
   CHECK(budget.EnterOrWait(&b, true, [] {}));
   CHECK_FALSE(budget.EnterOrWait(&a, true, [&woken] { ++woken; }));
-  // Whoever went beyond the limit may also just vanish.
+  // A reader that went beyond the limit also wakes the next one when it leaves.
   budget.Leave(&b);
   CHECK(woken == 2);
 }

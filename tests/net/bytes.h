@@ -1,6 +1,6 @@
 // File: net/bytes.h
 //
-// Bytes for connections to carry: framed as Kafka's clients do it, and as pieces that own their text.
+// Test data for connections: frames as Kafka's clients send them, and buffer slices that own their bytes.
 #ifndef QUORATE_TESTS_NET_BYTES_H_
 #define QUORATE_TESTS_NET_BYTES_H_
 

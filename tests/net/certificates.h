@@ -1,6 +1,6 @@
 // File: net/certificates.h
 //
-// An authority for tests, which issues ready options.
+// A certificate authority for tests. It issues certificates as complete TlsOptions.
 #ifndef QUORATE_TESTS_NET_CERTIFICATES_H_
 #define QUORATE_TESTS_NET_CERTIFICATES_H_
 

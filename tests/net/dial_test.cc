@@ -16,7 +16,7 @@ namespace {
 
 using quorate::testing::WaitUntil;
 
-// How it ended.
+// Dials `to`, and returns the outcome.
 Dialled Connect(IoThread* thread, const Endpoint& to, bool cancel = false) {
   std::mutex mutex;
   std::optional<Dialled> result;

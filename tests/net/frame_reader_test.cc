@@ -16,7 +16,7 @@
 namespace quorate::net {
 namespace {
 
-// Brings bytes as a connection does: first to where the frame under way lies, the rest through a buffer.
+// Feeds bytes as a connection does: first directly into the incomplete frame, and the rest through a buffer.
 std::vector<std::string> Feed(FrameReader* reader, absl::string_view bytes) {
   const absl::Span<char> space = reader->Space();
   const size_t in_place = std::min(space.size(), bytes.size());
@@ -66,7 +66,7 @@ TEST_CASE("F-X05: a length costs nothing before bytes have come", "[net]") {
   CHECK(reader.memory() <= 64 << 10);
   CHECK(Feed(&reader, std::string(1000, 'x')).empty());
   CHECK(reader.memory() <= 64 << 10);
-  // It grows with what has come, never beyond four times that.
+  // The buffer grows with the received bytes, to at most four times their size.
   size_t arrived = 1000;
   while (arrived < 10 << 20) {
     CHECK(Feed(&reader, std::string(50'000, 'x')).empty());
@@ -160,7 +160,7 @@ TEST_CASE("A frame's memory outlives its reader", "[net]") {
 }
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // which need terabytes of addresses
-// In a process of its own, because the limit is the process's.
+// Runs in a separate process, because the memory limit applies to a whole process.
 int ReadWithoutMemory() {
   const rlimit little{256u << 20, 256u << 20};
   if (::setrlimit(RLIMIT_AS, &little) != 0) return 10;

@@ -271,7 +271,7 @@ TEST_CASE("Timers of an I/O thread run in time, unless they are cancelled", "[ne
   CHECK(WaitUntil([&] { return ran == 2; }, absl::Seconds(10)));
   CHECK(thread->Cancel(late));
   CHECK_FALSE(thread->Cancel(late));
-  // Signals stay with the threads of the host.
+  // Signals must go only to the application's threads.
   sigset_t mask;
   sigemptyset(&mask);
   std::atomic<bool> looked{false};

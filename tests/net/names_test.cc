@@ -48,7 +48,7 @@ class SlowServer {
   int answered_ = 0;
 };
 
-// Answers by number. Thread-safe.
+// Collects the results of lookups by number. Thread-safe.
 class Answers {
  public:
   Names::Done Take(int number) {
@@ -86,7 +86,7 @@ TEST_CASE("A look-up goes on when those who waited for it gave up, and who asks 
   CHECK(*answers.Of(2) == Names::Addresses{"192.0.2.1", "192.0.2.2"});
   CHECK(server.asked() == 1);
   CHECK_FALSE(answers.Has(1));
-  // From now on it is known, and where somebody was reached comes first.
+  // The name is cached now, and the address at which a connection succeeded comes first.
   names.Prefer("one.example", "192.0.2.2");
   CHECK(names.Resolve(&second, "one.example", answers.Take(3)) == Names::Addresses{"192.0.2.2", "192.0.2.1"});
   CHECK(*answers.Of(3) == Names::Addresses{"192.0.2.2", "192.0.2.1"});

@@ -33,7 +33,7 @@ struct Pair {
   int fds[2] = {-1, -1};
 };
 
-// A file whose bytes only ReadAt gives, as a host's own or a simulated one.
+// A file that can be read only with ReadAt, like a simulated file or an application's own.
 class ForeignFile final : public File {
  public:
   explicit ForeignFile(std::string bytes) : bytes_(std::move(bytes)) {}

@@ -1,4 +1,4 @@
-// TLS between a Dial and an AcceptLoop on loopback: who gets in, what the others are told, frames, and reloads.
+// TLS between a Dial and an AcceptLoop on loopback: accepted and rejected clients, their errors, frames, and reloads.
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -37,7 +37,7 @@ using quorate::testing::WaitUntil;
 
 constexpr absl::Duration kTlsWait = absl::Seconds(60);
 
-// The sniffer takes it for a Kafka request.
+// Protocol detection takes this frame for a Kafka request.
 std::string FirstRequest() { return Framed(std::string(8, '\0')); }
 
 class TlsLog final : public LogSink {
