@@ -1,4 +1,4 @@
-// Users with some rights, and the ways in that Kafka's table of rules doesn't cover.
+// Users with partial rights, and the entry points that Kafka's authorization rules don't cover.
 #include <string>
 #include <vector>
 
@@ -18,7 +18,7 @@ namespace {
 
 constexpr AclResourceType kOnTopic = AclResourceType::kTopic;
 
-// By topic id.
+// Returns the error codes by topic id.
 std::map<Uuid, int> ErrorsOf(const wire::ProduceResponse& response) {
   std::map<Uuid, int> errors;
   for (const auto& topic : response.responses) errors[topic.topic_id] = topic.partition_responses.at(0).error_code;

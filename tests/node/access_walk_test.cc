@@ -40,7 +40,8 @@ std::set<int> ErrorCodesIn(const std::string& text) {
 
 class Walk {
  public:
-  // `error` 0: the response has no error, and must not name the secret. `from`: the first version to try.
+  // An `error` of 0 means that the response has no error, and must not name the secret. `from` is the first version to
+  // try.
   template <typename Response, typename Request>
   void Expect(int error, const Request& request, int16_t from = 0, int16_t to = INT16_MAX) {
     const wire::Api& api = wire::ApiOf(Request::kKey);
@@ -132,7 +133,7 @@ void WalkCoordinators(Walk& walk) {
 
 void WalkCluster(Walk& walk) {
   WALK(DescribeCluster, 0, );
-  WALK_VERSIONS(DescribeLogDirs, 0, 0, 2, );  // these have no place for the error
+  WALK_VERSIONS(DescribeLogDirs, 0, 0, 2, );  // these versions have no field for the error
   WALK_VERSIONS(DescribeLogDirs, 31, 3, INT16_MAX, );
   WALK(ListPartitionReassignments, 31, );
   WALK(AlterPartitionReassignments, 31, q.topics = {{"secret", {{}}}});

@@ -42,7 +42,7 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
   }
 
   const auto cut_off = [&](bool is_cut) {
-    cluster.Isolate(silent, is_cut);  // the quorum's links; the calls follow
+    cluster.Isolate(silent, is_cut);  // cuts the quorum's links; the loop below cuts the RPCs
     for (const Endpoint& port : {cluster.Clients(silent), cluster.Controllers(silent)}) {
       cluster.network().SetLink("", port.Address(), !is_cut);
     }

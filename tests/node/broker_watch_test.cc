@@ -1,4 +1,4 @@
-// What becomes of the news that a broker is gone.
+// How a node handles the discovery that a broker is gone.
 #include <memory>
 #include <utility>
 #include <vector>
@@ -14,7 +14,7 @@ namespace {
 
 constexpr absl::Duration kSession = absl::Seconds(9);
 
-// Notes when it shall look.
+// Records the delay of each requested check.
 class WatchingClient : public kafka::ReplicaClient {
  public:
   void Watch(NodeId, absl::Duration after) override { looks.push_back(after); }
@@ -45,7 +45,7 @@ class WatchingClient : public kafka::ReplicaClient {
   std::vector<absl::Duration> looks;
 };
 
-// Answers all that it is asked with the same.
+// Gives the same response to every request.
 class OneAnswer : public requests::Requests {
  public:
   [[nodiscard]] MetadataImagePtr Image() const override { return image; }
@@ -57,7 +57,7 @@ class OneAnswer : public requests::Requests {
   MetadataImagePtr image;
   absl::StatusOr<bool> fenced = true;
   int asked = 0;
-  int breaks = 0;  // of the next requests
+  int breaks = 0;  // the number of upcoming requests that fail
 
  protected:
   void Send(const void*, std::shared_ptr<const void>, const CallContext&,

@@ -1,4 +1,4 @@
-// Records to the host's own process.
+// The in-process Consumer.
 #include <functional>
 #include <map>
 #include <set>
@@ -17,7 +17,7 @@ namespace {
 using client::DecodeRecords;
 using client::RawRecords;
 
-// What Poll gives until `count` records came, under virtual time.
+// Polls under virtual time until `count` records have arrived, and returns them.
 std::vector<std::string> PollFor(RecordsCluster& cluster, Consumer& consumer, size_t count) {
   std::vector<std::string> values;
   cluster.Await([&] {
@@ -56,7 +56,7 @@ TEST_CASE("Reading begins at an offset, at the beginning, at the end, or at a ti
   CHECK(KafkaErrorOf(cluster.Read(*consumer, orders, ReadFrom::At(Offset(11))).status()) == 1);
   CHECK(KafkaErrorOf(cluster.Read(*consumer, {"nothing", 0}, ReadFrom::Beginning()).status()) == 3);
 
-  // At the end, a read waits for what comes.
+  // At the end of the log, a read waits for new records.
   std::optional<absl::StatusOr<FetchedRecords>> next;
   consumer->Read(orders, ReadFrom::Time(absl::FromUnixSeconds(1'600'000'000)), {.wait_max = absl::Minutes(1)},
                  [&](absl::StatusOr<FetchedRecords> records) { next = std::move(records); });
@@ -94,7 +94,7 @@ TEST_CASE("Poll reads all that is assigned, keeps its positions, and goes where 
   REQUIRE(consumer->Seek({"orders", 1}, ReadFrom::At(Offset(9))).ok());
   CHECK(PollFor(cluster, *consumer, 2) == std::vector<std::string>{"28", "31"});
   CHECK(ReasonOf(consumer->Seek({"orders", 3}, ReadFrom::End())) == Reason::kInvalidArgument);
-  // Nothing is there: the default is to go on with the oldest that there is.
+  // The offset is out of range, so by default the consumer resets to the earliest one.
   REQUIRE(consumer->Seek({"orders", 2}, ReadFrom::At(Offset(1000))).ok());
   CHECK(PollFor(cluster, *consumer, 11).front() == "2");
 }
@@ -116,7 +116,7 @@ TEST_CASE("Each node reads the replicas that it has, also those that it follows;
     const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(at);
     REQUIRE(consumer->Assign({{"orders", 0}}, ReadFrom::Beginning()).ok());
     CHECK(PollFor(cluster, *consumer, 20).size() >= 20);
-    // The leader may be ahead of a follower; nothing is skipped for that.
+    // A follower that lags behind the leader must not make the consumer skip records.
     REQUIRE(consumer->Assign({{"orders", 0}}, ReadFrom::End()).ok());
     REQUIRE(consumer->Poll(absl::ZeroDuration()).ok());
     cluster.executor().RunFor(absl::Seconds(1));
@@ -128,7 +128,7 @@ TEST_CASE("Each node reads the replicas that it has, also those that it follows;
   REQUIRE(stranger->Assign({{"orders", 0}}, ReadFrom::Beginning()).ok());
   CHECK(PollFor(cluster, *stranger, 22).size() == 22);
   CHECK(KafkaErrorOf(cluster.Read(*stranger, {"orders", 0}, ReadFrom::At(Offset(1000))).status()) == 1);
-  // At the end it waits there, longer than one request does.
+  // At the end of the log the read waits, for longer than a single request does.
   std::optional<absl::StatusOr<FetchedRecords>> next;
   stranger->Read({"orders", 0}, ReadFrom::End(), {.wait_max = absl::Minutes(1)},
                  [&](absl::StatusOr<FetchedRecords> records) { next = std::move(records); });
@@ -141,7 +141,7 @@ TEST_CASE("Each node reads the replicas that it has, also those that it follows;
   REQUIRE((*next)->records.size() == 1);
   CHECK((*next)->records[0].value == "from afar");
   CHECK((*next)->records[0].offset == Offset(22));
-  // And goes on at the next leader.
+  // The consumer continues at the next leader.
   cluster.Crash(1);
   REQUIRE(cluster.Send(*far, {.topic = "orders", .value = "later"}).ok());
   CHECK(PollFor(cluster, *stranger, 2) == std::vector<std::string>{"from afar", "later"});
@@ -338,7 +338,7 @@ TEST_CASE("A group's positions are kept by the cluster, for whoever goes on, on 
       REQUIRE(Commit(cluster, *consumer, {{second, Offset(at)}, {bills, Offset(7)}}).ok());
     }
   }
-  // The last of several counts, also when its coordinator dies meanwhile.
+  // The last of several commits wins, even if its coordinator dies meanwhile.
   const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.group_id = "a"});
   int done = 0;
   for (int i = 0; i < 50; ++i) {
@@ -364,7 +364,7 @@ TEST_CASE("What can't be committed is told once, and a consumer without a group 
   CHECK(KafkaErrorOf(Commit(cluster, *consumer, {{{"orders", 9}, Offset(1)}})) == 3);
   CHECK(KafkaErrorOf(Commit(cluster, *consumer, {{{"nothing", 0}, Offset(1)}})) == 100);
   CHECK(Committed(cluster, *consumer, {{"nothing", 0}}) == Positions{{{"nothing", 0}, kNoOffset}});
-  // What is under way when it ends is over then.
+  // Destroying the consumer completes the commits in flight.
   int told = 0;
   for (int i = 0; i < 3; ++i) consumer->Commit({{{"orders", 0}, Offset(i)}}, [&](const absl::Status&) { ++told; });
   consumer.reset();
@@ -518,7 +518,7 @@ TEST_CASE("The assignors divide partitions as Kafka's do") {
   CHECK(client::DecodeAssignment(bytes.substr(0, 15)) == std::nullopt);
 }
 
-// ---- What a batch may hold ----
+// ---- Batch contents ----
 
 RawRecords RawOf(std::vector<std::string> batches, Offset from = Offset(0)) {
   RawRecords raw;

@@ -1,5 +1,4 @@
-// A broker whose disk takes no records any more makes room for the others, and one whose controller lost its disk
-// halts.
+// A broker whose disk fails hands its partitions to the others. A broker whose controller lost its disk halts.
 #include <memory>
 #include <string>
 
@@ -14,7 +13,7 @@ namespace {
 
 constexpr int32_t kDiskPartitions = 4;
 
-// Of the journal only: the quorum's own log is on the same disk, and would halt the node by itself.
+// Fails only the journal's files. The metadata log is on the same disk, and its failure would halt the node.
 void FailRecords(NodeCluster& cluster, int id) {
   cluster.At(id).files.SetHook([](const testing::FileCallInfo& call) -> absl::Status {
     const bool writes = call.call == testing::FileCall::kWrite || call.call == testing::FileCall::kSync;
@@ -43,7 +42,7 @@ TEST_CASE("F-D08: a broker that can't keep records any more hands over what it l
   const Instant began = cluster.clock().Now();
   (*producer)->Send({.topic = "orders", .value = "meets the disk"}, [](const absl::StatusOr<RecordPosition>&) {});
   REQUIRE(cluster.Await([&] { return !leads(); }));
-  CHECK(cluster.clock().Now() - began < absl::Seconds(1));  // and not when its session ends
+  CHECK(cluster.clock().Now() - began < absl::Seconds(1));  // long before its session expires
   REQUIRE(cluster.Await([&] { return !cluster.At(kVictim).fault.ok(); }));
   CHECK(ReasonOf(cluster.At(kVictim).fault) == Reason::kStorage);
   const NodeStatus status = cluster.At(kVictim).node->status();
@@ -53,7 +52,7 @@ TEST_CASE("F-D08: a broker that can't keep records any more hands over what it l
     CHECK(cluster.Partition(controller, "orders", index)->isr.size() == 3);
   }
 
-  // Its disk was mended: it goes on.
+  // The disk is repaired, and the broker resumes.
   cluster.Crash(kVictim);
   cluster.At(kVictim).files.SetHook(nullptr);
   REQUIRE(cluster.Start(kVictim).ok());

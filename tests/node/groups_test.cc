@@ -1,4 +1,4 @@
-// Consumer groups of whole nodes under virtual time, asked through Kafka's protocol as clients do.
+// Consumer groups on whole nodes under virtual time, driven through Kafka's protocol.
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,7 +24,7 @@ class Client {
  public:
   explicit Client(NodeCluster* cluster) : cluster_(cluster) {}
 
-  // One try. Kafka's error; 13 when there is no answer.
+  // Tries once. Returns Kafka's error code, or NETWORK_EXCEPTION (13) if there is no response.
   int16_t Commit(const std::string& group, int64_t offset) {
     wire::OffsetCommitRequest request;
     request.group_id = group;
@@ -33,7 +33,7 @@ class Client {
     if (!response.has_value()) return wire::kNetworkException;
     return response->topics.at(0).partitions.at(0).error_code;
   }
-  // The committed offset; nothing when there is no answer.
+  // Returns the committed offset, or nullopt if there is no response.
   std::optional<int64_t> Fetch(const std::string& group) {
     wire::OffsetFetchRequest request;
     request.groups.push_back({group, std::nullopt, -1, {{{"orders", Uuid(), {0}}}}});
@@ -41,7 +41,7 @@ class Client {
     if (!response.has_value() || response->groups.at(0).error_code != 0) return std::nullopt;
     return response->groups.at(0).topics.at(0).partitions.at(0).committed_offset;
   }
-  // The node that says it knows; 0 for none.
+  // Returns the coordinator according to the first node that names one, or 0 if none does.
   int Coordinator(const std::string& group) {
     wire::FindCoordinatorRequest request;
     request.coordinator_keys = {group};

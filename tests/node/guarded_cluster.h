@@ -92,7 +92,7 @@ class GuardedCluster : public RecordsCluster {
   Uuid IdOf(const std::string& topic) { return Image(1)->FindTopic(topic)->id.value(); }
   int LeaderOf(const std::string& topic) { return Partition(1, topic, 0)->leader.value(); }
 
-  // Both name the topic by name and by id, for every version.
+  // These requests name the topic both by name and by id, so that they suit every version.
   wire::ProduceRequest ProduceTo(const std::string& topic, size_t bytes = 5) {
     const std::string value(bytes, 'v');
     wire::BatchBuilder builder({});

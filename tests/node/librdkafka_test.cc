@@ -30,7 +30,7 @@ std::unique_ptr<TestCluster> ClusterWithOrders(int nodes, int32_t partitions) {
   return *std::move(cluster);
 }
 
-// `step` blocks briefly by itself.
+// Doesn't sleep between attempts, because `step` blocks briefly.
 bool RepeatUntil(absl::FunctionRef<bool()> step) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (std::chrono::steady_clock::now() < deadline) {
@@ -97,7 +97,7 @@ class OrderReader {
     rd_kafka_topic_partition_list_destroy(topics);
   }
 
-  // Returns its partitions.
+  // Polls once, and returns the assigned partitions.
   std::set<int32_t> Poll() {
     if (rd_kafka_message_t* const message = rd_kafka_consumer_poll(handle_.get(), 10)) {
       if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR)

@@ -41,7 +41,7 @@ TEST_CASE("An empty disk doesn't lead while other replicas hold records, and eve
     const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
     REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = 0, .value = "kept"}).ok());
   }
-  cluster.executor().RunFor(absl::Seconds(5));  // flush=none has flushed by then
+  cluster.executor().RunFor(absl::Seconds(5));  // even flush=none has flushed by then
   // Broker 3 is the last member of every ISR.
   for (const int id : {1, 2}) REQUIRE(cluster.ControlledShutdown(id, absl::Seconds(30)).ok());
   for (const int id : {3, 2, 1}) cluster.Crash(id);

@@ -1,4 +1,4 @@
-// For how long the metadata of a node keep the strand on which it also votes.
+// How long the metadata work blocks the strand on which a node also votes.
 #include "node/metadata_applier.h"
 
 #include <memory>
@@ -86,7 +86,7 @@ TEST_CASE("Thousands of records that are committed at once become an image while
     answer = std::move(proposed);
     had_result = node.slot.Load()->partition_count() == kManyPartitions;
   });
-  // Another event after each task of the node's: some come between commit and image.
+  // Post an event after each of the node's tasks. Some must run between the commit and the new image.
   int turns = 0;
   while (!answer.ok() && node.executor.RunOne()) {
     node.engine->RunOnStrand([&] {
@@ -132,7 +132,7 @@ TEST_CASE("Whoever waits for a commit is answered once, though the node stops wh
     if (halts) node.engine->RunOnStrand([&] { node.engine->Halt(absl::InternalError("a disk failed")); });
   }
   CHECK(answers == 1);
-  // An orderly stop applies what was committed.
+  // A graceful shutdown applies the committed records.
   CHECK(answer.ok() == !halts);
   if (halts) CHECK(OutcomeOf(answer) == Outcome::kUnknown);
 }

@@ -36,7 +36,7 @@ TEST_CASE("F-B06: three nodes lose their power, two come back, and every partiti
       return LeaderlessAt(cluster, at) == 0 && cluster.Image(at)->partition_count() > 0 &&
              cluster.Partition(at, "orders", 0)->leader != NodeId(gone);
     }));
-    // Both are in sync again, and the third when it comes back.
+    // The two running brokers are in sync again. The third rejoins when it comes back.
     CHECK(cluster.Await([&] { return cluster.Partition(at, "orders", 0)->isr.size() == 2; }));
     REQUIRE(cluster.Start(gone).ok());
     CHECK(cluster.Await([&] { return cluster.Partition(at, "orders", 0)->isr.size() == 3; }));
@@ -68,7 +68,7 @@ TEST_CASE("After a power cut every partition has a leader within a second after 
 TEST_CASE("F-B03: after a power cut, a node with an empty disk doesn't lead what it has lost") {
   NodeCluster cluster(3, 2);
   cluster.StartAll();
-  // On the two that are brokers only.
+  // The topic also has replicas on the two broker-only nodes.
   const int controller = cluster.AwaitController();
   REQUIRE(cluster.Create(controller, "orders", kOrdersPartitions, 5).ok());
   for (int id : {1, 2, 3, 4, 5}) cluster.Crash(id);

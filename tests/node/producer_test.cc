@@ -1,4 +1,4 @@
-// Records from the host's own process: how they get into their partitions, and what their callbacks are told.
+// The in-process Producer: how records reach their partitions, and the results that their callbacks get.
 #include <stdexcept>
 
 #include "absl/strings/match.h"
@@ -132,7 +132,7 @@ TEST_CASE("What a topic doesn't take says why, and batches that are too large fo
   CHECK(ReasonOf(large) == Reason::kTooLarge);
   CHECK(OutcomeOf(large) == Outcome::kNotApplied);
 
-  // Together they are too large; one of them is alone, too.
+  // The records are too large for one batch, and one of them is too large even by itself.
   int stored = 0;
   int refused = 0;
   for (int i = 0; i < 100; ++i) {

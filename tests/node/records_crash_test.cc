@@ -7,7 +7,7 @@
 namespace quorate::node {
 namespace {
 
-// One producer's records to one partition, one after the other, whatever happens meanwhile.
+// Sends one producer's records to one partition, one after the other, through any fault.
 class Sender {
  public:
   Sender(RecordsCluster& cluster, int at, std::string name, int32_t partition)
@@ -33,7 +33,7 @@ class Sender {
   [[nodiscard]] bool is_done() const { return answered_ == sent_; }
   [[nodiscard]] const std::vector<int>& acknowledged() const { return acknowledged_; }
   [[nodiscard]] const std::vector<absl::Status>& failures() const { return failures_; }
-  // Of these values, which are this sender's, and in which order.
+  // Returns the numbers of this sender's records among `values`, in order.
   [[nodiscard]] std::vector<int> Mine(const std::vector<std::string>& values) const {
     std::vector<int> numbers;
     for (const std::string& value : values) {
@@ -86,8 +86,8 @@ TEST_CASE("F-B02: a leader dies or is cut off, and nothing that was acknowledged
   const int leader = cluster.Partition(1, "orders", 0)->leader.value();
   const int second = leader % 3 + 1;
   const int third = second % 3 + 1;
-  // Those at the other brokers go on; their consumer reads while it happens. One at a leader that is cut off has to
-  // wait, and what that leader took from it meanwhile isn't stored.
+  // Producers on the other brokers continue, and their consumer reads during the failover. A producer on an isolated
+  // leader has to wait, and the records that this leader accepted meanwhile aren't stored.
   Sender one(cluster, second, "one", 0);
   Sender two(cluster, third, "two", 0);
   std::optional<Sender> zero;
@@ -145,7 +145,7 @@ TEST_CASE("An answer that comes after the producer has given its batch up is dro
   int far = 0;
   while (cluster.Partition(1, "orders", far)->leader == NodeId(1)) ++far;
   const int leader = cluster.Partition(1, "orders", far)->leader.value();
-  // The leader takes the call and says nothing, as a stopped process does.
+  // The leader accepts the call and never responds, like a stopped process.
   std::vector<RpcReply> unanswered;
   const std::unique_ptr<RpcServer> silent = cluster.network().MakeRpcServer(cluster.Clients(leader));
   silent->Handle(kKafkaCall, [&](const RpcRequest& request, RpcReply reply) {

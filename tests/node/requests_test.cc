@@ -1,4 +1,4 @@
-// Requests of tools: they reach whoever answers them through any node, and what they change holds on all.
+// Admin requests reach the responsible node through any node, and their changes apply on all nodes.
 #include <string>
 #include <utility>
 
@@ -14,7 +14,7 @@ namespace {
 using metadata::ConfigResource;
 using metadata::ConfigResourceType;
 
-// Asks `to`, and reads the answer.
+// Sends a request to `to`, and decodes the response.
 template <typename Decode>
 auto Ask(NodeCluster& cluster, const Endpoint& to, const char* method, std::string payload, Decode decode) {
   const auto bytes = cluster.Call(to, method, std::move(payload));

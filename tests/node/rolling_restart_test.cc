@@ -43,7 +43,7 @@ TEST_CASE("After a rolling restart the preferred leaders are back by themselves"
   cluster.Configure([](NodeOptions& options) { options.properties["leader.imbalance.check.interval.seconds"] = "5"; });
   RestartAll(cluster);
   CHECK(cluster.Await([&] { return LedByPreferred(cluster, 1) == kRestartPartitions; }));
-  // At most five seconds for the leaders, and nobody left the ISRs on the way.
+  // The leaders are back within five seconds, and no replica has left an ISR meanwhile.
   CHECK(AllInSync(cluster, 1));
 }
 

@@ -1,4 +1,4 @@
-// A TestCluster with each security protocol, and the admin client's errors at its door.
+// A TestCluster with each security protocol, and the errors of an admin client that it rejects.
 #include <memory>
 #include <string>
 #include <utility>
@@ -15,7 +15,7 @@
 namespace quorate {
 namespace {
 
-// The timeout is longer than the test's, so an error that comes only with it fails the test.
+// The call's timeout is longer than the test's, so an error that is reported only at the timeout fails the test.
 absl::Status CreateTopicAs(TestCluster& cluster, ClientSecurity security, const std::string& topic) {
   const auto admin = AdminClient::Create({.servers = {cluster.node(1)->bound_endpoints().front()},
                                           .timeout = absl::Hours(1),

@@ -32,7 +32,7 @@ std::unique_ptr<TestCluster> Make(TestClusterOptions options = {}) {
   return *std::move(cluster);
 }
 
-// A place for temporary files that no other program uses, as long as it lives.
+// Points TMPDIR at a private directory for the lifetime of this object.
 class OwnPlace {
  public:
   OwnPlace() {
@@ -57,7 +57,7 @@ class OwnPlace {
   std::string path_;
 };
 
-// Blocks for the answer.
+// Blocks until the record's result arrives.
 absl::StatusOr<RecordPosition> Send(Producer& producer, const ProducerRecord& record) {
   std::promise<absl::StatusOr<RecordPosition>> stored;
   producer.Send(record, [&](absl::StatusOr<RecordPosition> result) { stored.set_value(std::move(result)); });
@@ -146,7 +146,7 @@ TEST_CASE("SendOrWait leaves no holes, and a blocked callback keeps the buffer f
   };
   while (sent < 1000 && send(absl::Milliseconds(50))) ++sent;
   CHECK(sent < 110);
-  // Refusals wait for the blocked callback, too. Beyond 4096 of them, each takes a millisecond.
+  // The callbacks of rejected records queue behind the blocked one. Beyond 4096 of them, each Send takes a millisecond.
   const auto before = std::chrono::steady_clock::now();
   const std::string large(1000, 'x');
   for (int i = 0; i < 4096 + 200; ++i) {

@@ -1,4 +1,4 @@
-// quorate.version in a whole cluster: held back, it stays; released node by node, it rises.
+// quorate.version in a whole cluster. It stays put while a node holds it back, and rises once all nodes allow it.
 #include "node/node_cluster.h"
 #include "support/catch.h"
 
