@@ -1,4 +1,4 @@
-// One random life of a partition: work and faults, then quiet, in which everything must come right.
+// One random run of a partition: traffic with faults, then a quiet phase in which the replicas must converge.
 #ifndef QUORATE_TESTS_PARTITION_LIVES_H_
 #define QUORATE_TESTS_PARTITION_LIVES_H_
 

@@ -1,4 +1,4 @@
-// The controller's decisions about one partition. It is never down. The brokers carry its news, late.
+// The controller's decisions about one partition. It is never down. The brokers get its updates after a delay.
 #ifndef QUORATE_TESTS_PARTITION_MODEL_CONTROLLER_H_
 #define QUORATE_TESTS_PARTITION_MODEL_CONTROLLER_H_
 
@@ -36,7 +36,7 @@ class ModelController {
   Stage& stage_;
 
   PartitionInfo truth_;
-  std::vector<PartitionInfo> history_;  // all that was ever true, oldest first
+  std::vector<PartitionInfo> history_;  // every state of the partition, oldest first
   std::vector<Peer> brokers_;
   int64_t last_broker_epoch_ = 0;
 };

@@ -11,13 +11,13 @@ namespace quorate::partition {
 
 struct StoredBatch {
   BatchInfo info;
-  int64_t record = 0;  // stands for what is in it
+  int64_t record = 0;  // stands for the batch's contents
 };
 
 struct ModelLog {
   Offset start, high_watermark, end;
   std::vector<EpochStart> epochs;
-  std::vector<StoredBatch> batches;  // also below the start, for what is known of producers
+  std::vector<StoredBatch> batches;  // includes those below the log start, to rebuild producer state
 
   void Append(const std::vector<StoredBatch>& appended, Offset high_watermark_then);
   void Change(const LogChange& change);

@@ -1,5 +1,5 @@
-// The random lives find the mistakes that others have made before us. Each is built into the copy of the room that
-// these tests link, and is switched on by its name.
+// The random runs must find seeded bugs of kinds that other implementations have had. These tests link a copy of the
+// module that contains each bug behind a named switch.
 #include "partition/lives.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
@@ -8,7 +8,7 @@
 namespace quorate::partition {
 namespace {
 
-// Whether the life breaks a promise, or an invariant of the room itself.
+// Whether the run violates a guarantee, or one of the module's own invariants.
 bool IsBrokenLife(uint64_t seed) {
   bool violates = false;
   const std::string broken = BrokenInvariant([&] { violates = !LiveOnce(seed).violations.empty(); });

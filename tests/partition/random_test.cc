@@ -1,5 +1,5 @@
-// Thousands of random lives of a partition: leaders that change, crashes that lose what wasn't durable, messages that
-// are lost, late or doubled. What must hold meanwhile is in world.h.
+// Thousands of random runs of a partition, with leader changes, crashes that lose unsynced data, and lost, late or
+// duplicated messages. world.h lists the invariants.
 #include "partition/lives.h"
 #include "support/catch.h"
 
@@ -25,7 +25,7 @@ World::Totals LiveAll(uint64_t first, uint64_t last) {
 
 TEST_CASE("random lives of a partition keep every promise and end in peace") {
   const World::Totals totals = LiveAll(1, 2000);
-  // Lives in which nothing happens would test nothing.
+  // Make sure that the runs do enough to test something.
   CHECK(totals.acknowledged > 50'000);
   CHECK(totals.elections > 5000);
   CHECK(totals.truncations > 500);
@@ -33,7 +33,7 @@ TEST_CASE("random lives of a partition keep every promise and end in peace") {
   CHECK(totals.duplicates > 1000);
 }
 
-// A minute or two: test_partition "[long]".
+// Takes a minute or two. Run it with test_partition "[long]".
 TEST_CASE("many more random lives", "[.][long]") { (void)LiveAll(2001, 200'000); }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// One replica alone: what it does with news from the past, and which of its invariants stops what.
+// One replica alone: how it handles stale updates, and which mistakes its invariants catch.
 #include "partition/replica.h"
 
 #include <string>
@@ -115,7 +115,7 @@ TEST_CASE("a log in disorder is noticed", "[replica]") {
 TEST_CASE("a batch that would lose records is noticed", "[replica]") {
   Lone lone;
   StoredLog log = LogOf(10, {});
-  // A producer is remembered with a batch that the log hasn't got any more.
+  // The producer state refers to a batch that the log no longer has.
   BatchInfo lost = Batch(40, 5);
   lost.producer_id = 7;
   lost.producer_epoch = 0;

@@ -1,4 +1,4 @@
-// The ground that all parts of a World stand on: time, dice, the nodes, and the network between them.
+// The state that all parts of a World share: the clock, the random generator, the nodes and the network.
 #ifndef QUORATE_TESTS_PARTITION_STAGE_H_
 #define QUORATE_TESTS_PARTITION_STAGE_H_
 
@@ -45,7 +45,7 @@ struct DiskCall {
   std::function<void()> done;
 };
 
-struct ParkedFetch {  // a follower's fetch that waits for something
+struct ParkedFetch {  // a follower's fetch that the leader hasn't responded to yet
   int from = 0;
   FollowerFetch fetch;
   FetchPosition asked;
@@ -53,21 +53,21 @@ struct ParkedFetch {  // a follower's fetch that waits for something
 };
 
 struct WorldNode {
-  std::unique_ptr<Replica> replica;  // null: it is down
+  std::unique_ptr<Replica> replica;  // null while the node is down
   int life = 0;
   ModelLog memory;
   ModelLog disk;
   std::deque<DiskCall> calls;
   bool disk_busy = false;
   bool fetching = false;
-  uint64_t fetch_token = 0;  // of the last one
+  uint64_t fetch_token = 0;  // identifies the latest fetch
   std::map<uint64_t, ParkedFetch> parked;
   std::map<uint64_t, std::function<void(int16_t, Offset)>> waiting;
   BrokerEpoch broker_epoch = kNoBrokerEpoch;
   Instant proposing_until;
-  int64_t news = 0;          // of the controller, the newest that arrived
-  bool in_the_past = false;  // it still reads its metadata: no client is served
-  Offset checked;            // the referee knows it up to there
+  int64_t news = 0;          // the number of the newest controller update that has arrived
+  bool in_the_past = false;  // the node still replays old metadata, and serves no client
+  Offset checked;            // the invariant checker has verified the log up to here
 };
 
 struct Stage : testing::Agenda {
@@ -80,7 +80,7 @@ struct Stage : testing::Agenda {
     return absl::Microseconds(1 + random.Below(static_cast<uint64_t>(absl::ToInt64Microseconds(max))));
   }
 
-  // The event runs only if the node still lives the same life.
+  // The event is dropped if the node crashes or restarts first.
   void OnNode(int id, absl::Duration delay, std::function<void(WorldNode&)> event) {
     After(delay, [this, id, life = node(id).life, event = std::move(event)] {
       if (node(id).life == life && alive(id)) event(node(id));
@@ -97,7 +97,7 @@ struct Stage : testing::Agenda {
 
   WorldOptions options;
   Xoshiro random;
-  std::vector<WorldNode> nodes;  // from 1
+  std::vector<WorldNode> nodes;  // indexed by node id, from 1
   std::set<std::pair<int, int>> cut;
   uint64_t last_token = 0;
   WorldTotals totals;

@@ -42,7 +42,7 @@ struct LeaderOfThree {
   void Catch(const Ids& ids) {
     for (const int id : ids) id == 1 ? replica.OnDurable(now, replica.end(), &effects) : Fetch(id, replica.end());
   }
-  // Returns the ISR afterwards. Like its host, it asks for a proposal only when the effects say so.
+  // Advances the time, and returns the ISR. Like the broker, it asks for a proposal only when the effects say so.
   Ids Pass(absl::Duration time) {
     const Instant end = now + time;
     for (Decide(); replica.next_deadline() <= end; Decide()) {

@@ -1,12 +1,12 @@
-// Several replicas of one partition in virtual time: their disks, the network between them, a controller that elects
-// leaders and keeps the ISR, producers that send again until they are answered, and a referee who looks at each step.
+// Simulates the replicas of one partition in virtual time, with their disks, a network, and a controller that elects
+// leaders and keeps the ISR. Producers retry until they get a response, and an invariant checker sees each step.
 //
-// What the referee demands at every moment:
-//   - what one replica shows below its high watermark, all show, for ever: an offset never gets another record
-//   - it is on the disk of every member of the ISR
+// The checker requires at every moment:
+//   - a record below any replica's high watermark is committed: its offset never gets another record
+//   - a committed record is on the disk of every member of the ISR
 //   - an acknowledged record is where its acknowledgement said
 //   - an idempotent producer's records are there once, in order
-// and at the end, when nothing fails any more: all replicas are equal and in sync, and nobody waits for an answer.
+// and at the end, once the faults stop: all replicas are equal and in sync, and no producer waits for a response.
 #ifndef QUORATE_TESTS_PARTITION_WORLD_H_
 #define QUORATE_TESTS_PARTITION_WORLD_H_
 
@@ -26,7 +26,7 @@ class World {
   explicit World(const WorldOptions& options);
 
   void RunFor(absl::Duration time) { stage_.RunFor(time); }
-  // False when it didn't come true in that time.
+  // Returns false if `done` doesn't hold within `time`.
   bool RunUntil(const std::function<bool()>& done, absl::Duration time);
 
   WorldBrokers& brokers() { return brokers_; }
@@ -38,7 +38,7 @@ class World {
   void StopDropping() { stage_.options.drop_permille = 0; }
 
   [[nodiscard]] bool alive(int node) const { return stage_.alive(node); }
-  // Everybody is in sync and has the same, and every producer was answered.
+  // Whether all replicas are equal and in sync, and every producer has its responses.
   [[nodiscard]] bool Settled() const;
   [[nodiscard]] std::string Describe() const;
   [[nodiscard]] const Totals& totals() const { return stage_.totals; }

@@ -25,8 +25,8 @@ void WorldBrokers::Start(int id) {
   self.news = 0;
   self.proposing_until = stage_.now();
   Do(id, [&](Replica& replica, Effects* out) { replica.OnOpened(stage_.now(), self.memory.Opened(), out); });
-  // It begins with the metadata that it has, perhaps as the leader that it was; its registration ends that. While it
-  // still reads them, it may believe for a moment in what was true long ago.
+  // The broker starts from its old metadata, and may act as the leader until it registers. While it replays the
+  // metadata, it may briefly see a state from long ago.
   if (!controller_.history().empty()) {
     self.in_the_past = stage_.random.Below(3) == 0;
     const PartitionInfo& then = self.in_the_past
@@ -45,7 +45,7 @@ void WorldBrokers::Start(int id) {
   stage_.OnNode(id, stage_.options.lag_time_max / 2, [this, id](WorldNode&) { CheckLag(id); });
 }
 
-// What was on its way to the disk is there up to some point.
+// A prefix of the writes in flight survives the crash.
 void WorldBrokers::Crash(int id) {
   WorldNode& self = stage_.node(id);
   const uint64_t kept = stage_.random.Below(self.calls.size() + 1);
@@ -56,7 +56,7 @@ void WorldBrokers::Crash(int id) {
   self.waiting.clear();
   self.replica = nullptr;
   ++self.life;
-  // Its connections break: the controller knows soon, or it comes back before.
+  // The broker's connections break, so the controller soon fences it unless it has restarted by then.
   stage_.After(stage_.Below(absl::Milliseconds(300)), [this, id] {
     if (!stage_.alive(id)) Fence(id);
   });
@@ -94,7 +94,7 @@ void WorldBrokers::CheckLag(int id) {
   Do(id, [&](Replica& replica, Effects* out) { replica.OnTime(stage_.now(), out); });
 }
 
-// One at a time: what isn't answered within that time won't be taken any more.
+// A broker has one proposal in flight. After `proposing_until`, the controller can no longer accept it.
 void WorldBrokers::ProposeIsr(int id) {
   if (stage_.now() < stage_.node(id).proposing_until) return;
   std::optional<IsrProposal> proposal;
@@ -104,7 +104,7 @@ void WorldBrokers::ProposeIsr(int id) {
   stage_.After(stage_.Below(stage_.options.metadata_delay_max), [=, this] { OnIsrProposal(id, *proposal); });
 }
 
-// ---- The controller's news ----
+// ---- Metadata updates ----
 
 void WorldBrokers::Register(int id) {
   stage_.node(id).broker_epoch = controller_.Register(id);
@@ -142,7 +142,7 @@ void WorldBrokers::Publish() {
   ++last_news_;
   for (int id = 1; id <= stage_.options.replicas; ++id) {
     if (!stage_.alive(id)) continue;
-    // Whatever arrives is as new as it can be: news overtake each other, and none gets lost.
+    // Each update carries the full state. Updates may be reordered, but none is lost.
     stage_.OnNode(
         id, stage_.Below(stage_.options.metadata_delay_max),
         [this, id, news = last_news_, truth = controller_.truth(), brokers = controller_.brokers()](WorldNode& me) {
@@ -161,7 +161,7 @@ void WorldBrokers::OnIsrProposal(int from, const IsrProposal& proposal) {
     Publish();
   }
   if (!stage_.alive(from)) return;
-  // The answer may get lost; then the same is proposed again when the lag is looked at.
+  // The response may get lost. The leader then repeats the proposal at its next lag check.
   if (stage_.random.Below(1000) < static_cast<uint64_t>(stage_.options.drop_permille)) return;
   stage_.OnNode(from, stage_.Below(stage_.options.metadata_delay_max), [=, this](WorldNode& me) {
     me.proposing_until = stage_.now();
@@ -292,7 +292,7 @@ void WorldBrokers::OnFetchResponse(int id, const FetchPosition& asked, const Fet
   if (answer.diverging.has_value()) ++stage_.totals.truncations;
   Effects effects;
   const size_t taken = self.replica->OnFetched(stage_.now(), asked, whole, 0, &effects);
-  // Changes of the log come before what is appended.
+  // Apply the log changes, such as truncations, before the appends.
   Effects changes;
   changes.log.swap(effects.log);
   Carry(id, changes);

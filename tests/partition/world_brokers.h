@@ -1,5 +1,4 @@
-// The brokers of a World. Each carries out the effects of its replica: on its disk, towards its leader, towards the
-// controller.
+// The brokers of a World. Each carries out its replica's effects: disk writes, fetches and requests to the controller.
 #ifndef QUORATE_TESTS_PARTITION_WORLD_BROKERS_H_
 #define QUORATE_TESTS_PARTITION_WORLD_BROKERS_H_
 

@@ -14,11 +14,11 @@ constexpr absl::Duration kRetryAfter = absl::Milliseconds(60);
 
 void WorldClients::Produce(int producer) {
   Producer& self = producers_[static_cast<size_t>(producer)];
-  // None goes further than five beyond the first one that isn't acknowledged, as clients do: the leader knows no more.
+  // Like real clients, stay within five batches of the oldest unacknowledged one. The leader remembers only five.
   if (!self.open.empty() && self.batches - self.open.front().number >= kInFlightMax) return;
-  // A partition that has records takes any sequence from a producer that it doesn't know (K-I5): were the second batch
-  // there first, the first one would be refused for good. Over one connection they arrive in order; here not. A replica
-  // that began behind deleted records knows nobody who was silent since.
+  // A non-empty partition accepts any sequence from an unknown producer (K-I5). If the second batch arrived first, the
+  // first would be rejected forever. A real connection keeps the order but this network doesn't, so wait. With
+  // deletions any batch is at risk, because a replica that starts after the deleted records may not know the producer.
   if ((self.batches == 1 || stage_.options.deletes_records) && !self.open.empty()) return;
   Batch batch;
   batch.number = self.batches++;
@@ -37,11 +37,11 @@ void WorldClients::SendOpen(int producer) {
   for (Batch& batch : producers_[static_cast<size_t>(producer)].open) {
     if (batch.on_its_way) continue;
     batch.on_its_way = true;
-    // Its metadata may be old.
+    // Sometimes pick a random broker, as a client with stale metadata does.
     const int to = controller_.truth().leader == kNoNode || stage_.random.Below(8) == 0
                        ? static_cast<int>(1 + stage_.random.Below(static_cast<uint64_t>(stage_.options.replicas)))
                        : controller_.truth().leader.value();
-    const int copies = stage_.random.Below(20) == 0 ? 2 : 1;  // sent again although the first one arrives, perhaps late
+    const int copies = stage_.random.Below(20) == 0 ? 2 : 1;  // sometimes a duplicate, which may arrive late
     for (int i = 0; i < copies; ++i)
       stage_.Send(0, to, [=, this](WorldNode&) { OnProduceRequest(to, producer, batch); });
     stage_.After(kRetryAfter, [=, this, record = batch.record] {
@@ -58,7 +58,7 @@ void WorldClients::OnProduceRequest(int id, int producer, const Batch& batch) {
   if (self.in_the_past) return;
   const uint64_t token = ++stage_.last_token;
   const auto answer = [=, this](int16_t error, Offset offset) {
-    stage_.Send(id, 0, [](WorldNode&) {});  // a message like others: it takes a number from the dice
+    stage_.Send(id, 0, [](WorldNode&) {});  // draws random numbers, as any other message does
     stage_.After(stage_.Below(stage_.options.delay_max),
                  [=, this] { OnProduceAnswer(producer, batch.record, error, offset); });
   };
@@ -85,7 +85,7 @@ void WorldClients::OnProduceRequest(int id, int producer, const Batch& batch) {
 }
 
 void WorldClients::OnProduceAnswer(int producer, int64_t record, int16_t error, Offset offset) {
-  if (error != 0) return;  // sent again when its time has come
+  if (error != 0) return;  // the batch is retried later
   referee_.OnAcknowledged(record, offset);
   std::deque<Batch>& open = producers_[static_cast<size_t>(producer)].open;
   std::erase_if(open, [record](const Batch& batch) { return batch.record == record; });

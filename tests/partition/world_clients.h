@@ -29,7 +29,7 @@ class WorldClients {
  private:
   struct Batch {
     int64_t record = 0;
-    size_t number = 0;  // of this producer
+    size_t number = 0;  // counts this producer's batches
     BatchInfo info;
     bool on_its_way = false;
   };

@@ -20,7 +20,7 @@ Offset WorldReferee::deleted_below(int32_t leader_epoch) const {
   return highest;
 }
 
-// Looks at what `id` shows that it didn't show before.
+// Checks the records that replica `id` has newly exposed below its high watermark.
 void WorldReferee::Check(int id) {
   WorldNode& self = stage_.node(id);
   const Replica& replica = *self.replica;
@@ -58,7 +58,7 @@ void WorldReferee::Check(int id) {
   self.checked = std::max(self.checked, replica.high_watermark());
 }
 
-// Whoever may lead next has all that was ever shown.
+// Any replica that may lead next must have every record that was ever below a high watermark.
 void WorldReferee::CheckMember(NodeId member) {
   const ModelLog& disk = stage_.node(member.value()).disk;
   for (auto shown = shown_.lower_bound(disk.start.value()); shown != shown_.end(); ++shown) {

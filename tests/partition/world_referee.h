@@ -1,4 +1,4 @@
-// Looks at each step of a World whether the promises in world.h hold.
+// Checks each step of a World against the invariants in world.h.
 #ifndef QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
 #define QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
 
