@@ -1,5 +1,5 @@
-// What a host does to its node: it stops it from where it shouldn't, throws, hangs, and doesn't care for answers. With
-// real threads.
+// An application that misbehaves: it stops its node from the wrong places, throws, hangs, and ignores results. These
+// tests use real threads.
 #include <atomic>
 #include <functional>
 #include <future>
@@ -209,7 +209,7 @@ TEST_CASE("a node that one of its callbacks destroys ends, and leaves the state 
   }
   const int calls = gone.get_future().get();
   (void)pending.get_future().get();  // every callback runs
-  // The last that a node lets go of is its log sink.
+  // A node releases its log sink last.
   CHECK(testing::WaitUntil([&] { return host.lines.use_count() == 1; }, kPatience));
   CHECK(host.machine.calls <= calls);
 }
@@ -234,7 +234,7 @@ TEST_CASE("F-H02: nothing that went well is told beside a stuck Apply", "[quorum
   while (!host.machine.inside) std::this_thread::yield();
   for (int i = 0; i < 10; ++i) {
     host.node->ReadStale([&](LogPosition) { count(absl::OkStatus()); });
-    // The position was reached before: it is confirmed at once, and told when there is a thread to tell it on.
+    // The position is already reached, so it is confirmed immediately. The callback waits for a free thread.
     host.node->TakeSnapshot([&](const auto& r) { count(r.status()); });
     host.node->TransferLeadership(NodeId(1), kPatience, [&](const auto& r) { count(r); });
   }

@@ -12,7 +12,7 @@ namespace {
 
 using Source = HostVersion::Source;
 
-// What version 2 of the program writes. Version 1 stops at it, as a state machine has to.
+// A record that only version 2 of the program understands. Version 1 halts at it, as a state machine must.
 constexpr const char* kNewRecord = "2000";
 
 void StartProgram(QuorumCluster& cluster, int id, int32_t version) {
@@ -49,7 +49,7 @@ TEST_CASE("New records wait until the programs of all voters can read them, and 
     cluster.Crash(updated);
     StartProgram(cluster, updated, 2);
     if (updated == 3) break;
-    // The one that is at 0 from the start, as members of release 0.1 are.
+    // Member 3 has been at version 0 from the start, like a member of release 0.1.
     for (int id = 1; id <= 3; ++id) {
       CHECK(AwaitLowest(cluster, id, {0, NodeId(3), id == 3 ? Source::kItself : Source::kConnected}));
     }
@@ -76,7 +76,7 @@ TEST_CASE("How a member's version is known is told with it", "[quorum]") {
   cluster.Crash(2);
   CHECK(AwaitLowest(cluster, 1, {1, NodeId(2), Source::kRemembered}));
 
-  // A voter that was taken away holds nobody up any more; an observer never did.
+  // A removed voter no longer holds the version back. Observers never do.
   const int leader = cluster.AwaitLeader();
   REQUIRE(cluster.RemoveVoter(leader, cluster.At(2).key).ok());
   CHECK(cluster.At(leader).node->LowestHostVersion().version == 2);

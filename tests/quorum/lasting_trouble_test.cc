@@ -1,5 +1,5 @@
-// Trouble that doesn't go away: disks that stay slow, machines that stay dead, bits that have rotted. A healthy
-// majority gets on all the same, and the log tells of it without drowning in it.
+// Lasting faults: disks that stay slow, machines that stay dead, and corrupt bits. A healthy majority still makes
+// progress, and the log reports the fault without flooding.
 #include "quorum/snapshot_support.h"
 #include "storage/layout.h"
 #include "support/catch.h"
@@ -40,7 +40,7 @@ TEST_CASE("F-D12: where every disk is slow there are slow commits, and one leade
   for (int id = 1; id <= 3; ++id) cluster.At(id).threads.Hurry();
 }
 
-// ---- Rotten bits ---------------------------------------------------------------------------------------
+// ---- Corrupt bits --------------------------------------------------------------------------------------
 
 // Of three voters one lags behind by the last record, which the leader and the other one have.
 struct LastRecord : QuorumCluster {
@@ -55,7 +55,7 @@ struct LastRecord : QuorumCluster {
     Crash(lagging);
     REQUIRE(Propose(leader, {"20"}).ok());
   }
-  // What is committed is there, on all.
+  // Checks that every member has all committed records.
   void CheckNothingLost() {
     REQUIRE(Await([&] { return Leader() != 0; }, absl::Minutes(1)));
     REQUIRE(Propose(Leader(), {"300"}).ok());
@@ -76,7 +76,7 @@ TEST_CASE("R-05: a last batch that has rotted is waited for, not forgotten", "[q
   const std::string segment = storage::JoinPath("/data", storage::SegmentName(Offset(0)));
   const std::string bytes = files.Contents(segment);
   const size_t end = bytes.find_last_not_of('\0');
-  // Its payload, its epoch, and the sum of the frame before it.
+  // The damage hits the last record's payload, its epoch, or the previous frame's checksum.
   const size_t back = GENERATE(0, 29, 55);
   INFO(back << " bytes before the end");
   files.FlipBit(segment, (end - back) * 8 + 1);
@@ -99,7 +99,7 @@ TEST_CASE("R-05: a batch that nobody ever had keeps nobody from leading", "[quor
   const int other = leader % 3 + 1;
   const int third = other % 3 + 1;
   cluster.executor().RunFor(absl::Seconds(2));
-  // In the leader's log alone: never committed.
+  // This record reaches only the leader's log, and is never committed.
   cluster.Isolate(leader, true);
   cluster.At(leader).node->Propose({{"1"}, {}}, [](const absl::StatusOr<Proposed>&) {});
   cluster.executor().RunFor(absl::Milliseconds(20));
@@ -124,7 +124,7 @@ TEST_CASE("an empty disk under the old name votes for nobody who has records", "
   CHECK_FALSE(cluster.Await([&] { return cluster.Leader() != 0; }, absl::Seconds(30)));
   REQUIRE(cluster.Start(cluster.leader).ok());
   cluster.CheckNothingLost();
-  // It has caught up, and has a vote like everybody else.
+  // The member has caught up, so it may vote again.
   cluster.executor().RunFor(absl::Seconds(1));
   cluster.Crash(cluster.leader);
   REQUIRE(cluster.Await([&] { return cluster.Leader() != 0; }));

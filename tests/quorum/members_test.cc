@@ -1,4 +1,4 @@
-// Who may be a member, and at which address; who is listed as one.
+// The replicas and addresses that a quorum accepts as members, and the members that it lists.
 #include <string>
 
 #include "quorate/status.h"

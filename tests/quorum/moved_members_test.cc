@@ -1,4 +1,4 @@
-// A quorum whose members come back under other addresses, as containers do. The log says where they were.
+// A quorum whose members restart at new addresses, as containers do. The log still holds their old addresses.
 #include <string>
 
 #include "quorum/quorum_cluster.h"
@@ -18,7 +18,7 @@ TEST_CASE("All members come back under other addresses, and find each other by t
   const int leader = cluster.AwaitLeader();
   REQUIRE(leader != 0);
   CHECK(cluster.Propose(leader, {"6"}).ok());
-  // The new addresses are made known; after that nobody needs the bootstrap servers.
+  // The members publish their new addresses, after which they no longer need the bootstrap servers.
   CHECK(cluster.Await([&] {
     for (const ReplicaStatus& voter : cluster.At(leader).node->Describe().voters) {
       if (voter.endpoints.empty() || voter.endpoints[0].host != "moved-" + std::to_string(voter.key.id.value())) {

@@ -1,4 +1,4 @@
-// An engine without a host around it, whose log is written when the test says so.
+// A bare engine, whose log writes complete when the test says so.
 #ifndef QUORATE_TESTS_QUORUM_SOLE_VOTER_H_
 #define QUORATE_TESTS_QUORUM_SOLE_VOTER_H_
 
@@ -16,8 +16,8 @@
 
 namespace quorate::quorum {
 
-// A sole voter that applies on the strand, with a log that is done when the test says so. Or one of two, the other of
-// which never comes: nobody leads.
+// A sole voter that applies on the strand, and whose log writes complete when the test says so. It can also be one of
+// two voters; the other never starts, so there is no leader.
 class SoleVoter final : private CommitSink {
  public:
   explicit SoleVoter(size_t pending_bytes_max, raft::Observer* observer = nullptr, bool alone = true,
@@ -56,13 +56,13 @@ class SoleVoter final : private CommitSink {
   }
 
   Engine& engine() { return *engine_; }
-  // Completes what the log was asked for, and runs what follows.
+  // Completes the pending log operations, and runs the tasks that follow from them.
   void Sync() {
     while (disk_.RunUntilIdle() + executor_.RunUntilIdle() > 0) {
     }
   }
   void Wait(absl::Duration span) { executor_.RunFor(span); }
-  // From now on what is committed waits to be applied; or goes on.
+  // While `hold` is set, committed records wait to be applied.
   void HoldApplying(bool hold) {
     hold_ = hold;
     if (hold) return;

@@ -1,5 +1,5 @@
-// Sees whether a node's strand works on the files of snapshots, which it has to leave to others. What it does there is
-// counted, not timed, so that a busy machine makes no difference.
+// Detects snapshot file I/O on a node's strand, which must leave that work to other executors. Calls are counted
+// instead of timed, so that a busy machine makes no difference.
 #ifndef QUORATE_TESTS_QUORUM_STRAND_WATCH_H_
 #define QUORATE_TESTS_QUORUM_STRAND_WATCH_H_
 

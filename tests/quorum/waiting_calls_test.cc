@@ -1,6 +1,6 @@
-// What callers do costs consensus no more than a constant: ten thousand calls of each kind wait, and every turn of the
-// strand, on which elections run, too, stays short. What a turn does is counted, not timed. Only what would grow with
-// the square of what waits is timed, against a bound that is far from both.
+// Waiting calls must not slow down consensus. Ten thousand calls of each kind wait, and every turn of the strand, which
+// also runs elections, must stay short. The work of a turn is counted instead of timed. Only work that could become
+// quadratic is timed, against a bound far from both the linear and the quadratic cost.
 #include <algorithm>
 #include <ctime>
 #include <functional>
@@ -14,7 +14,7 @@ namespace quorate::quorum {
 namespace {
 
 constexpr int kCalls = 10'000;
-// At most so many calls end in one turn, and so many reads does the core hear of, however many there are.
+// Upper bounds on the calls that complete in one turn and on the reads that reach the core, however many are waiting.
 constexpr int kEndsPerTurnMax = 1024;
 constexpr size_t kReadsPerStepMax = 32;
 
