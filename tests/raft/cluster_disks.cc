@@ -14,7 +14,7 @@ uint64_t DigestOf(const std::string& bytes) {
   return (static_cast<uint64_t>(Crc32c(bytes)) << 32 | Crc32c(absl::StrCat("again", bytes))) | 1;
 }
 
-// A file is one line about the voters, then one about each batch.
+// A snapshot file has one line for the voters, then one line for each batch.
 std::string VotersLine(const RecoveredState::VotersAt& voters) {
   std::string line = absl::StrCat("voters ", voters.offset.value());
   for (const Voter& voter : voters.voters) {
@@ -91,7 +91,7 @@ void ClusterDisks::OnTask(DrivenCore& driven, const DiskTask& task, std::functio
 }
 
 void ClusterDisks::OnCrash(ClusterNode& n) {
-  // Unsynced batches may survive or not, from the front on (F-P02).
+  // A random prefix of the unsynced batches survives (F-P02).
   std::vector<Batch> kept;
   for (const Batch& batch : n.disk.log) {
     if (batch.end_offset() > n.disk.synced && nodes_.random().Below(2) == 0) break;
@@ -99,14 +99,14 @@ void ClusterDisks::OnCrash(ClusterNode& n) {
   }
   n.disk.log = std::move(kept);
   n.taking_snapshot = false;
-  // A reset that wasn't reported as done is done as a whole or not at all.
+  // A reset in flight survives the crash completely or not at all.
   CoreDisk& disk = n.disk;
   if (auto old = std::exchange(disk.former, std::nullopt); old.has_value() && nodes_.random().Below(2) == 0) {
     disk.log = std::move(old->log);
     disk.start = old->start;
     disk.synced = old->synced;
   }
-  // What was received isn't synced before it is whole.
+  // A partial snapshot isn't synced until it is complete, so the crash may shorten it.
   if (disk.partial.has_value()) disk.partial->bytes.resize(nodes_.random().Below(disk.partial->bytes.size() + 1));
 }
 
@@ -155,7 +155,7 @@ void ClusterDisks::TakeSnapshot(int id) {
   n.snapshot_done_at = std::max(n.snapshot_done_at, nodes_.now() + DiskTime());
   const auto keep = [this, file = std::move(file)](ClusterNode& target) {
     target.taking_snapshot = false;
-    // One that was installed meanwhile is newer; and a full disk only means that there is none (F-D11).
+    // Drop the snapshot if a newer one was installed meanwhile. A full disk also just drops it (F-D11).
     if (SnapshotFails() || file.info.id.end <= target.core->snapshot().end) return;
     const LogPosition trim_to = target.core->snapshot();
     CoreDisk& disk = target.disk;

@@ -1,6 +1,6 @@
 // The disks of a CoreCluster. They finish their work late, in the order of the calls, or when a test lets them.
 //
-// A snapshot's file holds the history of the records that it stands for, so two files for one position are equal
+// A snapshot file holds the history of the records that it covers. Two files for one position are therefore equal
 // exactly if the state machines were (I-18).
 #ifndef QUORATE_TESTS_RAFT_CLUSTER_DISKS_H_
 #define QUORATE_TESTS_RAFT_CLUSTER_DISKS_H_
@@ -24,7 +24,7 @@ class ClusterDisks {
   // While set, log completions of this node wait.
   void HoldDisk(int id, bool hold);
   void HoldStores(int id, bool hold);
-  // A disk as it would be after a restart: for tests that begin in the middle.
+  // Sets the disk's contents as a restart would find them, for tests that don't begin with an empty log.
   void SetLog(int id, std::vector<Batch> log, std::optional<ElectionState> election);
   // Rolls the stopped node's disk back to its first `batches` batches (fault F-P11).
   void RollBack(int id, size_t batches);

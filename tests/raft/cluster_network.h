@@ -14,11 +14,11 @@ class ClusterNetwork {
  public:
   explicit ClusterNetwork(ClusterNodes& nodes) : nodes_(nodes) {}
 
-  // The stopped node gets another port, and whom others knew under the old one is gone.
+  // Gives the stopped node another port. Its old address no longer reaches it.
   void Move(int id);
   void OnPeer(DrivenCore& driven, const PeerAddress& peer);
   void Isolate(int id);
-  // Breaks the connection that `from` opened to `to`, and says so; the messages in flight are lost.
+  // Breaks the connection that `from` opened to `to`, and reports the break. The messages in flight are lost.
   void Disconnect(int from, int to);
   void Connect(int from, int to);
   void OnSend(DrivenCore& n, const Message& message);
@@ -26,12 +26,12 @@ class ClusterNetwork {
   void OnStart(int id);
   void CutLink(int from, int to) { cut_.insert({from, to}); }
   void HealLinks() { cut_.clear(); }
-  // From now on old addresses lead to whoever moved from there, too: an operator's last resort when voters that can't
-  // find each other would have to elect somebody to learn where they are.
+  // From now on a node's former addresses reach it too. This is an operator's last resort when voters have moved, and
+  // would need an election to learn each other's addresses.
   void KeepFormerAddresses() { keep_former_addresses_ = true; }
 
  private:
-  int NodeAt(const Endpoint& endpoint) const;  // 0: nobody
+  int NodeAt(const Endpoint& endpoint) const;  // 0: no node has that address
   void ConnectLater(ClusterNode& n, NodeId peer, const Endpoint& endpoint);
   void Deliver(int to, const Message& message);
 

@@ -1,5 +1,5 @@
-// The nodes of a CoreCluster, their time and their dice. Network and disks bring events to the cores through this
-// class.
+// The nodes of a CoreCluster, with their clock and random generator. The network and the disks deliver events to the
+// cores through this class.
 #ifndef QUORATE_TESTS_RAFT_CLUSTER_NODES_H_
 #define QUORATE_TESTS_RAFT_CLUSTER_NODES_H_
 
@@ -21,7 +21,7 @@ struct ClusterOptions {
   int observers = 0;
   int spares = 0;  // nodes that may vote, but begin outside the voter set
   bool auto_join = false;
-  std::vector<uint8_t> priorities = {};  // of nodes 1, 2, …; the rest: the default
+  std::vector<uint8_t> priorities = {};  // indexed by node id - 1; further nodes have the default
   uint64_t seed = 1;
   absl::Duration delay_min = absl::Microseconds(100);
   absl::Duration delay_max = absl::Microseconds(100);
@@ -36,7 +36,7 @@ struct ClusterOptions {
   int snapshot_every = 0;
   size_t snapshot_piece = 1u << 20;  // bytes that a disk reads at once
   uint64_t snapshot_bytes_per_second = 0;
-  int snapshot_fault_permille = 0;  // a write, or what verifying finds
+  int snapshot_fault_permille = 0;  // the chance that a snapshot's write or verification fails
   QuorumTimeouts timeouts = {};
 };
 
@@ -51,7 +51,7 @@ struct ClusterNode : DrivenCore {
   std::vector<std::function<void()>> held;
   std::vector<std::function<void()>> held_stores;
   uint64_t tick_token = 0;
-  // Each kind of work ends in the order in which it was given.
+  // Each kind of disk work completes in the order in which it was submitted.
   Instant store_done_at;
   Instant log_done_at;
   Instant snapshot_done_at;
@@ -61,7 +61,7 @@ class ClusterNodes : public testing::Agenda {
  public:
   using NodeEvent = std::function<void(ClusterNode&)>;
 
-  // `after_event` runs behind each event of a core.
+  // `after_event` runs after each event of a core.
   ClusterNodes(ClusterOptions options, NodeEvent after_event)
       : Agenda(Instant::FromNanos(1'000'000'000)),
         options_(std::move(options)),
@@ -74,7 +74,7 @@ class ClusterNodes : public testing::Agenda {
   const ClusterOptions& options() const { return options_; }
   Xoshiro& random() { return random_; }
 
-  // The event is dropped if that life of the node is over, and waits while the node is paused.
+  // The event is dropped if incarnation `life` of the node has ended, and waits while the node is paused.
   void OnNode(int id, uint64_t life, const NodeEvent& event) {
     ClusterNode& n = at(id);
     if (n.core == nullptr || n.life != life) return;

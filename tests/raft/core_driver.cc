@@ -115,7 +115,7 @@ void CoreDriver::PerformStore(DrivenCore& node, const StoreElectionState& store)
 }
 
 void CoreDriver::PerformRead(DrivenCore& node, const ReadLog& read) {
-  // A disk reads when it gets to it: by then the log may have been cut and written anew.
+  // The read runs later, and by then the log may have been truncated and rewritten.
   OnTask(node, &read, [&node, read] {
     if (Runs(node)) node.core->LogRead(node.now, read.id, BatchesFrom(node.disk, read));
   });

@@ -1,12 +1,12 @@
-// Whole cores in tests, and what an engine would do around them: one driver for all tests that run them.
+// The driver for all tests that run whole cores. It does the work of an engine around them.
 //
-// After each event it carries out what the core wants, in one fixed order, on a disk that is plain data, and the
-// referee looks on (referee.h). What differs from test to test is left to those who derive from it: when the disk
-// finishes what it was given, what becomes of a message, who is told.
+// After each event it carries out the core's effects in a fixed order, on a disk that is plain data, and runs the
+// invariant checker (referee.h). Subclasses decide when disk work completes, what happens to a message, and where
+// results go.
 //
-// Why not the engine of lib/quorum: it would bring threads, files and its own order of things into tests that are about
-// one message and one write. The simulator of lib/testing has that. A test that plays disk and peers itself, step by
-// step, has one_core.h; benchmarks have drivers of their own, because they measure what a driver costs.
+// The engine of lib/quorum would bring threads, files and its own ordering into tests about one message and one write.
+// The simulator of lib/testing covers that engine. A test that plays the disk and the peers step by step uses
+// one_core.h. Benchmarks have their own drivers, because they measure a driver's cost.
 //
 // Single-threaded.
 #ifndef QUORATE_TESTS_RAFT_CORE_DRIVER_H_
@@ -27,7 +27,7 @@
 
 namespace quorate::raft {
 
-// What a disk is given to do, each valid until OnTask returns.
+// A piece of disk work. The pointer is valid until OnTask returns.
 using DiskTask = std::variant<const StoreElectionState*, const std::vector<LogOperation>*, const ReadLog*,
                               const ReadSnapshotChunk*, const WriteSnapshotChunk*, const VerifySnapshot*>;
 
@@ -37,33 +37,34 @@ class CoreDriver {
 
   Referee& referee() { return referee_; }
   const Referee& referee() const { return referee_; }
-  // A snapshot that a test made: only files that are known can be loaded by others.
+  // Registers a snapshot that a test made. Other nodes can load only registered files.
   void Know(const SnapshotFile& file) { known_[file.info.digest] = file; }
 
  protected:
   // `snapshot_piece`: how many bytes of a snapshot a disk reads at once.
   explicit CoreDriver(size_t snapshot_piece) : snapshot_piece_(snapshot_piece) {}
 
-  // What is on the disk, for a core that starts with it. Resets the log to the newest snapshot if a crash came between.
+  // Returns the disk's state for a starting core. Resets the log to the newest snapshot if a crash interrupted that
+  // step.
   RecoveredState Recover(DrivenCore& node);
   // To be called after each event of a core.
   void Absorb(DrivenCore& node);
 
-  // ---- Left to the test. --------------------------------------------------------------------------------
-  // `done` makes the disk have done it, and tells the core, after which that is to be absorbed. It may be called at any
-  // later time, once, and not after the process died.
+  // ---- Hooks for the test. ------------------------------------------------------------------------------
+  // `done` applies the task to the disk and notifies the core; call Absorb afterwards. It may be called once, at any
+  // later time, but not after the process has died.
   virtual void OnTask(DrivenCore& node, const DiskTask& task, std::function<void()> done) = 0;
   virtual void OnSend(DrivenCore& node, const Message& message) = 0;
   virtual void OnPeer(DrivenCore& node, const PeerAddress& peer) = 0;
-  // Answers to reads, changes of voters and transfers.
+  // Delivers the results of reads, voter changes and leadership transfers.
   virtual void OnAnswers(DrivenCore& node, const Effects& effects) = 0;
-  // Before anything of it is done.
+  // These run before the effects, or the operation, are carried out.
   virtual void OnEffects(DrivenCore&, const Effects&) {}
   virtual void OnLogOperation(DrivenCore&, const LogOperation&) {}
   virtual void OnCommit(DrivenCore&, Offset) {}
   virtual void OnSnapshotDropped(DrivenCore&) {}
   virtual void OnSnapshotInstalled(DrivenCore&, const SnapshotInfo&) {}
-  // A write of a snapshot, or its verification, fails now.
+  // Whether the current write or verification of a snapshot fails.
   virtual bool DiskFails(DrivenCore&) { return false; }
 
  private:

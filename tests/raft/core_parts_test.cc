@@ -1,5 +1,5 @@
-// The parts of the core that decide something alone: who is reached, what is known of a leader, who may succeed it, who
-// waits for a change, and what a replica that forgot something may vote for.
+// The parts of the core that can be tested alone: peer connections, the watch on the leader, the choice of successors,
+// pending voter changes, and the votes of a replica that has lost records.
 #include "raft/leader_watch.h"
 #include "raft/lost_records.h"
 #include "raft/one_core.h"
@@ -23,7 +23,7 @@ Peers::Addresses AddressesAt(const std::vector<std::pair<int, int>>& peers) {
 
 TEST_CASE("peers: the driver hears of what changes, and of nothing else") {
   Peers peers;
-  CHECK(peers.TakeRecheck());  // at first nobody was asked for
+  CHECK(peers.TakeRecheck());  // no peers have been requested yet
   CHECK_FALSE(peers.TakeRecheck());
   std::vector<PeerAddress> changes;
   peers.Want(AddressesAt({{2, 2}, {3, 3}}), &changes);
@@ -54,7 +54,7 @@ TEST_CASE("peers: only a connection that stood, to a peer that hasn't moved, tel
   CHECK(peers.unreachable().empty());
   peers.Connected(NodeId(8), /*matters=*/false);
   CHECK(peers.Disconnected(NodeId(8)) == Peers::Break::kNeverStood);
-  CHECK(peers.unreachable().empty());  // nobody wanted to reach it
+  CHECK(peers.unreachable().empty());  // that peer was never requested
 }
 
 struct Watch : LeaderWatch {
@@ -78,7 +78,7 @@ TEST_CASE("leader watch: a leader that says goodbye stays deposed for its epoch,
   CHECK(watch.gone());
   watch.IsDeposed();
   watch.Forget();
-  watch.Found({NodeId(2), {}});  // hearsay
+  watch.Found({NodeId(2), {}});  // learned from another node
   CHECK(watch.deposed());
   watch.Lead(3, kStart);
   CHECK_FALSE(watch.deposed());
@@ -99,7 +99,8 @@ TEST_CASE("leader watch: a silent leader isn't named or waited for until it spea
   CHECK(watch.silent() == kNoNode);
 }
 
-// The patience with leader 3 after ten punctual signs, when leader 2 was silent for 400 ms before and then spoke again.
+// Returns the failure-detection timeout for leader 3 after its punctual heartbeats. Before those, leader 2 was silent
+// for 400 ms, and then sent a message as incarnation `speaks`.
 absl::Duration PatienceAfterPause(const IncarnationId& speaks) {
   Watch watch;
   Instant now = kStart;
@@ -213,7 +214,7 @@ TEST_CASE("R-05: an empty disk votes among empty ones, and for records only when
   present.VotedFor(End(0, 0), Epoch(4));
   CHECK(present.IsBlankBefore(End(3, 3)));
   CHECK_FALSE(present.IsBlankBefore(End(4, 3)));
-  // It has all that a leader of its epoch committed.
+  // The replica now has every record that a leader of its epoch committed.
   ReplicaLog log{RecoveredState(), Voters({1, 2, 3}), 1000};
   REQUIRE(log.Append(OneCore::Data(0, 1)).ok());
   blank.Followed(log, Epoch(1), Offset(2));

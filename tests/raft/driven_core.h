@@ -1,4 +1,4 @@
-// One core of a test with its disk and its clock. Plain data: CoreDriver moves it, the referee looks at it.
+// One core of a test, with its disk and its clock. This is plain data that CoreDriver changes and Referee checks.
 #ifndef QUORATE_TESTS_RAFT_DRIVEN_CORE_H_
 #define QUORATE_TESTS_RAFT_DRIVEN_CORE_H_
 
@@ -23,15 +23,15 @@ struct SnapshotFile {
   RecoveredState::VotersAt voters;
 };
 
-// What a crash leaves, but for the batches above `synced`.
+// The state that survives a crash, except for the batches above `synced`.
 struct CoreDisk {
-  LogPosition start;       // behind which the log begins
-  std::vector<Batch> log;  // as the operating system has it
+  LogPosition start;       // the log begins after this position
+  std::vector<Batch> log;  // includes unsynced batches
   Offset synced;
   std::optional<ElectionState> election;
   std::vector<SnapshotFile> snapshots;  // ascending
   std::optional<SnapshotFile> partial;  // being received; `bytes` so far
-  // The log as it was before it began anew: a crash may bring it back until the disk has done that.
+  // The log before a reset. A crash may bring it back until the disk has completed the reset.
   struct FormerLog {
     LogPosition start;
     std::vector<Batch> log;
@@ -42,7 +42,7 @@ struct CoreDisk {
   [[nodiscard]] LogPosition End() const {
     return log.empty() ? start : LogPosition{log.back().epoch(), log.back().end_offset()};
   }
-  // One more snapshot; of more than two the oldest goes.
+  // Adds a snapshot, and keeps only the newest two.
   void Keep(SnapshotFile file) {
     snapshots.push_back(std::move(file));
     std::stable_sort(snapshots.begin(), snapshots.end(),
@@ -58,8 +58,8 @@ struct DrivenCore {
   std::unique_ptr<Xoshiro> random;
   std::unique_ptr<Core> core;  // null: not running
   CoreDisk disk;
-  uint64_t truncations = 0;          // of the disk's log
-  std::map<NodeId, Endpoint> peers;  // whom the core wants to be connected with
+  uint64_t truncations = 0;          // counts the truncations of the disk's log
+  std::map<NodeId, Endpoint> peers;  // the peers that the core wants connections to
   std::optional<absl::Status> halt;
 };
 

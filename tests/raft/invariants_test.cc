@@ -1,5 +1,5 @@
-// What the core's parts demand of their callers is checked at every call, in every build. Here each of these checks is
-// seen to fire: a node whose own code is wrong stops itself instead of going on with it.
+// The core's parts check their preconditions at every call, in every build. These tests trigger each check. A node with
+// such a bug halts instead of continuing.
 #include "raft/disk_wait.h"
 #include "raft/leader_watch.h"
 #include "raft/one_core.h"

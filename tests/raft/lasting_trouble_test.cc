@@ -1,4 +1,4 @@
-// Trouble that doesn't end: the quorum has to live with it, and not only to survive until it is over.
+// Faults that don't end. The quorum must make progress while they last.
 #include "base/xoshiro.h"
 #include "raft/one_core.h"
 #include "raft/running_cluster.h"
@@ -10,7 +10,7 @@ namespace {
 using absl::Milliseconds;
 using absl::Seconds;
 
-// Elections within ten minutes in which now and then whoever leads is stopped for a moment.
+// Counts the elections in ten minutes during which the current leader is repeatedly paused.
 int ElectionsWithPauses(uint64_t seed, uint64_t longest_ms) {
   RunningCluster c({.seed = seed});
   Xoshiro lots(seed);
@@ -95,7 +95,7 @@ TEST_CASE("an endpoint under another listener's name is the same address: nobody
   one.Request(3, BeginEpochRequest{Epoch(4), {unnamed}});
   REQUIRE(one.core->leader().id == NodeId(3));
   CHECK(one.peers.empty());
-  // Another port is another place.
+  // A different port makes it a different address.
   unnamed.port = 1;
   one.Request(3, BeginEpochRequest{Epoch(5), {unnamed}});
   CHECK(one.peers.size() == 1);
@@ -111,7 +111,7 @@ TEST_CASE("M-09: voters that answer the leader and never fetch keep it for a lim
     one.Wait(fetch / 10);
   }
   CHECK(one.core->role() == ReplicaRole::kResigned);
-  CHECK(one.now - elected > 2 * fetch);  // a connection that is only slow has had its time
+  CHECK(one.now - elected > 2 * fetch);  // a slow connection had enough time
   CHECK(one.now - elected < 4 * fetch);
 }
 

@@ -1,4 +1,4 @@
-// R-05: who may have forgotten what it acknowledged has no say where that could lose it.
+// R-05: a replica that may have lost acknowledged records withholds any vote that could lose them for the quorum.
 #include "raft/one_core.h"
 #include "support/catch.h"
 
@@ -7,7 +7,7 @@ namespace {
 
 LogPosition EndAt(int epoch, int64_t end) { return LogPosition{Epoch(epoch), Offset(end)}; }
 
-// Whether the core gives its vote to node 2, asked for in the core's next epoch.
+// Whether the core grants node 2 its vote in the core's next epoch.
 bool VotesFor(OneCore& one, const LogPosition& log_end) {
   const Epoch epoch = one.core->epoch() + 1;
   one.Request(2, VoteRequest{.epoch = epoch, .log_end = log_end, .pre_vote = false});
@@ -41,7 +41,7 @@ TEST_CASE("R-05: an empty log votes for those that are empty, and for nobody who
   SECTION("it has a vote like everybody's when it has caught up") {
     const int epoch = one.core->epoch().value() + 1;
     one.Follow(3, epoch);
-    // This leader doesn't know yet what is committed: nothing of its own epoch is.
+    // This leader doesn't know the high watermark yet, because no record of its own epoch is committed.
     one.Receive(one.From(3, one.Push(OneCore::Log(0, 4, 1), 4)));
     CHECK_FALSE(VotesFor(one, EndAt(1, 5)));
     one.Follow(3, epoch + 2);

@@ -74,7 +74,7 @@ void Referee::OnAppended(const DrivenCore& node, const Batch& batch) {
   if (!sets.ok() || sets->empty()) return;
   CheckDecidingMajorities();
   if (node.core->role() != ReplicaRole::kLeader) return;
-  // A leader knows what is committed before it changes the set again (M-32).
+  // A leader must commit one voter set before it appends the next (M-32).
   size_t open = 0;
   for (const Batch& written : node.disk.log) {
     if (written.kind() != BatchKind::kControl || written.end_offset() <= node.core->high_watermark()) continue;
@@ -110,7 +110,7 @@ void Referee::CheckDisk(const DrivenCore& node) {
   }
 }
 
-// ---- What is said -----------------------------------------------------------------------------------------
+// ---- Messages ---------------------------------------------------------------------------------------------
 
 void Referee::OnSend(const DrivenCore& node, const Message& message) {
   const Epoch epoch = std::visit([](const auto& body) { return EpochOf(body); }, message.body);
@@ -285,7 +285,7 @@ void Referee::CheckDecidingMajorities() {
     for (const auto& [b, second] : winners) {
       size_t common = 0;
       for (const Voter& voter : first.voters()) common += second.Contains(voter.key) ? 1 : 0;
-      const auto needed = [common](const VoterSet& set) {  // of the common ones, after all others
+      const auto needed = [common](const VoterSet& set) {  // the fewest common voters in a majority
         const size_t majority = MajorityOf(set.size());
         return majority - std::min(majority, set.size() - common);
       };

@@ -1,5 +1,5 @@
-// The referee of the core's tests: it looks at every event of every core, with knowledge that no node has, and checks
-// the protocol's invariants. docs/internals/rules.md says what they are.
+// The invariant checker of the core's tests. It sees every event of every core, with knowledge that no node has, and
+// checks the protocol's invariants. docs/internals/rules.md defines them.
 //
 //   I-01 one leader in an epoch            I-10 high watermarks don't fall, nor pass the log's end
 //   I-02 one vote in an epoch              I-11 log and snapshot fit together
@@ -12,8 +12,8 @@
 //   I-09 ... and its last record is of the leader's epoch
 //   M-01 votes are on disk when spoken     I-24 one answer for each question
 //
-// The simulator has a referee of its own (lib/testing/simulator), which sees whole nodes and their files, and keeps
-// hashes where this one keeps logs.
+// The simulator has its own checker (lib/testing/simulator), which sees whole nodes and their files, and keeps hashes
+// where this one keeps logs.
 //
 // Single-threaded.
 #ifndef QUORATE_TESTS_RAFT_REFEREE_H_
@@ -41,36 +41,37 @@ class Referee {
     friend bool operator==(const Record&, const Record&) = default;
   };
 
-  // All cores there will be, before the first one starts.
+  // Register every core before the first one starts.
   void Watch(const DrivenCore* node) { nodes_.push_back(node); }
-  // Put before each violation: when it was, in which run.
+  // `stamp` returns the prefix of each violation, such as the time and the run.
   void SetStamp(std::function<std::string()> stamp) { stamp_ = std::move(stamp); }
 
-  // ---- What happens. --------------------------------------------------------------------------------------
-  void OnGivenLog(const DrivenCore& node);  // by the test
+  // ---- Events. --------------------------------------------------------------------------------------------
+  void OnGivenLog(const DrivenCore& node);  // the test has set the node's log
   void OnStart(const DrivenCore& node);
   void OnStore(const DrivenCore& node, const ElectionState& state);
   void OnLogOperation(const DrivenCore& node, const LogOperation& operation);  // before the disk has it
-  void OnAppended(const DrivenCore& node, const Batch& batch);                 // and behind
+  void OnAppended(const DrivenCore& node, const Batch& batch);                 // after the disk has it
   void OnInstall(const DrivenCore& node, const SnapshotInfo& info);
   void OnSend(const DrivenCore& node, const Message& message);
-  // After the effects of an event.
+  // Call this after the effects of an event are carried out.
   void OnStep(const DrivenCore& node);
   void OnReadAsked(uint64_t id) { reads_[id] = committed_end_; }
   void OnReadAnswered(uint64_t id, const absl::StatusOr<Offset>& offset);
-  // What others found.
+  // Records a violation that the caller has found.
   void Blame(const std::string& invariant, absl::string_view what);
 
-  // ---- What is known. -------------------------------------------------------------------------------------
+  // ---- Queries. -------------------------------------------------------------------------------------------
   [[nodiscard]] Offset committed_end() const { return committed_end_; }
   [[nodiscard]] const std::map<Offset, Record>& committed() const { return committed_; }  // by base offset
   // The voter sets that the log of `node`, or the snapshot before it, has seen, each with the offset of its record.
   [[nodiscard]] static std::vector<std::pair<Offset, VoterSet>> SetsOf(const DrivenCore& node);
 
   [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
-  // Found since the last call.
+  // Returns the violations found since the last call.
   std::vector<std::string> TakeViolations() { return std::exchange(violations_, {}); }
-  // From now on this one is only told, not counted as a failure: for tests about broken promises.
+  // From now on, violations of this invariant are recorded but don't fail the test. Tests that break an assumption use
+  // this.
   void Tolerate(const std::string& invariant) { tolerated_.insert(invariant); }
   std::vector<std::string> TakeTolerated() { return std::exchange(told_, {}); }
 
@@ -83,7 +84,7 @@ class Referee {
   void CheckVoters(const DrivenCore& node);
   void CheckDecidingMajorities();
   void CheckDisk(const DrivenCore& node);
-  // By its log, `candidate` can win the votes of a majority of `voters`.
+  // Whether the log of `candidate` is recent enough to win the votes of a majority of `voters`.
   [[nodiscard]] bool MayWin(const DrivenCore& candidate, const VoterSet& voters) const;
   [[nodiscard]] const DrivenCore* NodeOf(const ReplicaKey& key) const;
 
@@ -98,7 +99,7 @@ class Referee {
   std::map<Offset, Record> committed_;
   Offset committed_end_;
   std::map<ReplicaKey, Offset> high_watermarks_;
-  std::map<uint64_t, Offset> reads_;  // committed when it was asked
+  std::map<uint64_t, Offset> reads_;  // the committed end at the time of each read request
   std::set<uint64_t> answered_;
 };
 
