@@ -1,5 +1,4 @@
-// Data directories that programs of release 0.1 wrote and left behind in the middle of their work (make_keepsake.sh)
-// open whole, record by record.
+// Data directories that release 0.1 left behind in mid-work (make_keepsake.sh) must open with every record intact.
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -27,7 +26,7 @@
 namespace quorate::release {
 namespace {
 
-// An archive of the keepsake, unpacked into a directory of its own, and virtual time for what runs on it.
+// An archive of release 0.1's data, unpacked into its own directory, and virtual time for the code that opens it.
 struct Keepsake {
   explicit Keepsake(const std::string& archive) {
     std::string name = (std::filesystem::temp_directory_path() / "quorate-keepsake-XXXXXX").string();
@@ -59,7 +58,7 @@ struct Keepsake {
   std::unique_ptr<InProcessNetwork> network = InProcessNetwork::Create(&executor, &clock);
 };
 
-// ---- A host's own state machine -------------------------------------------------------------------------
+// ---- An application's own state machine ----------------------------------------------------------------
 
 class Words : public StateMachine {
  public:
@@ -142,7 +141,7 @@ TEST_CASE("Each metadata record in the logs of release 0.1 is read, and would be
   }
 }
 
-// What the release's own tool said of the topics: by name, "id replicas;replicas;…".
+// The topics as that release's own tool listed them. Maps each name to "id replicas;replicas;…".
 std::map<std::string, std::string> ExpectedTopics() {
   std::map<std::string, std::string> topics;
   std::ifstream in(QUORATE_RELEASE_DIR "/topics.txt");

@@ -1,8 +1,8 @@
-// What a host of release 0.1 put under a node, as it was written then: each class implements exactly what was pure
-// virtual in that release. This file and its neighbours are never changed to suit a later release: that they go on
-// compiling and running is what they are for.
+// The environment that an application of release 0.1 gave a node. Each class implements exactly the methods that were
+// pure virtual in that release. Never adapt this file or its neighbours to a later release: they prove that such code
+// still compiles and runs.
 //
-// Each passes on to an implementation of the library's own.
+// Each class delegates to the library's own implementation.
 #ifndef QUORATE_TESTS_RELEASE_HOST_ENVIRONMENT_H_
 #define QUORATE_TESTS_RELEASE_HOST_ENVIRONMENT_H_
 

@@ -1,4 +1,4 @@
-// The network of a host of release 0.1 (see host_environment.h).
+// The network of an application of release 0.1 (see host_environment.h).
 #ifndef QUORATE_TESTS_RELEASE_HOST_NETWORK_H_
 #define QUORATE_TESTS_RELEASE_HOST_NETWORK_H_
 
@@ -27,7 +27,7 @@ class HostTransport : public Transport {
   explicit HostTransport(std::unique_ptr<Transport> inner) : inner_(std::move(inner)) {}
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     handler_ = std::make_unique<HostPeerHandler>(handler);
-    // A host knows the identity field by field.
+    // Copy the identity field by field, as an application that knows only release 0.1's fields would.
     return inner_->Start(TransportIdentity{identity.cluster_id, identity.self, identity.incarnation}, handler_.get());
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }

@@ -1,4 +1,4 @@
-// Stores of a host of release 0.1 (see host_environment.h).
+// The stores of an application of release 0.1 (see host_environment.h).
 #ifndef QUORATE_TESTS_RELEASE_HOST_STORAGE_H_
 #define QUORATE_TESTS_RELEASE_HOST_STORAGE_H_
 

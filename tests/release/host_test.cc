@@ -1,5 +1,5 @@
-// A host of release 0.1: it implements every interface that hosts could implement, and calls the library as the headers
-// of that release showed it.
+// An application of release 0.1. It implements every interface that applications could implement, and calls the library
+// as that release's headers declared it.
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
@@ -68,7 +68,7 @@ class HostPublisher : public MetadataPublisher {
   int everything = 0;
 };
 
-// A directory of its own, and virtual time: what both programs need.
+// The directory and the virtual time that both programs need.
 struct HostMachine {
   HostMachine() {
     std::string name = (std::filesystem::temp_directory_path() / "quorate-release-XXXXXX").string();

@@ -53,7 +53,7 @@ bool HaveKafkaClients() {
 
 void CreateFirstTopics(Cluster& cluster) {
   Create(cluster, "old", 3);
-  // Each node leads one of its partitions, whoever else is there.
+  // The topic has one replica per partition, so each node leads a partition regardless of the other nodes.
   Create(cluster, "old-alone", 1);
 }
 

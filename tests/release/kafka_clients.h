@@ -1,5 +1,5 @@
-// What users of Kafka's clients see of a rolling update: refused with a sentence while nodes of the last release may be
-// there, served from then on.
+// A rolling update as Kafka's clients see it. They get an error message while nodes of the last release may be present,
+// and are served afterwards.
 #ifndef QUORATE_TESTS_RELEASE_KAFKA_CLIENTS_H_
 #define QUORATE_TESTS_RELEASE_KAFKA_CLIENTS_H_
 
@@ -7,10 +7,10 @@
 
 namespace quorate::testing {
 
-// Whether they can run here; as Have.
+// Whether the clients can run on this machine; see Have.
 bool HaveKafkaClients();
 
-// What a cluster has from the days of the last release. To be called while it runs on that alone.
+// Creates the topics that predate the update. Call it while all nodes still run the last release.
 void CreateFirstTopics(Cluster& cluster);
 
 // Node 1 speaks Kafka's protocol, and quorate.version hasn't risen: records are refused.

@@ -22,7 +22,7 @@ namespace {
 
 namespace pb = google::protobuf;
 
-// The schemas of release 0.1, and what they don't understand.
+// Parses messages with the schemas of release 0.1, and collects the parts that those don't understand.
 class ReleasedSchemas {
  public:
   ReleasedSchemas() {
@@ -84,7 +84,7 @@ ObserverPtr CheckEverything(ReleasedSchemas& schemas) {
   return observer;
 }
 
-// What operators, brokers and crashes bring about in a cluster.
+// Puts the cluster through operator requests, broker activity and crashes.
 void Live(node::NodeCluster& cluster) {
   cluster.StartAll();
   const int controller = cluster.AwaitController();

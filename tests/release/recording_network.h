@@ -1,5 +1,5 @@
-// A network that shows every message to an observer, as bytes: requests and answers by their method's name, messages
-// between peers by the name "peer".
+// A network that shows every message to an observer as bytes. Requests and responses carry their method's name, and
+// messages between peers the name "peer".
 #ifndef QUORATE_TESTS_RELEASE_RECORDING_NETWORK_H_
 #define QUORATE_TESTS_RELEASE_RECORDING_NETWORK_H_
 
@@ -16,7 +16,7 @@ namespace quorate::release {
 struct MessageObserver {
   std::function<void(const std::string& method, const std::string& bytes)> on_request;
   std::function<void(const std::string& method, const std::string& bytes)> on_answer;
-  // With whom sends it, to whom.
+  // Gets each message between peers, with its sender's identity.
   std::function<void(const Message& message, const TransportIdentity& from)> on_peer_message;
 };
 using ObserverPtr = std::shared_ptr<const MessageObserver>;

@@ -1,6 +1,6 @@
 // A cluster of real processes is updated node by node, under load. QUORATE_LAST_RELEASE names the last release's
-// program (rolling_update.sh builds it and runs this). Without it, as in CI, today's program stands in for it: held at
-// the level of the last release it says and writes only what that one understands, as protocol_test.cc checks.
+// program (rolling_update.sh builds it and runs this). Without it, as in CI, the current program stands in, held at the
+// last release's level. It then sends and writes only what that release understands, as protocol_test.cc checks.
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
@@ -21,8 +21,8 @@ namespace {
 
 const std::vector<int> kAll = {1, 2, 3};
 
-// Creates topic after topic, and remembers those whose creation was acknowledged. It says by itself what went wrong:
-// assertions are for one thread only.
+// Creates topics continuously, and remembers the acknowledged ones. It collects its errors in trouble(), because
+// Catch's assertions aren't thread-safe.
 class Load {
  public:
   explicit Load(Cluster& cluster) : admin_(cluster.Admin(kAll)), thread_([this] { Run(); }) {}
@@ -31,12 +31,12 @@ class Load {
     stop_ = true;
     if (thread_.joinable()) thread_.join();
   }
-  // Until so many more were acknowledged.
+  // Waits until `more` further creations are acknowledged.
   bool Await(int more) {
     const int enough = count_ + more;
     return WaitUntil([&] { return count_ >= enough; }, absl::Seconds(60));
   }
-  // After Stop.
+  // Call these only after Stop.
   [[nodiscard]] const std::vector<std::string>& acknowledged() const { return acknowledged_; }
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
 
@@ -54,7 +54,7 @@ class Load {
     const auto is_settled = [&] {
       const auto results = admin_->CreateTopics({topic}, false);
       status = results.ok() ? results->front().status : results.status();
-      // An attempt whose answer was lost may have done it.
+      // An earlier attempt whose response was lost may have created the topic.
       if (KafkaErrorOf(status) == kTopicAlreadyExists) status = absl::OkStatus();
       return status.ok();
     };
@@ -81,7 +81,7 @@ bool AnySays(const Cluster& cluster, absl::string_view text) {
   return std::any_of(kAll.begin(), kAll.end(), [&](int id) { return Says(cluster, id, text); });
 }
 
-// Each node, asked alone, has all of them.
+// Checks that each node, queried by itself, has all these topics.
 void CheckTopics(Cluster& cluster, const std::vector<std::string>& names) {
   for (int id : kAll) {
     const std::unique_ptr<AdminClient> admin = cluster.Admin({id});
@@ -97,7 +97,7 @@ void CheckTopics(Cluster& cluster, const std::vector<std::string>& names) {
       lost = found == topics->end() ? "" : found->name;
       return lost.empty();
     };
-    // Who was just started may know less for a moment.
+    // A node that has just started may lag for a moment.
     const bool complete = WaitUntil(has_all, absl::Seconds(30));
     INFO("node " << id << ": " << lost);
     CHECK(complete);
@@ -126,7 +126,8 @@ class LastRelease {
   const char* const program_ = std::getenv("QUORATE_LAST_RELEASE");
 };
 
-// Back is no way any more. Who tries is told so, and goes on with the newer release as if nothing had been.
+// A downgrade is no longer possible. The attempt fails with an error message, and the node then runs normally on the
+// newer release.
 void TryTheWayBack(Cluster& cluster, const LastRelease& last_release) {
   REQUIRE(cluster.Stop(3).has_value());
   last_release.Install(cluster, 3);
@@ -149,7 +150,7 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, nobody halts, quo
   REQUIRE(cluster.WaitUntilInService(kAll));
   const bool has_clients = HaveKafkaClients();
   CreateFirstTopics(cluster);
-  // The last release doesn't speak Kafka's protocol: there the first nodes that do are asked, while one of it is left.
+  // The real last release doesn't speak Kafka's protocol. With it, the check runs below, once two nodes are updated.
   if (has_clients && !last_release.is_real()) CheckRefusal(cluster);
   Load load(cluster);
   for (int id : kAll) {
@@ -157,7 +158,7 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, nobody halts, quo
     REQUIRE(load.Await(50));
     if (last_release.is_real()) CHECK_FALSE(AnySays(cluster, "event=quorate_version_raised"));
     if (id == 2) {
-      cluster.Kill(id);  // an update isn't always orderly
+      cluster.Kill(id);  // an update doesn't always shut down gracefully
     } else {
       REQUIRE(cluster.Stop(id).has_value());
     }
@@ -176,7 +177,7 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, nobody halts, quo
   if (has_clients) CheckService(cluster);
 
   if (last_release.is_real()) TryTheWayBack(cluster, last_release);
-  // What both releases wrote opens whole.
+  // The data that both releases wrote must open intact.
   for (int id : kAll) cluster.Kill(id);
   for (int id : kAll) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService(kAll));

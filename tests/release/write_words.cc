@@ -1,5 +1,6 @@
-// Written against the headers of release 0.1, and compiled with that release by make_keepsake.sh: a quorum of one whose
-// state machine is a host's own. It commits 2,000 records and takes a snapshot in between, and dies without saying so.
+// A quorum of one with an application's own state machine. It is written against the headers of release 0.1, and
+// make_keepsake.sh compiles it with that release. It commits 2,000 records, takes a snapshot midway, and exits without
+// a shutdown.
 #include <unistd.h>
 
 #include <cstdio>
