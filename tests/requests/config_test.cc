@@ -1,4 +1,4 @@
-// Configurations: what DescribeConfigs answers, and the messages about them.
+// Configurations: the responses to DescribeConfigs, and the messages about them.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -31,7 +31,7 @@ MetadataImagePtr ImageWith(const std::vector<metadata::ConfigRecord>& configs) {
   return std::move(builder).Build({Offset(1), Epoch(1)}).image;
 }
 
-// The state of one key; the answer is for a single resource.
+// Returns the only key of a response that has a single resource.
 ConfigState Only(const DescribeConfigsResponse& response) {
   REQUIRE(response.resources.size() == 1);
   REQUIRE(response.resources[0].status.ok());
@@ -72,7 +72,7 @@ TEST_CASE("A topic's own value counts, then this broker's, then all brokers', th
   REQUIRE(state.synonyms.size() == 4);
   CHECK(state.synonyms[3].name == "log.retention.hours");
 
-  // What a topic would go by that isn't there yet.
+  // The settings that a topic would get if it were created.
   DescribeConfigsRequest would{{{Topic("coming"), {key}}}};
   CHECK(KafkaErrorOf(DescribeConfigs(would, *ImageWith(set), kSelf, file).resources[0].status) == 3);
   would.resources[0].as_if = {{key, "7"}};
@@ -103,7 +103,7 @@ TEST_CASE("A broker's key names the others that stand for the same, and has no v
   const ConfigState& finest = answer.resources[0].configs.at(0);
   CHECK_FALSE(finest.value.has_value());
   CHECK(finest.source == config::Source::kDefault);
-  REQUIRE(finest.synonyms.size() == 2);  // and the default of the hours
+  REQUIRE(finest.synonyms.size() == 2);  // the second is the default of log.retention.hours
   CHECK(finest.synonyms[0].name == "log.retention.hours");
   const ConfigState& hours = answer.resources[1].configs.at(0);
   CHECK(hours.value == "2");

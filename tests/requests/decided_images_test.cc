@@ -1,4 +1,4 @@
-// Images that are taken as they were decided, against those that a replay of the same records makes.
+// Images that are taken over from the controller's decision must equal those from a replay of the same records.
 #include "requests/decided_images.h"
 
 #include "support/catch.h"

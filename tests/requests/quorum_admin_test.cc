@@ -1,4 +1,4 @@
-// A host's own quorum: opened in one call for each member, asked without callbacks, and in an operator's hands.
+// An application's own quorum: each member opens with one call, serves blocking requests, and takes operator commands.
 #include "quorate/quorum_admin.h"
 
 #include <atomic>
@@ -78,7 +78,7 @@ class Hosts {
       std::filesystem::temp_directory_path() / ("quorate-members-" + std::to_string(SystemRandom()->Next()));
 };
 
-// The host that leads; waits for one.
+// Waits for a leader, and returns it.
 Host* Leader(std::vector<Host>& hosts) {
   Host* leader = nullptr;
   REQUIRE(testing::WaitUntil(
@@ -111,7 +111,7 @@ TEST_CASE("A host opens its members in one call each, and an operator sees and m
       CHECK(host.sum.total == 11);
     }
 
-    // Any member answers for the one that leads.
+    // Any member responds on behalf of the leader.
     const NodeId first = leader->member->node()->Describe().self.id;
     for (const Voter& voter : disks.voters) {
       AdminClientOptions options;
@@ -134,13 +134,13 @@ TEST_CASE("A host opens its members in one call each, and an operator sees and m
     CHECK(client->ListTopics().status().code() == absl::StatusCode::kUnimplemented);
     for (Host& host : hosts) host.Stop().IgnoreError();  // the last one finds no successor
   }
-  // The directories say who they are.
+  // The members read their identities from their directories.
   std::vector<Host> again(2);
   for (int i = 0; i < 2; ++i) REQUIRE(disks.Open(i, &again[static_cast<size_t>(i)]).ok());
   REQUIRE(ReadBarrierAndWait(*again[1].member->node(), absl::Seconds(30)).ok());
   CHECK(again[1].sum.total == 11);
 
-  // The third one got a new disk, and the options that all members are given.
+  // The third member has a new disk, and the same options as all other members.
   Host replaced;
   disks.voters[2].key.directory = DirectoryId(Uuid(9, 2000));
   std::filesystem::remove_all(disks.root / "2");

@@ -1,4 +1,4 @@
-// Calls of requests by their structs, with a fake behind them.
+// Typed request calls, against a fake implementation.
 #include "requests/requests.h"
 
 #include <optional>
