@@ -39,7 +39,7 @@ absl::Status Start(World& world, Arguments words) {
       if (peer.get() != node && peer->running()) world.Connect(*node, *peer);
     }
   }
-  // Their first look around finds nobody, as if they had started one after the other. Nobody wants to read it.
+  // Drop the nodes' first discovery messages, as if the nodes had started in turn. They would clutter the transcript.
   for (const auto& packet : world.network().All()) world.network().Take(packet);
   std::vector<std::string> lines = world.transcript().TakeLines();
   for (std::string& line : lines) {

@@ -1,4 +1,4 @@
-// Verbs for the requests of clients, operators and hosts.
+// Verbs for the requests of clients, operators and applications.
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
@@ -8,7 +8,7 @@
 namespace quorate::scenarios {
 namespace {
 
-// How long a question may wait when the script doesn't say.
+// The timeout of a request if the script gives none.
 constexpr absl::Duration kPatience = absl::Seconds(30);
 
 // Takes "within TIME" off the end of `words`.
@@ -73,7 +73,7 @@ absl::Status RemoveVoter(World& world, Arguments words) {
   const auto leader = RunningNode(world, words[1]);
   if (!node.ok()) return node.status();
   if (!leader.ok()) return leader.status();
-  // The replica that votes under that id: after a wiped disk it isn't the one that runs there.
+  // Use the key in the voter set. After a disk wipe, it differs from the key of the replica that runs under that id.
   ReplicaKey key = (*node)->config.self;
   for (const Voter& voter : (*leader)->core->voters()) {
     if (voter.key.id == key.id) key = voter.key;

@@ -21,10 +21,10 @@ class Transcript {
   void Say(std::string line) { lines_.push_back(std::move(line)); }
   void SayMessage(const Message& message, const char* fate) { Say(words_.Of(message) + fate); }
 
-  // Consequences.
+  // These print consequences.
   void Tell(const std::string& line) { Say("  " + line); }
   void TellMessage(const Message& message, const char* fate) { Tell(words_.Of(message) + fate); }
-  // Only if role, epoch or leader changed since the last call.
+  // Prints only if the role, the epoch or the leader has changed since the last call.
   void TellRole(Node& node);
   void TellStore(const Node& node, const ElectionState& state);
   void TellLogOperation(const raft::DrivenCore& node, const raft::LogOperation& operation);

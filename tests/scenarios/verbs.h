@@ -31,10 +31,11 @@ std::vector<Verb> RequestVerbs();
 
 absl::StatusOr<Node*> NodeOf(World& world, absl::string_view word);
 absl::StatusOr<Node*> RunningNode(World& world, absl::string_view word);
-// All nodes when there are no words.
+// Returns the nodes that `words` name, or all nodes if there are no words.
 absl::StatusOr<std::vector<Node*>> NodesOf(World& world, Arguments words);
 
-// A predicate of `expect`: nullopt when it holds, else the state that was found instead. An error: no such predicate.
+// Evaluates a predicate of `expect`. Returns nullopt if it holds, otherwise the actual state. Fails for an unknown
+// predicate.
 absl::StatusOr<std::optional<std::string>> CheckPredicate(World& world, Arguments words);
 
 }  // namespace quorate::scenarios
