@@ -1,4 +1,4 @@
-// Several groups behind one port: each elects, proposes and is asked by itself.
+// Several groups share one port. Each elects, proposes and serves requests independently.
 #include <memory>
 #include <string>
 #include <utility>
