@@ -1,4 +1,4 @@
-// A last batch that has rotted is told from one that the power cut short.
+// Recovery distinguishes a corrupt last batch from one that a power failure cut short.
 #include "storage/lost_tail.h"
 
 #include "base/xoshiro.h"
@@ -12,11 +12,11 @@ using testing::SimDisk;
 
 constexpr LogPosition kWhole{Epoch(1), Offset(6)};
 
-// The last batch ends with its sector, or somewhere in one.
+// `ends_with_sector` decides whether the last batch ends at a sector boundary or inside a sector.
 Written TwoAndALast(bool ends_with_sector) {
   const Written probe(Groups{{100}, {300}, {700}});
   if (!ends_with_sector) return probe;
-  // Two records of one size.
+  // The batch has two records of equal size, so each grows by half of the missing bytes.
   const uint64_t end = probe.PositionOf(2) + FrameBytes(probe.batches[2].size());
   const uint64_t missing = (SimDisk::kSectorBytes - end % SimDisk::kSectorBytes) % SimDisk::kSectorBytes;
   Written aligned(Groups{{100}, {300}, {700 + missing / 2}});

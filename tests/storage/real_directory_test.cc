@@ -1,5 +1,5 @@
-// Data directories in a process that goes on with its life: it changes its working directory, and destroys its objects
-// in an order of its own. On real files.
+// Data directories on real files, in a process that changes its working directory and destroys its objects in any
+// order.
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,7 +14,7 @@
 namespace quorate::storage {
 namespace {
 
-// A working directory of the test's own; the old one is back at the end.
+// Switches to a private working directory, and restores the old one at the end.
 class Place {
  public:
   Place() : before_(std::filesystem::current_path()) {
@@ -144,7 +144,7 @@ TEST_CASE("the lock lasts as long as any store, whatever is destroyed first (F-P
   snapshots.reset();
   auto next = Open("data");
   CHECK(CountBatches(*next) == 20);
-  CHECK(next->unclean_starts() == 0);  // the last store's end is the end in order
+  CHECK(next->unclean_starts() == 0);  // closing the last store counts as a clean shutdown
 }
 
 TEST_CASE("what is in a data directory is not for everybody on the machine", "[process]") {
