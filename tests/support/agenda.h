@@ -25,7 +25,7 @@ class Agenda {
   void RunFor(absl::Duration time) {
     RunUntil([] { return false; }, time);
   }
-  // Asks `done` after each event. False: it didn't come true in that time.
+  // Evaluates `done` after each event. Returns false if it doesn't hold within `time`.
   bool RunUntil(const std::function<bool()>& done, absl::Duration time) {
     const Instant end = now_ + time;
     while (!done()) {

@@ -4,8 +4,8 @@
 //   parser.Add("--trials", &trials, "how often").Range(1, 1000);
 //   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
 //
-// CLI11 does the work. It is all headers, which cost each file that includes them a quarter of a minute; so one file
-// does.
+// This wraps CLI11, which is header-only and adds 15 seconds of compile time to each file that includes it. So only one
+// file includes it.
 #ifndef QUORATE_TESTS_SUPPORT_FLAGS_H_
 #define QUORATE_TESTS_SUPPORT_FLAGS_H_
 
@@ -28,13 +28,13 @@ class Flag {
  public:
   explicit Flag(CLI::Option* option) : option_(option) {}
   Flag Required();
-  Flag WithCommas();  // between several values
+  Flag WithCommas();  // commas separate several values
   Flag Range(int least, int most);
   Flag Range(double least, double most);
   Flag Positive();
   Flag ExistingFile();
   Flag OneOf(const std::vector<std::string>& words);
-  // `find_fault` says what is wrong with a value; empty: nothing.
+  // `find_fault` returns the error message for a value, or an empty text if the value is valid.
   Flag Check(const std::function<std::string(const std::string&)>& find_fault);
 
  private:
@@ -43,7 +43,7 @@ class Flag {
 
 class FlagParser {
  public:
-  // A flag for a bool takes no value, one for a vector several.
+  // A bool flag takes no value, and a vector flag takes several.
   using Variable =
       std::variant<bool*, int*, int64_t*, uint16_t*, uint32_t*, uint64_t*, double*, std::string*, std::vector<int>*,
                    std::vector<int64_t>*, std::vector<uint64_t>*, std::vector<double>*, std::vector<std::string>*>;

@@ -1,5 +1,5 @@
-// Switches on one seeded bug (tests/mutants) of the rooms that the test links with hooks in them, for as long as this
-// lives, on this thread.
+// Enables one seeded bug (tests/mutants) on this thread for the lifetime of the object. The test must link the copy of
+// the module that has the switches.
 #ifndef QUORATE_TESTS_SUPPORT_ONE_MUTANT_H_
 #define QUORATE_TESTS_SUPPORT_ONE_MUTANT_H_
 
