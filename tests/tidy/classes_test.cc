@@ -1,4 +1,5 @@
-// A class that outgrows its file is split into classes. Files that share one bag of members hide who changes what.
+// A class that outgrows its file must be split into classes. Spreading its methods over files hides which code changes
+// which member.
 #include <map>
 #include <string>
 #include <utility>
@@ -9,7 +10,7 @@
 namespace quorate::tidy {
 namespace {
 
-// The class of the member function whose definition begins in this line; empty: none does.
+// Returns the class of the member function whose definition begins in this line, or an empty text.
 std::string ClassDefinedIn(const std::string& line) {
   const size_t bracket = line.find('(');
   if (bracket == std::string::npos || line[0] == ' ' || line[0] == '#' || line.find('=') < bracket) return "";

@@ -1,4 +1,4 @@
-// Each limit has one name and one value: what one part of the library takes, no other refuses.
+// Each limit has one name and one value, so that no part of the library rejects what another part accepts.
 #include <regex>
 #include <set>
 #include <string>

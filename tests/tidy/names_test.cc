@@ -1,6 +1,6 @@
-// The preset `release` compiles several files of a room as one (CMake's unity builds). Names in their unnamed
-// namespaces meet there, in other company whenever a file comes or goes; so they differ in the whole room, and from
-// what its headers declare.
+// The preset `release` compiles several files of a module as one (CMake's unity builds), and the grouping changes
+// whenever a file is added or removed. So the names in unnamed namespaces must be unique in the whole module, and must
+// differ from the names in its headers.
 #include <algorithm>
 #include <map>
 #include <regex>
@@ -17,7 +17,7 @@ namespace {
 // Folders whose files aren't compiled together: they are several programs, or left out in CMakeLists.txt.
 const std::set<std::string> kApart = {"tests/fuzz", "tests/install"};
 
-// The types of "const std::string& name, int count = 1)…": "const std::string&,int".
+// Extracts the parameter types: "const std::string& name, int count = 1)…" gives "const std::string&,int".
 std::string ParameterTypes(const std::string& from) {
   static const std::regex name(R"(^\s*(.*?[\w>&*\]])\s*\b\w+\s*(=.*)?$)");
   std::string types;
@@ -45,8 +45,8 @@ std::string ParameterTypes(const std::string& from) {
 
 bool IsHeader(const SourceFile& file) { return file.path.ends_with(".h"); }
 
-// What a header declares, or a source file in its unnamed namespaces: names, and what tells overloads of a function
-// apart, or aliases that say the same.
+// Returns the names that a header declares, or that a source file declares in unnamed namespaces. Each maps to the
+// texts that distinguish a function's overloads, or that show two aliases to be the same.
 std::map<std::string, std::set<std::string>> NamesOf(const SourceFile& file) {
   static const std::regex type(R"(^(?:struct|class|enum class|enum) (\w+)[^;]*$)");
   static const std::regex alias(R"(^using (\w+) = (.*))");
@@ -91,9 +91,10 @@ bool Includes(const SourceFile& file, const SourceFile& header) {
                      [&](const Include& include) { return header.path.ends_with("/" + include.target); });
 }
 
-// Whether one translation unit can't have both.
+// Whether the two declarations can't share a translation unit.
 bool Collide(const Seen& one, const Seen& other) {
-  // A function hides all of that name that a header has, unless its file knows them and is right.
+  // A local function hides a header's functions of that name. That is safe only if its file already includes the
+  // header.
   if (IsHeader(*one.file) != IsHeader(*other.file)) {
     return IsHeader(*one.file) ? !Includes(*other.file, *one.file) : !Includes(*one.file, *other.file);
   }
@@ -106,7 +107,7 @@ bool Collide(const Seen& one, const Seen& other) {
 
 // "NAME in FILE and FILE" for each name that can't be in one translation unit twice.
 std::vector<std::string> Collisions(const std::vector<SourceFile>& files) {
-  std::map<std::string, std::vector<Seen>> seen;  // by room and name
+  std::map<std::string, std::vector<Seen>> seen;  // by module and name
   std::vector<std::string> collisions;
   for (const SourceFile& file : files) {
     if (kApart.contains(FolderOf(file.path))) continue;

@@ -1,5 +1,5 @@
-// Rules are named by ids (M-08, K-L41); docs/internals/rules.md says what each id means. An id without a line there is
-// a riddle, and a line whose id, file or test is gone sends its reader astray.
+// Rules are named by ids (M-08, K-L41), which docs/internals/rules.md defines. Each id in use must have a line there,
+// and each line's id, file and test must still exist.
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -26,7 +26,7 @@ std::string TextOf(const fs::path& path) {
   return text.str();
 }
 
-// What another release or a run of the simulator wrote is quoted, not said.
+// Files that another release or the simulator wrote are recordings, so their ids don't count.
 bool IsQuoted(const std::string& path) {
   return path == "docs/internals/rules.md" || path.rfind("tests/release/0.1/", 0) == 0 ||
          path.rfind("tests/simulator/seeds/", 0) == 0;
@@ -59,7 +59,7 @@ std::map<std::string, std::string> FirstUses(const std::vector<std::string>& fol
 
 struct Rule {
   std::string id;
-  std::vector<std::string> files;  // the one that keeps it, and its test
+  std::vector<std::string> files;  // the file that enforces the rule, and its test
 };
 
 std::vector<Rule> RulesOf(const std::string& page) {
@@ -84,7 +84,7 @@ TEST_CASE("Each rule that is named by an id has its line in docs/internals/rules
   for (const Rule& rule : RulesOf(TextOf(root / "docs/internals/rules.md"))) {
     INFO(rule.id);
     CHECK(known.insert(rule.id).second);
-    CHECK(uses.count(rule.id) == 1);  // or else nobody needs its line
+    CHECK(uses.count(rule.id) == 1);  // otherwise the rule's line is unused
     for (const std::string& file : rule.files) {
       INFO(file);
       CHECK(fs::exists(root / file));
