@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::chrono::seconds kLong{30};
 
-// An address of this machine that neither answers nor refuses: its queue of callers is full.
+// A local address that neither accepts nor refuses connections, because its listen backlog is full.
 class Trap {
  public:
   Trap(const char* host, uint16_t port) {
@@ -45,7 +45,7 @@ class Trap {
   std::vector<int> sockets_;
 };
 
-// A peer that only calls, with names of the test's own.
+// A peer that only makes outgoing connections, and uses the test's resolver.
 struct Caller {
   Caller(int32_t id, net::Names* names, absl::Duration connect_timeout) {
     GrpcTransportOptions options;
@@ -111,7 +111,7 @@ TEST_CASE("a peer is reached whose name takes longer to resolve than an attempt 
   Node b(2);
   Caller a(1, &names, absl::Milliseconds(50));
   a.hub->SetPeer(NodeId(2), {"CONTROLLER", "two.example", b.listener->port()});
-  // It is said that the peer can't be reached, and the question stays.
+  // The peer is reported as unreachable, while the name lookup stays pending.
   REQUIRE(WaitFor([&] { return a.sink.disconnects == 1; }, kLong));
   CHECK(WaitFor([&] { return a.log->Count("resolved yet") == 1; }, kLong));
   {
@@ -129,13 +129,13 @@ TEST_CASE("a connection that introduced itself as a peer is a way to it, whereve
   auto b = std::make_unique<Node>(2);
   const uint16_t port = b->listener->port();
   const TransportIdentity two = b->identity;
-  a.transport->SetPeer(NodeId(2), {"CONTROLLER", "127.0.0.1", nobody});  // where it was
+  a.transport->SetPeer(NodeId(2), {"CONTROLLER", "127.0.0.1", nobody});  // its former address
   REQUIRE(WaitFor([&] { return a.sink.disconnects == 1; }, kLong));
   a.transport->SetPeer(NodeId(-2), b->endpoint());  // a bootstrap server
   REQUIRE(WaitFor([&] { return a.sink.connects == 2; }, kLong));
   a.transport->Send(Request(a.identity, two, 1));
   CHECK(WaitFor([&] { return b->sink.messages == 1; }, kLong));
-  // Both are gone with the process, and back with it.
+  // Both peers disconnect when the process ends, and reconnect when it returns.
   b.reset();
   REQUIRE(WaitFor([&] { return a.sink.disconnects == 3; }, kLong));
   b = std::make_unique<Node>(2, port);
@@ -143,10 +143,10 @@ TEST_CASE("a connection that introduced itself as a peer is a way to it, whereve
   a.transport->Send(Request(a.identity, two, 2));
   CHECK(WaitFor([&] { return b->sink.messages == 1; }, kLong));
   INFO(a.sink.connects << " and " << a.sink.disconnects);
-  // Its new address became known: that is one connection less, and one more.
+  // Setting the peer's new address causes one disconnect and one connect.
   a.transport->SetPeer(NodeId(2), b->endpoint());
   CHECK(WaitFor([&] { return a.sink.disconnects == 4 && a.sink.connects == 5; }, kLong));
-  // Nobody talks to a peer that was forgotten, though the way is there.
+  // A forgotten peer gets no messages, although a connection to its address exists.
   a.transport->ForgetPeer(NodeId(2));
   a.transport->Send(Request(a.identity, two, 3));
   CHECK(a.transport->counters().dropped_no_path >= 1);

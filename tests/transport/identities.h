@@ -1,6 +1,6 @@
 // File: transport/identities.h
 //
-// Who sends and who receives in tests that only look at messages.
+// The senders and receivers for tests that only inspect messages.
 #ifndef QUORATE_TESTS_TRANSPORT_IDENTITIES_H_
 #define QUORATE_TESTS_TRANSPORT_IDENTITIES_H_
 
