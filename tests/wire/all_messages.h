@@ -1,5 +1,4 @@
-// All messages of lib/wire/messages/, for tests that treat them alike: each API's request and answer, found by its
-// name.
+// All messages of lib/wire/messages/, for tests that treat them alike: each API's request and response, found by name.
 #ifndef QUORATE_TESTS_WIRE_ALL_MESSAGES_H_
 #define QUORATE_TESTS_WIRE_ALL_MESSAGES_H_
 

@@ -6,7 +6,7 @@
 
 namespace quorate::wire {
 
-// What was asked for since the start, whether or not it was given back.
+// The bytes allocated since the start, including those that were freed.
 size_t AllocatedBytes();
 
 }  // namespace quorate::wire

@@ -1,5 +1,5 @@
-// What a producer may send. The cases and their errors are those that Kafka 4.4 showed; where it stores what it can't
-// mean, the batch is refused (K-L12).
+// Validation of produced batches. The cases and their errors were recorded from Kafka 4.4. Malformed batches that Kafka
+// stores anyway are rejected here (K-L12).
 #include "wire/batch_check.h"
 
 #include <functional>
@@ -98,7 +98,7 @@ TEST_CASE("a header that can't be is refused, in Kafka's order (K-L3 to K-L6)", 
   CHECK(CodeOf(MakeBatch({Simple()}), {.max_message_bytes = size - 1}) == kMessageTooLarge);
 }
 
-// A batch whose header fits and whose records are `plain`, packed with `codec`.
+// A batch with a valid header, whose records are `plain` compressed with `codec`.
 std::string WithRecords(const std::string& plain, int32_t count, Compression codec) {
   const std::string records = codec == Compression::kNone ? plain : Compress(codec, plain);
   BatchHeader header;
@@ -150,7 +150,7 @@ TEST_CASE("keys and times are looked at record by record (K-L8, K-L9)", "[wire][
   CHECK(early.error.records[0].index == 1);
   CHECK(CodeOf(MakeBatch({Simple(kNow - 11)}), {.timestamp_before_max_ms = 10}) == kInvalidTimestamp);
   CHECK(CodeOf(MakeBatch({Simple(kNow + 2 * kHour)}), {.log_append_time = true}) == kNone);
-  // What has no key isn't asked for its time, but others of the batch are.
+  // The timestamp of a record without a key isn't checked, but those of the batch's other records are.
   CHECK(CodeOf(MakeBatch({Simple(kNow + 2 * kHour)}), compacted) == kInvalidRecord);
   keyed.timestamp = kNow + 2 * kHour;
   CHECK(CodeOf(MakeBatch({Simple(), keyed}), compacted) == kInvalidTimestamp);

@@ -1,4 +1,4 @@
-// The preconditions of this room's classes are checked at every call. Here callers break them.
+// This module's classes check their preconditions at every call. These tests violate them.
 #include <string>
 
 #include "support/broken_invariant.h"

@@ -1,5 +1,5 @@
-// Whatever a frame holds, reading it ends well: with a message that is written and read again without a difference, or
-// with an error, and never with more memory than the frame is worth.
+// Decoding any frame gives either an error or a message that survives a round trip. Its memory use stays proportional
+// to the frame's size.
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -13,7 +13,7 @@
 namespace quorate::wire {
 namespace {
 
-// Bytes that are mostly 0 and 1: as lengths and counts they often make sense, so that many of them are whole messages.
+// Most bytes are 0 or 1. Those are often valid lengths and counts, so many bodies are complete messages.
 std::string RandomBody(bool flexible, Xoshiro* random) {
   std::string body;
   const uint64_t zeros = (flexible ? 40 : 80) + random->Below(flexible ? 30 : 15);
@@ -55,7 +55,7 @@ TEST_CASE("every message in every version is read as it was written", "[wire]") 
   }
 }
 
-// How much memory reading a frame takes, all together: frames that lie about lengths mustn't be able to ask for it.
+// Checks the total memory that decoding a frame allocates. A false length must not cause a large allocation.
 void CheckCost(Codecs::Codec codec, absl::string_view body, int16_t version) {
   const size_t before = AllocatedBytes();
   (void)codec(body, version);

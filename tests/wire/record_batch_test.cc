@@ -1,4 +1,4 @@
-// Batches as Kafka 4.4 stored them are read, unpacked and written; those of our own are the same.
+// Batches that Kafka 4.4 stored are read, decompressed and written. quorate's own batches have the same bytes.
 #include "wire/record_batch.h"
 
 #include <fstream>

@@ -25,7 +25,7 @@ struct RecordedFrame {
   [[nodiscard]] const Api& ApiOfFrame() const {
     return *std::find_if(Apis().begin(), Apis().end(), [&](const Api& known) { return known.name == api; });
   }
-  // What stands behind the header.
+  // The bytes after the header.
   [[nodiscard]] absl::StatusOr<absl::string_view> Body() const {
     if (request) {
       const absl::StatusOr<RequestFrame> frame = DecodeRequestFrame(bytes);

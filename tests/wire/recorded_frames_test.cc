@@ -1,4 +1,4 @@
-// What a real broker sent and understood is read, shown and written back byte for byte.
+// Frames that a real broker sent and accepted are decoded, printed and encoded again byte for byte.
 #include "wire/recorded_frames.h"
 
 #include "support/catch.h"
@@ -56,7 +56,7 @@ TEST_CASE("a header that ends early, or of an unknown API, is refused", "[wire]"
   }
   CHECK_FALSE(DecodeRequestFrame(absl::HexStringToBytes("270f000000000001ffff")).ok());
   CHECK_FALSE(DecodeRequestFrame(absl::HexStringToBytes("ffff000000000001ffff")).ok());
-  // ApiVersions of the future: the header is read, and the version is for the connection to answer (K-B2).
+  // An ApiVersions request of an unknown version: the header decodes, and the connection handles the version (K-B2).
   const absl::StatusOr<RequestFrame> future = DecodeRequestFrame(absl::HexStringToBytes("0012006300000001ffff00"));
   REQUIRE(future.ok());
   CHECK_FALSE(future->header.api->Serves(future->header.api_version));
