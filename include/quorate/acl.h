@@ -7,8 +7,7 @@
 //                   .pattern_type = AclPatternType::kPrefixed, .principal = "User:billing",
 //                   .operation = AclOperation::kRead};
 //   auto results = admin->CreateAcls({read});
-//
-// Values; any thread.
+// These types only hold data; any thread may use them.
 #ifndef QUORATE_ACL_H_
 #define QUORATE_ACL_H_
 

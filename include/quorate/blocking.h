@@ -6,8 +6,7 @@
 //
 // Each returns the result that its callback would get, at the latest soon after the call's timeout. Don't call them
 // from a callback of the node or from its state machine: the result would have to arrive on the thread that waits.
-//
-// Any thread.
+// Calls may come from any thread.
 #ifndef QUORATE_BLOCKING_H_
 #define QUORATE_BLOCKING_H_
 

@@ -2,8 +2,7 @@
 //
 // A broker's settings for records, replicas and clients: NodeOptions::broker. The names in comments are the keys of
 // server.properties (docs/manual/configuration.md). The defaults are Kafka's unless that page says otherwise.
-//
-// Plain values.
+// These types only hold data, and do no locking.
 #ifndef QUORATE_BROKER_OPTIONS_H_
 #define QUORATE_BROKER_OPTIONS_H_
 
@@ -23,7 +22,7 @@ struct BrokerOptions {
   // ---- Clients ------------------------------------------------------------------------------------
   int32_t network_threads = 2;                              // num.network.threads
   int32_t request_bytes_max = 100 << 20;                    // socket.request.max.bytes
-  absl::Duration connection_idle_max = absl::Minutes(10);   // connections.max.idle.ms; infinite: no limit
+  absl::Duration connection_idle_max = absl::Minutes(10);   // connections.max.idle.ms; infinite means no limit
   bool auto_create_topics = true;                           // auto.create.topics.enable
   int32_t fetch_bytes_max = 55 << 20;                       // fetch.max.bytes: per response to a consumer
   int32_t fetch_sessions_max = 1000;                        // max.incremental.fetch.session.cache.slots
@@ -69,7 +68,7 @@ struct BrokerOptions {
   absl::Duration transaction_timeout_check_interval = absl::Seconds(10);
 
   // ---- Scrubbing ----------------------------------------------------------------------------------
-  uint64_t scrub_bytes_per_second = 8u << 20;  // quorate.data.scrub.bytes.per.second; 0: never
+  uint64_t scrub_bytes_per_second = 8u << 20;  // quorate.data.scrub.bytes.per.second; 0 turns it off
 };
 
 }  // namespace quorate

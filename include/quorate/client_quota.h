@@ -5,8 +5,7 @@
 //   ClientQuotaChange change{.entity = {.user = QuotaName::Of("alice")},
 //                            .values = {{"producer_byte_rate", 1 << 20}}};
 //   auto results = admin->AlterClientQuotas({change}, false);
-//
-// Values; any thread.
+// These types only hold data; any thread may use them.
 #ifndef QUORATE_CLIENT_QUOTA_H_
 #define QUORATE_CLIENT_QUOTA_H_
 

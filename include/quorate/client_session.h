@@ -25,7 +25,7 @@ namespace quorate {
 // The position of the record that opened the session.
 struct SessionId {
   Epoch epoch = {};
-  Offset offset = {};  // 0: no session
+  Offset offset = {};  // 0 means no session
   friend bool operator==(const SessionId&, const SessionId&) = default;
 };
 

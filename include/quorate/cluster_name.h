@@ -7,7 +7,7 @@
 //   auto id = quorate::ParseClusterId("my-cluster");
 //   FormatDirectory(files, path, {.cluster_id = *id, …}, "my-cluster");
 //
-// Pure functions, except those that take a FileSystem.
+// The functions have no side effects, except those that take a FileSystem.
 #ifndef QUORATE_CLUSTER_NAME_H_
 #define QUORATE_CLUSTER_NAME_H_
 
@@ -23,7 +23,7 @@
 
 namespace quorate {
 
-// kInvalidArgument: the text is empty, unreadable or longer than 255 bytes.
+// Fails with kInvalidArgument if the text is empty, unreadable or longer than 255 bytes.
 absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text);
 
 // Whether the id was derived from a text. Derived ids are UUIDs of version 8; random ones have version 4.

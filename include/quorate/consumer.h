@@ -131,7 +131,7 @@ struct RebalanceCallbacks {
   using Callback = std::function<void(const std::vector<TopicPartition>&)>;
   Callback on_assigned = {};  // partitions start at the committed offsets or by offset_reset; Seek overrides that
   Callback on_revoked = {};   // a Commit from here is stored before another member takes over
-  Callback on_lost = {};      // the membership has ended, so it is too late to commit; null: on_revoked runs
+  Callback on_lost = {};      // the membership has ended, so it is too late to commit; if null, on_revoked runs
 };
 
 // A consumer's generation and member id in its group. The defaults mean that it hasn't joined.

@@ -33,7 +33,7 @@ struct HostVersion {
     kItself,      // the member is this node
   };
   int32_t version = 0;
-  NodeId node = kNoNode;  // the member with this version; kNoNode: no voter is known yet
+  NodeId node = kNoNode;  // the member with this version; kNoNode if no voter is known yet
   Source source = Source::kNotHeard;
 
   // A readable form: "the program of node 3 reads records up to version 1".

@@ -9,7 +9,7 @@
 // FENCED_LEADER_EPOCH and UNKNOWN_TOPIC_ID. They retry, or find the coordinator again, after
 // COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR.
 //
-// Constants; any thread.
+// These are constants, so any thread may read them.
 #ifndef QUORATE_KAFKA_ERRORS_H_
 #define QUORATE_KAFKA_ERRORS_H_
 

@@ -2,7 +2,7 @@
 //
 // Finds the directory of a node's metadata log, as Node::Create does, and reads the metadata in it.
 //
-// Blocking; any thread.
+// Calls block, and any thread may make them.
 #ifndef QUORATE_METADATA_DIRECTORY_H_
 #define QUORATE_METADATA_DIRECTORY_H_
 
@@ -20,7 +20,7 @@ namespace quorate {
 // bootstrap a new cluster next to its old cluster's log. It changes nothing and takes no lock.
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files);
 
-// The metadata of a stopped node, including records that may be uncommitted. kInUse: the node is running.
+// The metadata of a stopped node, including records that may be uncommitted. Fails with kInUse if the node is running.
 absl::StatusOr<MetadataImagePtr> ReadMetadataDirectory(FileStorageOptions storage);
 
 }  // namespace quorate

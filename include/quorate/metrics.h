@@ -5,8 +5,7 @@
 //
 //   const quorate::Metrics metrics = node->CollectMetrics();
 //   const quorate::MetricSample* fenced = quorate::FindSample(metrics, "quorate_brokers", {{"state", "fenced"}});
-//
-// Values; any thread.
+// These types only hold data; any thread may use them.
 #ifndef QUORATE_METRICS_H_
 #define QUORATE_METRICS_H_
 

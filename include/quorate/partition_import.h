@@ -38,8 +38,8 @@ struct PartitionImport {
   int32_t partition = 0;
   std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // called periodically, on the calling thread
 
-  FileSystem* files = nullptr;             // null: PosixFileSystem()
-  std::shared_ptr<LogSink> log_sink = {};  // null: NullLogSink()
+  FileSystem* files = nullptr;             // null means PosixFileSystem()
+  std::shared_ptr<LogSink> log_sink = {};  // null means NullLogSink()
 };
 
 struct ImportedPartition {
@@ -50,9 +50,9 @@ struct ImportedPartition {
   std::vector<NodeId> other_replicas;
 };
 
-// Blocks until everything is on disk. `options` are the node's. kInUse: the node is running. kInvalidArgument: the
-// source can't be imported, or not into this partition. kCorruption: a file is damaged; the message names it and the
-// byte position.
+// Blocks until everything is on disk. `options` are the node's. Fails with kInUse if the node is running. Fails with
+// kInvalidArgument if the source can't be imported, or not into this partition. Fails with kCorruption if a file is
+// damaged; the message names it and the byte position.
 absl::StatusOr<ImportedPartition> ImportPartition(const NodeOptions& options, const PartitionImport& import);
 
 // For an export, `directory` is the destination: a partition of an empty Kafka topic. `topic` and `partition` name the

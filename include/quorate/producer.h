@@ -85,9 +85,9 @@ struct ProducerRecord {
   // If unset, the key selects the same partition that Kafka's clients would choose. Records without a key are spread.
   std::optional<int32_t> partition = {};
   std::optional<absl::string_view> key = {};
-  std::optional<absl::string_view> value = {};  // none: a tombstone, in a compacted topic
+  std::optional<absl::string_view> value = {};  // unset for a tombstone in a compacted topic
   std::vector<RecordHeader> headers = {};
-  std::optional<absl::Time> timestamp = {};  // none: now. In whole milliseconds
+  std::optional<absl::Time> timestamp = {};  // in whole milliseconds; defaults to the current time
 };
 
 struct RecordPosition {

@@ -35,10 +35,10 @@ struct QuorumAdminOptions {
   // Maps a leader hint, which holds the endpoint that peers use, to the endpoint of that member's admin service. Null:
   // the two are the same. Called from several threads.
   std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};
-  std::unique_ptr<RpcClient> rpc = {};  // null: NewGrpcRpcClient(), which has no TLS
+  std::unique_ptr<RpcClient> rpc = {};  // null means NewGrpcRpcClient(), which has no TLS
   // Returns false to refuse the call with CLUSTER_AUTHORIZATION_FAILED. A follower forwards an allowed call under its
-  // own principal, so allow the members too. Called from several threads; it must not block. Null: everything is
-  // allowed.
+  // own principal, so allow the members too. Called from several threads; it must not block. If it is null, every call
+  // is allowed.
   std::function<bool(const RpcRequest& call)> authorize = {};
 };
 

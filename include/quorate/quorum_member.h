@@ -37,7 +37,7 @@ namespace quorate {
 struct QuorumMemberOptions {
   FileStorageOptions storage = {};
   // The identity with which to format an unformatted directory. Only for experiments: a member that lost its disk must
-  // not return under its old identity. nullopt: Open fails with kNotFormatted.
+  // not return under its old identity. If it is unset, Open refuses such a directory with kNotFormatted.
   std::optional<DirectoryIdentity> format_if_empty = {};
   // Members talk over TCP, and over gRPC to those of an earlier release. Without `listener.serve_tcp`, only over gRPC.
   GrpcListenerOptions listener = {};
@@ -53,7 +53,7 @@ struct QuorumMemberOptions {
   std::function<absl::Status(QuorumNode* node, RpcServer* server)> attach_rpc = {};
   // For the port and for the connections to other members. Set client_auth, or every client is User:ANONYMOUS.
   std::optional<TlsOptions> tls = {};
-  PeerAuthorizer authorize_peer = {};  // null: every peer that reaches the port
+  PeerAuthorizer authorize_peer = {};  // if null, every peer that reaches the port is allowed
 };
 
 class QuorumMember {

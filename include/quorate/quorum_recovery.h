@@ -32,7 +32,7 @@ struct StoredQuorum {
   LogPosition log_end = {};  // form the new quorum on the replica with the highest log_end
   // The timestamp of the newest record that has one; InfinitePast if no record does.
   absl::Time last_append = absl::InfinitePast();
-  std::vector<Voter> voters = {};  // the newest set in the log; empty: the log has none
+  std::vector<Voter> voters = {};  // the newest set in the log; empty if the log has none
 };
 
 absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);

@@ -2,7 +2,7 @@
 //
 // Types shared by the in-process producer and consumer (producer.h, consumer.h).
 //
-// Plain values. Each use of a string_view documents its lifetime.
+// These types only hold data. Each use of a string_view documents its lifetime.
 #ifndef QUORATE_RECORD_H_
 #define QUORATE_RECORD_H_
 

@@ -5,8 +5,7 @@
 //
 //   auto admin = quorate::ParseScramUser("SCRAM-SHA-512=[name=admin,password=secret]", quorate::SystemRandom());
 //   absl::Status stored = quorate::FormatScramUsers(files, options.metadata_dir(), {*admin});
-//
-// Any thread.
+// Calls may come from any thread.
 #ifndef QUORATE_SCRAM_H_
 #define QUORATE_SCRAM_H_
 
@@ -63,7 +62,7 @@ absl::StatusOr<ScramUser> ParseScramUser(absl::string_view text, Random* random)
 
 // Stores a new cluster's first users in a node's metadata directory, which it creates if need be. Call it before
 // FormatDirectory. The first active controller copies its users into the metadata log, so give all controllers the same
-// users. Until a node has caught up with the log, it checks logins against the users in its directory. Blocking.
+// users. Until a node has caught up with the log, it checks logins against the users in its directory. The call blocks.
 absl::Status FormatScramUsers(FileSystem* files, const std::string& path, const std::vector<ScramUser>& users);
 
 }  // namespace quorate

@@ -6,7 +6,7 @@
 //   options.security.tls = …;
 //   options.security.sasl = {quorate::SaslMechanism::kScramSha512, "alice", password};
 //
-// Plain values and pure functions. Passwords appear in no log line and in no error.
+// The types only hold data, and the functions keep no state. Passwords appear in no log line and in no error.
 #ifndef QUORATE_SECURITY_H_
 #define QUORATE_SECURITY_H_
 

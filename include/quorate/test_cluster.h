@@ -43,10 +43,11 @@ struct TestClusterOptions {
   // Changes a node's options before each of its starts, except its identity and listeners. Presets: topics have one
   // partition, and three replicas if there are that many nodes; consumer groups have no initial rebalance delay.
   std::function<void(NodeOptions&)> configure = {};
-  std::shared_ptr<LogSink> log_sink = {};            // shared by all nodes; null: no logging
+  std::shared_ptr<LogSink> log_sink = {};            // shared by all nodes; null means no logging
   absl::Duration start_timeout = absl::Seconds(30);  // for each call that waits
-  uint16_t first_port = 0;  // node 1's port for clients; the others take the next ones. 0: free ports
-  // Keeps the nodes' data here, synced, for a later cluster with as many nodes. Empty: a temporary directory.
+  uint16_t first_port = 0;  // node 1's port for clients; the others take the next ones. 0 means free ports
+  // Keeps the nodes' data here, synced, for a later cluster with as many nodes. If it is empty, the cluster uses a
+  // temporary directory.
   std::string directory = {};
   // The security of all listeners. Unless it is PLAINTEXT, the cluster enforces ACLs, and creates certificates and the
   // super user "admin", which it keeps in `directory`. See client_security() and client_properties().
@@ -83,7 +84,7 @@ struct RequestFailure {
   int16_t error = 0;           // see quorate/kafka_errors.h. The request has no effect, and all its partitions fail
   bool lose_response = false;  // the request takes effect, and then its connection breaks
   int count = 1;               // the number of requests to fail
-  int node = 0;                // the node that receives them; 0: any
+  int node = 0;                // the node that receives them; 0 means any
 };
 
 class TestCluster {

@@ -44,7 +44,7 @@ struct TlsOptions {
   // ssl.keystore.key, ssl.keystore.certificate.chain: PEM text, with or without its line breaks.
   std::string key_pem = {};
   std::string certificate_pem = {};
-  // ssl.key.password: for an encrypted key; empty: key_store_password.
+  // ssl.key.password: decrypts an encrypted key. If it is empty, key_store_password is used.
   std::string key_password = {};
 
   // ---- The authorities that are trusted. With neither form, the system's are. ----
@@ -54,12 +54,14 @@ struct TlsOptions {
   std::string trust_pem = {};  // ssl.truststore.certificates
 
   TlsClientAuth client_auth = TlsClientAuth::kNone;  // ssl.client.auth
-  // ssl.principal.mapping.rules: "RULE:^CN=([^,]*).*$/$1/L,DEFAULT". Empty: the principal is "User:" and the subject.
+  // ssl.principal.mapping.rules: "RULE:^CN=([^,]*).*$/$1/L,DEFAULT". Without rules, the principal is "User:" and the
+  // subject.
   std::string principal_mapping_rules = {};
   // ssl.endpoint.identification.algorithm: a server's certificate must name the host that was dialled.
   bool verify_host_name = true;
-  std::vector<std::string> protocols = {};      // ssl.enabled.protocols: "TLSv1.2", "TLSv1.3"; empty: both
-  std::vector<std::string> cipher_suites = {};  // ssl.cipher.suites, by IANA's or OpenSSL's names; empty: AEAD suites
+  std::vector<std::string> protocols = {};  // ssl.enabled.protocols: "TLSv1.2", "TLSv1.3"; empty means both
+  // ssl.cipher.suites, by IANA's or OpenSSL's names; empty means AEAD suites.
+  std::vector<std::string> cipher_suites = {};
   // ssl.allow.dn.changes, ssl.allow.san.changes: a reload may change the subject, or drop alternative names.
   bool allow_subject_changes = false;
   bool allow_name_changes = false;

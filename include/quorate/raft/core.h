@@ -53,13 +53,13 @@ struct CoreConfig {
   ClusterId cluster_id;
   ReplicaKey self;
   IncarnationId incarnation;
-  bool may_vote = true;  // false: this replica always stays an observer
+  bool may_vote = true;  // if false, this replica always stays an observer
   uint8_t priority = kPriorityDefault;
-  std::vector<Endpoint> advertised_endpoints;  // this replica's endpoints; empty: those in the voter set
+  std::vector<Endpoint> advertised_endpoints;  // this replica's endpoints; empty means those in the voter set
   bool auto_join = false;
   int16_t kraft_version_min = 0;  // the kraft.version range that this build supports
   int16_t kraft_version_max = 1;
-  uint64_t snapshot_bytes_per_second = 0;   // the send rate to all followers together; 0: no limit
+  uint64_t snapshot_bytes_per_second = 0;   // the send rate to all followers together; 0 means no limit
   std::vector<Voter> initial_voters;        // the voters until the log has a voters record
   std::vector<Endpoint> bootstrap_servers;  // asked who leads; they get the peer ids -2, -3, …
   QuorumTimeouts timeouts;
@@ -181,7 +181,7 @@ struct RefusedLife {
 
 struct PeerAddress {
   NodeId id;
-  std::optional<Endpoint> endpoint;  // nullopt: forget this peer
+  std::optional<Endpoint> endpoint;  // if unset, the peer is to be forgotten
 };
 
 struct Effects {
@@ -302,7 +302,7 @@ class Core {
   virtual bool handing_over() const = 0;
   virtual const std::vector<Voter>& voters() const = 0;
   // The previous voter set, while the current one isn't committed yet.
-  virtual const std::vector<Voter>* committed_voters() const = 0;  // null: voters() is committed
+  virtual const std::vector<Voter>* committed_voters() const = 0;  // returns null if voters() is committed
   // The effective voter set at `end`, for a snapshot that ends there. Its offset is kNoOffset without a voters record.
   virtual RecoveredState::VotersAt VotersAsOf(Offset end) const = 0;
   virtual Epoch EpochAt(Offset offset) const = 0;  // the epoch of the record at `offset`
