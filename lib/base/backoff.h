@@ -6,7 +6,7 @@
 //   executor->PostAt(now + backoff.Next(), retry);   // after a failure
 //   backoff.Reset();                                 // after a success
 //
-// A plain value.
+// A Backoff only computes delays; the caller does the waiting. It is copyable, and not thread-safe.
 #ifndef QUORATE_BASE_BACKOFF_H_
 #define QUORATE_BASE_BACKOFF_H_
 

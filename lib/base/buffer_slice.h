@@ -4,7 +4,7 @@
 // consumers as slices, without being copied. A slice is in memory, or is a range of a file that the kernel can send
 // directly.
 //
-// Plain values. A slice is as thread-safe as its `owner`.
+// A slice does no locking, and is as thread-safe as its `owner`.
 #ifndef QUORATE_BASE_BUFFER_SLICE_H_
 #define QUORATE_BASE_BUFFER_SLICE_H_
 

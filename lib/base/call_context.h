@@ -1,8 +1,7 @@
 // File: base/call_context.h
 //
 // Describes a request to its handler, whichever protocol carried the request.
-//
-// Plain values.
+// These types only hold data, and do no locking.
 #ifndef QUORATE_BASE_CALL_CONTEXT_H_
 #define QUORATE_BASE_CALL_CONTEXT_H_
 

@@ -3,7 +3,7 @@
 // Tells the errors of a file system apart by their errno. The number is part of the message (quorate/file_system.h),
 // so it survives callers that wrap the message in one of their own.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_FILE_ERRORS_H_
 #define QUORATE_BASE_FILE_ERRORS_H_
 

@@ -3,7 +3,7 @@
 // Escapes as Java's property files have them: \t, \n, \r, \f, \u00fc (two of these for a character beyond U+ffff), and
 // a backslash before a character that would mean something without it.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_JAVA_ESCAPES_H_
 #define QUORATE_BASE_JAVA_ESCAPES_H_
 

@@ -12,7 +12,7 @@
 // `times` for a check that finds the condition unchanged. A flapping condition counts as persistent: it is logged again
 // a minute after its last line, and its end is logged only if its beginning was.
 //
-// The caller supplies the time and writes the line. One thread at a time.
+// The caller supplies the time and writes the line. Calls must come from one thread at a time.
 #ifndef QUORATE_BASE_LASTING_H_
 #define QUORATE_BASE_LASTING_H_
 

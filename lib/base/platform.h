@@ -29,7 +29,7 @@ struct Wakeup {
   int read = -1;
   int write = -1;
 };
-std::optional<Wakeup> OpenWakeup();  // nullopt: see errno
+std::optional<Wakeup> OpenWakeup();  // on failure, returns nullopt and sets errno
 void Wake(const Wakeup& wakeup);
 void ClearWakeup(const Wakeup& wakeup);
 void CloseWakeup(const Wakeup& wakeup);

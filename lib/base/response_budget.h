@@ -36,10 +36,11 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
     virtual void Evict() = 0;
   };
 
-  // Bytes that count against a budget until they are set to zero or this object is destroyed. One thread at a time.
+  // Bytes that count against a budget until they are set to zero or this object is destroyed. Calls must come from one
+  // thread at a time.
   class Charge {
    public:
-    // Null: nothing is counted.
+    // Counts nothing if `budget` is null.
     explicit Charge(std::shared_ptr<ResponseBudget> budget = nullptr) : budget_(std::move(budget)) {}
     ~Charge() { Set(0); }
     Charge(const Charge&) = delete;

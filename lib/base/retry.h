@@ -9,7 +9,7 @@
 //
 //   if (MayTryAgain(error, call.idempotent, {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) …
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_RETRY_H_
 #define QUORATE_BASE_RETRY_H_
 

@@ -79,7 +79,7 @@ class Strand {
   absl::AnyInvocable<std::shared_ptr<const void>()> owner_;  // likewise
   std::mutex mutex_;
   std::vector<Task> queue_;  // guarded by mutex_
-  bool running_ = false;     // guarded by mutex_; true: queue_ will be checked again
+  bool running_ = false;     // guarded by mutex_; if true, queue_ will be checked again
   bool parked_ = false;      // guarded by mutex_; running_ without a runner: the thread that clears it takes over
   std::condition_variable changed_;  // signals parked_, or that an awaited task has run
   std::vector<Task> round_;          // the tasks of the current round; a member, to reuse its memory

@@ -2,7 +2,7 @@
 //
 // UTF-8 helpers for text from outside: files that may be in an older encoding, and names that a user typed.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_UTF8_H_
 #define QUORATE_BASE_UTF8_H_
 

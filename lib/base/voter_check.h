@@ -11,7 +11,7 @@
 // empty if nothing is wrong. Stored values and values from peers are only checked against limits.h, because they were
 // accepted once.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_VOTER_CHECK_H_
 #define QUORATE_BASE_VOTER_CHECK_H_
 
