@@ -19,7 +19,7 @@
 
 namespace quorate::broker {
 
-// Iterates over the batches in a list of buffer slices. One thread at a time.
+// Iterates over the batches in a list of buffer slices. Calls must come from one thread at a time.
 class BatchWalk {
  public:
   explicit BatchWalk(const std::vector<BufferSlice>& slices) : slices_(slices) {}

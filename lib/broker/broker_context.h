@@ -70,16 +70,19 @@ class Partition;
 // Connects the partitions to the parts that act for all of them. The hooks are set before the first partition exists;
 // each may be null.
 struct PartitionHooks {
-  // A follower's fetch position may have changed; a leader may have an ISR to propose. On the partition's strand.
+  // Runs on the partition's strand when a follower's fetch position may have changed.
   std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_fetch;
+  // Runs on the partition's strand when a leader may have an ISR to propose.
+  // Runs on the partition's strand when a leader may have an ISR to propose.
   std::function<void(const std::shared_ptr<Partition>&)> on_isr;
-  // A leader may have followers to wake. On the partition's strand.
+  // Runs on the partition's strand when a leader may have followers to wake.
   std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_followers;
-  // Dormant partitions may have ISRs to propose. On the executor.
+  // Runs on the executor when dormant partitions may have ISRs to propose.
   std::function<void()> on_dormant_isrs;
-  // A reassignment has removed this broker's replica. On the executor, with the partition table's lock held.
+  // Runs on the executor, with the partition table's lock held, when a reassignment has removed this broker's replica.
   std::function<void(const PartitionId&)> on_removed;
-  // As LeaderCheck::Confirm. Null: the metadata are always current.
+  // Asks the quorum whether `leader_epoch` is still the partition's newest, and passes the result to the callback (see
+  // LeaderCheck::Confirm). If the hook is null, callers trust this broker's metadata and skip the check.
   std::function<void(const PartitionId&, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&>)> confirm_leader;
 };
 
@@ -96,7 +99,9 @@ struct BrokerContext {
   std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
-  std::atomic<bool> knows_lossy_elections{false};                            // set once quorate.version supports ELR
+  // This is true once the metadata records which elections may have lost records (from kQuorateVersionElr on).
+  // This is true once the metadata records which elections may have lost records (from kQuorateVersionElr on).
+  std::atomic<bool> knows_lossy_elections{false};
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
 

@@ -42,8 +42,8 @@ class LeaderCheck {
   LeaderCheck(std::weak_ptr<PartitionTable> table, MetadataLease::Barrier barrier, std::shared_ptr<PeerContact> contact)
       : table_(std::move(table)), barrier_(std::move(barrier)), contact_(std::move(contact)) {}
 
-  // `done` runs once, on any thread, also inside the call. True: no leader epoch after `leader_epoch` had begun at the
-  // time of the call, or the partition has no other replica.
+  // `done` runs once, on any thread, also inside the call. It gets true if no leader epoch after `leader_epoch` had
+  // begun at the time of the call, or if the partition has no other replica.
   void Confirm(const PartitionId& id, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&> done) const;
 
  private:
@@ -240,7 +240,7 @@ class NodeReplicas final : public Replicas {
   const std::shared_ptr<Context> context_;
   const std::shared_ptr<PartitionTable> table_;
   const std::shared_ptr<ProducerIdPool> producer_ids_;
-  const std::shared_ptr<CoordinatorShards<OfGroups>> groups_;  // null: this node coordinates no groups
+  const std::shared_ptr<CoordinatorShards<OfGroups>> groups_;  // null if this node coordinates no groups
   NodeGroups group_coordinators_{groups_};
   NodeTransactions transactions_;
   const std::shared_ptr<ProduceHandler> produce_;

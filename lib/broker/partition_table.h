@@ -136,7 +136,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   }
   [[nodiscard]] std::shared_ptr<const TopicRules> RulesOf(const TopicId& topic);
 
-  // The settings that `image` gives the topic; RulesOf may lag behind them. Nullopt: it has no such topic.
+  // The settings that `image` gives the topic; RulesOf may lag behind them. Returns nullopt if `image` has no such
+  // topic.
   [[nodiscard]] std::optional<partition::Settings> SettingsIn(const MetadataImage& image, const TopicId& topic) const;
   // The newest image, if it shows this broker unfenced under its present registration; else null.
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
@@ -153,7 +154,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // Deletes that log, unless the partition has changed since `partition_epoch`. Returns whether it did.
   bool DeleteRemoved(const PartitionId& id, int32_t partition_epoch);
 
-  // As DormantIsrs::has_due, Take and Repeat.
+  // These find, take and queue again the ISR proposals of dormant partitions; see DormantIsrs.
   [[nodiscard]] bool HasDormantIsrs() const;
   std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t checks);
   void RepeatDormantIsr(const PartitionId& id, bool is_void);
@@ -171,7 +172,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
     TopicId id;
     std::string name;
     std::shared_ptr<const TopicRules> rules;
-    std::vector<std::shared_ptr<Partition>> partitions;  // by partition index; null: not needed yet
+    std::vector<std::shared_ptr<Partition>> partitions;  // by partition index; null until it is needed
     size_t open_count = 0;                               // the non-null entries of `partitions`
   };
 
@@ -195,7 +196,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   void Work();
   [[nodiscard]] bool IsUsed(const TopicId& topic) const;
   void TakeAffected();
-  bool UpdateSome();  // false: nothing is left
+  bool UpdateSome();  // returns false if nothing is left
   void Update(const PartitionId& id);
   void UpdateSettings(const TopicId& id);
 

@@ -91,25 +91,25 @@ class ProducerIdSource {
 
 struct ReplicasOptions {
   NodeId self = kNoNode;
-  bool rack_aware_reads = false;                                 // replica.selector.class
-  std::shared_ptr<ResponseBudget> response_budget = {};          // limits consumers' fetch responses; null: no limit
-  absl::Duration request_timeout = absl::Seconds(30);            // for requests to the controller and other brokers
-  absl::Duration replica_lag_time_max = absl::Seconds(30);       // replica.lag.time.max.ms
-  partition::SilenceBounds silence = {};                         // quorate.broker.silence.{min,max}.ms
-  absl::Duration fetch_wait_max = absl::Milliseconds(500);       // replica.fetch.wait.max.ms
-  absl::Duration fetch_backoff = absl::Seconds(1);               // replica.fetch.backoff.ms
-  int32_t fetch_min_bytes = 1;                                   // replica.fetch.min.bytes
-  int32_t fetch_response_max_bytes = 10 << 20;                   // replica.fetch.response.max.bytes
-  int32_t fetch_partition_max_bytes = 1 << 20;                   // replica.fetch.max.bytes
-  int32_t client_fetch_max_bytes = 55 << 20;                     // fetch.max.bytes: per response to a consumer
-  absl::Duration producer_id_expiration = absl::Hours(24);       // producer.id.expiration.ms
-  absl::Duration retention_check_interval = absl::Minutes(5);    // log.retention.check.interval.ms
-  absl::Duration compaction_check_interval = absl::Seconds(15);  // log.cleaner.backoff.ms
-  size_t fetch_sessions_max = 1000;                              // max.incremental.fetch.session.cache.slots
-  absl::Duration groups_commit_timeout = absl::Seconds(5);       // offsets.commit.timeout.ms
-  absl::Duration transaction_timeout_max = absl::Minutes(15);    // transaction.max.timeout.ms
+  bool rack_aware_reads = false;                               // replica.selector.class
+  std::shared_ptr<ResponseBudget> response_budget = {};        // limits consumers' fetch responses; null means no limit
+  absl::Duration request_timeout = absl::Seconds(30);          // for requests to the controller and other brokers
+  absl::Duration replica_lag_time_max = absl::Seconds(30);     // replica.lag.time.max.ms
+  partition::SilenceBounds silence = {};                       // quorate.broker.silence.{min,max}.ms
+  absl::Duration fetch_wait_max = absl::Milliseconds(500);     // replica.fetch.wait.max.ms
+  absl::Duration fetch_backoff = absl::Seconds(1);             // replica.fetch.backoff.ms
+  int32_t fetch_min_bytes = 1;                                 // replica.fetch.min.bytes
+  int32_t fetch_response_max_bytes = 10 << 20;                 // replica.fetch.response.max.bytes
+  int32_t fetch_partition_max_bytes = 1 << 20;                 // replica.fetch.max.bytes
+  int32_t client_fetch_max_bytes = 55 << 20;                   // fetch.max.bytes: per response to a consumer
+  absl::Duration producer_id_expiration = absl::Hours(24);     // producer.id.expiration.ms
+  absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
+  absl::Duration compaction_check_interval = absl::Seconds(15);      // log.cleaner.backoff.ms
+  size_t fetch_sessions_max = 1000;                                  // max.incremental.fetch.session.cache.slots
+  absl::Duration groups_commit_timeout = absl::Seconds(5);           // offsets.commit.timeout.ms
+  absl::Duration transaction_timeout_max = absl::Minutes(15);        // transaction.max.timeout.ms
   absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
-  absl::Duration stray_delete_delay = absl::InfiniteDuration();      // quorate.stray.delete.delay.ms; infinite: never
+  absl::Duration stray_delete_delay = absl::InfiniteDuration();  // quorate.stray.delete.delay.ms; infinite means never
 };
 
 // The dependencies of Replicas. The raw pointers must stay valid until the Replicas object is destroyed.
@@ -120,18 +120,19 @@ struct ReplicasDependencies {
   journal::Journal* journal = nullptr;
   ControllerChannel* controller = nullptr;
   ProducerIdSource* producer_ids = nullptr;
-  ReplicaChannel* channel = nullptr;  // null: partitions with several replicas take no records
+  ReplicaChannel* channel = nullptr;  // if null, partitions with several replicas take no records
   std::shared_ptr<LogSink> log_sink;
-  std::shared_ptr<DamageRelay> damage;     // null: replicas learn of damage only when they are opened or read
-  std::shared_ptr<PeerContact> contact;    // null: there is no failure detector
-  std::shared_ptr<BrokerMetrics> metrics;  // null: metrics aren't exported
+  std::shared_ptr<DamageRelay> damage;     // if null, replicas learn of damage only when they are opened or read
+  std::shared_ptr<PeerContact> contact;    // null if there is no failure detector
+  std::shared_ptr<BrokerMetrics> metrics;  // if null, metrics aren't exported
   // The effective settings of a topic. Thread-safe; called when a topic is first used, and after OnSettingsChanged.
   std::function<partition::Settings(const MetadataImage& image, const TopicInfo& topic)> settings;
-  // Creates an empty coordinator for the groups of one partition. Thread-safe; null: this node coordinates no groups.
+  // Creates an empty coordinator for the groups of one partition. It must be thread-safe. If it is null, this node
+  // coordinates no groups.
   std::function<std::unique_ptr<groups::Coordinator>()> make_coordinator;
   // Calls `done` once, on any thread, with an offset that covers everything that the metadata log had committed at the
-  // time of the call, or with the reason why the quorum can't confirm one. Null: the metadata of OnMetadata is always
-  // current.
+  // time of the call, or with the reason why the quorum can't confirm one. If it is null, the broker treats the
+  // metadata from OnMetadata as current.
   std::function<void(ChannelDone<Offset> done)> metadata_barrier;
   // An invariant broke: this node can't be trusted with records, and has to stop. From any thread, perhaps more than
   // once; must not block. May be null.

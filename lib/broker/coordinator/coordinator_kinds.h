@@ -3,7 +3,7 @@
 // The two kinds of coordinators that a CoordinatorShard runs: their types, their topic, and the responses that a client
 // gets while there is no coordinator.
 //
-// Pure functions and plain values; any thread.
+// The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_KINDS_H_
 #define QUORATE_BROKER_COORDINATOR_COORDINATOR_KINDS_H_
 
@@ -56,10 +56,12 @@ struct OfTransactions {
   using Effects = transactions::Effects;
   using Now = transactions::Now;
   struct Services {
-    // As MarkerWriter::Send and ProducerIdPool::Next.
+    // Writes a transaction's markers, and retries until they are committed (see MarkerWriter::Send).
     std::function<void(transactions::Markers, int32_t coordinator_epoch,
                        std::shared_ptr<const std::atomic<bool>> cancelled, Task done)>
         send_markers;
+    // Allocates a producer id (see ProducerIdPool::Next).
+    // Allocates a producer id (see ProducerIdPool::Next).
     std::function<void(absl::AnyInvocable<void(wire::ErrorCode, int64_t id) &&>)> next_producer_id;
   };
 

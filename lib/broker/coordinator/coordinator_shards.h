@@ -49,7 +49,7 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
   using Shards = std::map<int32_t, std::shared_ptr<CoordinatorShard<Kind>>>;
   struct Change {
     std::shared_ptr<CoordinatorShard<Kind>> shard;
-    int32_t leader_epoch = -1;  // -1: this broker doesn't lead it any more
+    int32_t leader_epoch = -1;  // -1 if this broker doesn't lead it any more
     bool has_followers = false;
   };
 

@@ -47,7 +47,7 @@ class TransactionVerifier : public std::enable_shared_from_this<TransactionVerif
         coordinators_(std::move(coordinators)),
         channel_(channel) {}
 
-  // As Partition::Append, for a transactional batch.
+  // Appends a transactional batch with Partition::Append. A transaction's first batch waits for the coordinator.
   void Append(std::shared_ptr<Partition> partition, TransactionClaim claim, NewBatch batch, partition::Write write,
               Partition::Finish finish);
   // Call it inside an action of the leading Partition. `done` runs once, on any thread.

@@ -24,7 +24,7 @@ namespace quorate::broker {
 
 class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
  public:
-  using Barrier = std::function<void(ChannelDone<Offset>)>;  // as ReplicasDependencies::metadata_barrier
+  using Barrier = std::function<void(ChannelDone<Offset>)>;  // see ReplicasDependencies::metadata_barrier
 
   static constexpr absl::Duration kDuration = absl::Seconds(5);
   // A lease younger than this isn't renewed. A failed renewal is retried after the same time.

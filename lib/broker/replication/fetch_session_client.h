@@ -83,7 +83,7 @@ class FetchSessionClient {
     Offset high_watermark;
     int64_t max_bytes = INT64_MAX;
     bool in_session = false;  // the leader's session has it
-    uint64_t valid_from = 0;  // the first request that asked for these records; 0: none yet
+    uint64_t valid_from = 0;  // the first request that asked for these records; 0 if none has yet
   };
 
   void BeginAnew() { next_epoch_ = 0; }
@@ -97,7 +97,7 @@ class FetchSessionClient {
   bool opening_ = false;    // that request is in flight
   bool refused_ = false;    // the leader's session cache was full
   int32_t id_ = 0;
-  int32_t next_epoch_ = 0;  // 0: the next request is a full fetch
+  int32_t next_epoch_ = 0;  // if 0, the next request is a full fetch
 };
 
 }  // namespace quorate::broker

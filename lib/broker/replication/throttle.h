@@ -29,7 +29,7 @@ class Throttle {
     return std::max<int64_t>(static_cast<int64_t>(static_cast<double>(rate) * absl::ToDoubleSeconds(time)), 1);
   }
 
-  // The time until the next check; zero: a transfer may begin.
+  // Returns the time until the next check, or zero if a transfer may begin.
   absl::Duration Wait(Instant now, int64_t rate) {
     const MutexLock lock(mutex_);
     Pay(now, rate);

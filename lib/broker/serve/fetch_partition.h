@@ -54,7 +54,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
 
   // A request names this partition, with a new position.
   void Update(const wire::FetchRequest::FetchPartition& requested, bool from_follower);
-  // Looks up the Partition. False: this node has none, and the result has the error.
+  // Looks up the Partition. If this node has none, sets the result's error and returns false.
   bool Resolve(PartitionTable& table);
   // Call it after Resolve. Fills the result, and registers a wake-up for further records if FetchParams::waits is set.
   void Read(OwnerPtr owner, Budget budget);
@@ -89,7 +89,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void ClearResult();
 
  private:
-  // The entry's partition and its wait tokens there; 0: no wait. The tokens belong to the partition's strand.
+  // The entry's partition and its wait tokens there; a token is 0 if nothing waits. The tokens belong to the
+  // partition's strand.
   struct Place {
     std::shared_ptr<Partition> partition;
     uint64_t data_wait = 0;
@@ -105,7 +106,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   // `has_aborted`: the consumer reads committed records only, and a transaction from its offset on was aborted.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
-  // Used for records that come from the disk, or whose aborted transactions the replica may have forgotten. Any thread.
+  // Used for records that come from the disk, or whose aborted transactions the replica may have forgotten. Any thread
+  // may call it.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
   // Returns true if the read hit a damaged range. The replica is told of it, so the caller can plan the read again.
@@ -131,7 +133,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   Offset nothing_below_ = kNoOffset;  // there is no batch from the fetch offset up to here
   Offset read_from_;                  // the fetch offset, or the end of the damaged range that holds it
   Offset gap_end_ = kNoOffset;        // the last read found no batch before damage at this offset; used once
-  std::shared_ptr<Place> place_;      // null: the partition is still to be looked up
+  std::shared_ptr<Place> place_;      // null if the partition is still to be looked up
 };
 
 }  // namespace quorate::broker

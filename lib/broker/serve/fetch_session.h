@@ -48,7 +48,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
     std::string listener;
     std::shared_ptr<const TopicFilter> readable;
     Instant deadline;          // when a parked request must complete
-    int32_t session_id = 0;    // for the response; 0: the session ends with this request
+    int32_t session_id = 0;    // for the response; if 0, the session ends with this request
     bool incremental = false;  // request and response hold only changes
     ResponseCallback<wire::FetchResponse> respond;
   };
@@ -97,7 +97,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   // Null if the queue is empty, or the response is full.
   EntryPtr TakeFromQueue();
   [[nodiscard]] Budget Left() const;
-  // False: the client may not read the partition, and the result has the error.
+  // Returns whether the client may read the partition. If it may not, sets the result's error.
   bool Authorize(FetchPartition* entry);
   void Read(const EntryPtr& entry);
   void OnRead(const EntryPtr& entry);
@@ -153,7 +153,7 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
   FetchSessionCache(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table, Random* random)
       : context_(std::move(context)), table_(std::move(table)), random_(random) {}
 
-  // As Replicas::Fetch.
+  // Handles a Fetch request for Replicas::Fetch: waits up to MaxWaitMs for MinBytes, and keeps the fetch session.
   void Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
              ResponseCallback<wire::FetchResponse> respond);
   void Stop();

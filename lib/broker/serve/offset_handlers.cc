@@ -200,7 +200,7 @@ struct OffsetQuery {
   int32_t leader_epoch = -1;
 };
 
-// True: `slot` has the result. False: the log must be searched up to `*limit`.
+// Fills `slot` from the replica's state and returns true, or returns false if the log must be searched up to `*limit`.
 bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlot* slot, Offset* limit) {
   slot->error_code = replica.CheckLeader(request.leader_epoch);
   if (slot->error_code != wire::kNone) return true;

@@ -38,7 +38,7 @@ class RefusedBatches {
  public:
   // `partition` is a hash of the topic, as the request names it, and the partition's index.
   void Add(Instant now, size_t partition, const wire::BatchHeader& batch);
-  // False: nothing is remembered. Takes no lock.
+  // Returns false if no refused batch is remembered. Takes no lock.
   [[nodiscard]] bool active() const { return active_.load(std::memory_order_acquire); }
   // Whether an earlier batch of the same producer may just have been refused.
   [[nodiscard]] bool HasPredecessor(Instant now, size_t partition, const wire::BatchHeader& batch);
@@ -65,7 +65,7 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
                  std::shared_ptr<TransactionVerifier> verifier)
       : context_(std::move(context)), table_(std::move(table)), verifier_(std::move(verifier)) {}
 
-  // As Replicas::Produce.
+  // Handles a Produce request for Replicas::Produce. `frame` owns the bytes that the request's records point into.
   void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
                std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond);
   // Releases the requests that wait for the disk. The table is closed already, so all of them are refused.
@@ -75,7 +75,7 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   struct Call {
     std::string listener;
     Instant deadline;
-    Instant flush_deadline;  // as partition::Write
+    Instant flush_deadline;  // the earliest timeout for a write that waits for no follower
     int16_t version = 0;
     wire::ProduceRequest request;
     std::shared_ptr<const void> frame;
