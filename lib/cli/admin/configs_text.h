@@ -1,6 +1,6 @@
 // Parses and prints the text of `quorate configs`, in the formats of Kafka's kafka-configs.sh.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CLI_ADMIN_CONFIGS_TEXT_H_
 #define QUORATE_CLI_ADMIN_CONFIGS_TEXT_H_
 

@@ -1,7 +1,7 @@
 // Decides where replicas go. Each function changes the layout as little as its goal allows, and doesn't change a layout
 // that already meets the goal. A partition's replicas are always spread over as many racks as possible.
 //
-// Pure and deterministic. The time is linear in partitions times brokers, apart from sorting.
+// Planning does no I/O, and is deterministic. The time is linear in partitions times brokers, apart from sorting.
 #ifndef QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
 #define QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
 

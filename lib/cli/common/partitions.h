@@ -4,8 +4,7 @@
 // JSON files of Kafka's tools, with an offset for each partition where one is needed:
 //
 //   {"partitions": [{"topic": "mail", "partition": 0, "offset": 7}], "version": 1}
-//
-// Pure functions.
+// The functions keep no state and have no side effects.
 #ifndef QUORATE_CLI_COMMON_PARTITIONS_H_
 #define QUORATE_CLI_COMMON_PARTITIONS_H_
 
@@ -18,7 +17,8 @@
 
 namespace quorate::cli {
 
-// Parses any JSON file of a user. It refuses a repeated key, and a syntax error has its line and column.
+// Parses the text of a JSON file that the user supplied. Fails if an object repeats a key. For a syntax error, the
+// message gives the line and column.
 absl::StatusOr<nlohmann::ordered_json> ParseJson(const std::string& text);
 
 struct PartitionEntry {
@@ -31,9 +31,9 @@ struct PartitionEntry {
 absl::StatusOr<std::vector<PartitionEntry>> ParsePartitionFile(const std::string& text, const std::string& path,
                                                                bool offsets);
 
-// The partitions from `first` up to, but excluding, `end` of the topics that match a regular expression.
+// Selects partitions by topic and index: the topic must match `topics`, and the index must be in [first, end).
 struct PartitionRange {
-  std::string topics = {};  // a name or a regular expression; empty: any topic
+  std::string topics = {};  // a name or a regular expression; empty means any topic
   int32_t first = 0;
   int32_t end = INT32_MAX;
 };

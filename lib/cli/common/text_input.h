@@ -36,7 +36,7 @@ class TextDecoder {
 
   Encoding encoding_ = Encoding::kUnknown;
   std::string waiting_;          // bytes that can't be decoded until more arrive
-  uint32_t high_surrogate_ = 0;  // the first half of a character; 0: none
+  uint32_t high_surrogate_ = 0;  // the first half of a character; 0 if there is none
 };
 
 // The text of a whole file.

@@ -59,8 +59,7 @@ int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& a
 //
 // Prints consumer groups as the tables of Kafka's tool, or as JSON with the same content. On a terminal each lag has a
 // bar beside it, so that a partition that falls behind stands out.
-//
-// Pure functions.
+// The functions keep no state and have no side effects.
 
 // Columns as Kafka's tool for groups aligns them: at least 15 wide, a blank between them.
 void PrintColumns(std::ostream& out, std::vector<std::vector<std::string>> rows);
@@ -70,7 +69,7 @@ struct GroupPosition {
   TopicPartition partition;
   std::optional<int64_t> committed = {};
   std::optional<int64_t> end = {};
-  const GroupMemberDescription* member = nullptr;  // null: unassigned
+  const GroupMemberDescription* member = nullptr;  // null if the partition is unassigned
   std::optional<int64_t> leader_epoch = {};        // the committed offset's leader epoch
 
   // The number of unread records; nullopt if either offset is unknown.
@@ -95,8 +94,7 @@ std::string StateRemark(const GroupDescription& group);
 // ---- Offset reset ---------------------------------------------------------------------------------------------------
 //
 // Parses the targets of an offset reset: a time, a duration, or a file of offsets as --export writes it.
-//
-// Pure functions.
+// The functions keep no state and have no side effects.
 
 // "2026-12-23T00:15:48.123", with a zone ("Z", "+01:00") or in UTC, as in Kafka. The seconds may be left out.
 absl::StatusOr<absl::Time> ParseDateTime(const std::string& text, const std::string& option);

@@ -70,7 +70,7 @@ std::string FloatText(absl::string_view bytes) {
 
 // Formats `bytes` as the deserializer's type; nullopt if they aren't of that type.
 std::optional<std::string> Text(Deserializer deserializer, absl::string_view bytes) {
-  constexpr std::array<size_t, 8> kSizes = {0, 2, 4, 8, 4, 8, 1, 0};  // 0: any
+  constexpr std::array<size_t, 8> kSizes = {0, 2, 4, 8, 4, 8, 1, 0};  // 0 allows any size
   const size_t size = kSizes[static_cast<size_t>(deserializer)];
   if (size != 0 && bytes.size() != size) return std::nullopt;
   switch (deserializer) {

@@ -23,8 +23,7 @@ namespace quorate::cli {
 // (--formatter-property), or as one line of JSON. The bytes of a value are printed as they are.
 //
 //   CreateTime:1797983934116 <tab> Partition:0 <tab> Offset:7 <tab> h1:v1,h2:v2 <tab> key <tab> value
-//
-// Pure functions.
+// The functions keep no state and have no side effects.
 
 // Points into the memory of the client.
 struct OutputRecord {
@@ -75,8 +74,7 @@ absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& 
 //   h1:v1,h2:v2 <tab> key <tab> value
 //
 // The properties (--reader-property) and their meaning are those of Kafka's LineMessageReader.
-//
-// Pure functions.
+// The functions keep no state and have no side effects.
 
 struct RecordHeader {
   std::string key = {};

@@ -1,7 +1,7 @@
 // Talks to systemd, if it started this process: sd_notify's datagrams, and the journal's stream. Without the variables
 // that systemd sets, nothing is sent.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_CLI_SERVER_SYSTEMD_H_
 #define QUORATE_CLI_SERVER_SYSTEMD_H_
 

@@ -1,7 +1,6 @@
 // Configures a node through environment variables, as the container images of Apache Kafka and of Bitnami do.
 // KAFKA_NODE_ID and KAFKA_CFG_NODE_ID both set node.id; in a name, "__" stands for '_' and "___" for '-'.
-//
-// Pure functions.
+// The functions keep no state and have no side effects.
 #ifndef QUORATE_CLI_SERVER_VARIABLES_H_
 #define QUORATE_CLI_SERVER_VARIABLES_H_
 
@@ -27,7 +26,7 @@ struct KafkaVariables {
   // The variables that set a key. Those for a JVM and those that Kubernetes injects for a service aren't among them.
   std::vector<std::string> names = {};
   std::map<std::string, std::string> properties = {};
-  std::string cluster_id = {};           // empty: not given
+  std::string cluster_id = {};           // empty if not given
   std::string initial_controllers = {};  // as for quorate storage format
   std::optional<LogLevel> log_level = {};
 };

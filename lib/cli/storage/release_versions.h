@@ -17,7 +17,7 @@ namespace quorate::cli {
 // Kafka's name of the level that a new cluster gets: "4.0-IV3".
 absl::string_view MetadataVersionName();
 
-// storage version-mapping: the levels of all features at a release; empty: at the newest one.
+// storage version-mapping: prints the levels of all features at `release`, or at the newest release if it is empty.
 int RunVersionMapping(const std::string& release, const Context& context);
 
 // storage feature-dependencies: the dependencies of each "feature=level".

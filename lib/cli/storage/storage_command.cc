@@ -32,7 +32,7 @@ struct RecoveryArgs {
   std::vector<std::string> configs = {};
   std::vector<int32_t> other_brokers = {};  // survivors on other machines
   bool execute = false;
-  int32_t rejoin_epoch = 0;  // 0: not given
+  int32_t rejoin_epoch = 0;  // 0 if not given
 };
 
 namespace {
