@@ -49,7 +49,7 @@ class BufferBudget {
  private:
   const size_t max_;
   std::atomic<size_t> used_ = 0;
-  std::atomic<size_t> wake_below_ = 0;  // Release wakes the waiters once used_ is below this; 0: no thread waits
+  std::atomic<size_t> wake_below_ = 0;  // Release wakes the waiters once used_ is below this; 0 if no thread waits
   Mutex mutex_;
   CondVar freed_;
 };
@@ -76,7 +76,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
 
   // The right to send a partition's batch in flight. The caller passes it to Send, without holding a lock.
   struct Turn {
-    PartitionPtr partition = {};  // null: nothing to send
+    PartitionPtr partition = {};  // null if there is nothing to send
     uint64_t number = 0;
   };
 

@@ -36,8 +36,8 @@ namespace quorate::client {
 struct Credentials {
   static Credentials Of(const ClientSecurity& security);
 
-  std::shared_ptr<net::TlsContext> tls = {};              // null: no TLS
-  std::shared_ptr<const security::SaslLogin> login = {};  // null: no SASL
+  std::shared_ptr<net::TlsContext> tls = {};              // null means no TLS
+  std::shared_ptr<const security::SaslLogin> login = {};  // null means no SASL
 };
 
 struct ClientConnectionOptions {

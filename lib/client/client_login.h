@@ -2,7 +2,7 @@
 //
 // The client's side of a SASL login in Kafka's protocol: SaslHandshake, then one SaslAuthenticate for each token.
 //
-// One thread at a time. No sockets, no clock.
+// Only one thread at a time may use it. It uses no sockets and no clock.
 #ifndef QUORATE_CLIENT_CLIENT_LOGIN_H_
 #define QUORATE_CLIENT_CLIENT_LOGIN_H_
 
@@ -31,7 +31,7 @@ class ClientLogin {
   // login has succeeded. If the server refuses the login, the error satisfies security::IsLoginFailure.
   absl::StatusOr<std::vector<BufferSlice>> OnResponse(absl::string_view frame);
 
-  // Zero: the session doesn't expire.
+  // Returns zero if the session doesn't expire.
   [[nodiscard]] absl::Duration session_lifetime() const { return session_lifetime_; }
 
  private:

@@ -2,7 +2,7 @@
 //
 // Builds the statuses that the clients return.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CLIENT_ERRORS_H_
 #define QUORATE_CLIENT_ERRORS_H_
 

@@ -106,7 +106,7 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
 // The subscriptions and assignments that the members of a classic consumer group exchange, and the assignors that the
 // group's leader runs. Formats and results are those of Kafka's clients.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 
 inline constexpr char kRangeAssignor[] = "range";
 inline constexpr char kRoundRobinAssignor[] = "roundrobin";

@@ -224,7 +224,7 @@ absl::Time TimeOf(const wire::BatchHeader& header, const wire::RecordView& recor
   return time < 0 ? absl::InfinitePast() : absl::FromUnixMillis(time);
 }
 
-// False: the batch is corrupt.
+// Returns false if the batch is corrupt.
 bool DecodeBatch(const wire::Batch& batch, Offset from, FetchedRecords* out) {
   if (!wire::HasRightCrc(batch.bytes)) return false;
   const auto memory = std::make_shared<std::string>();

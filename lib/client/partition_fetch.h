@@ -3,8 +3,7 @@
 // Fetches records of one partition, from the replica on this node or else from the leader, and decodes them. The first
 // offset may have to be requested from the leader, since only the leader knows it. Transient errors, such as an
 // election, are retried for as long as the consumer would wait for records anyway.
-//
-// Any thread.
+// Calls may come from any thread.
 #ifndef QUORATE_CLIENT_PARTITION_FETCH_H_
 #define QUORATE_CLIENT_PARTITION_FETCH_H_
 

@@ -58,7 +58,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
  private:
   struct Assigned {
     std::optional<ReadFrom> from;  // the position of the next fetch
-    TopicId topic;                 // the topic of `from`; zero: not known yet
+    TopicId topic;                 // the topic of `from`; zero if not known yet
     uint64_t generation = 0;       // changes with Assign and Seek; responses of earlier generations are dropped
     bool paused = false;
     bool fetching = false;                            // stays set until the response is taken

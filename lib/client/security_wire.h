@@ -3,7 +3,7 @@
 // Converts ACLs and quota entities to and from Kafka's messages, for the admin client and the handlers alike. Several
 // messages have the same fields in types of their own.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CLIENT_SECURITY_WIRE_H_
 #define QUORATE_CLIENT_SECURITY_WIRE_H_
 

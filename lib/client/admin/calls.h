@@ -5,8 +5,7 @@
 // Topics and leaders are changed through Kafka's APIs, or through gRPC for a server that needs_rpc. Where Kafka's
 // messages lack something that AdminClient promises (a read barrier, a timeout, a field, a dry run), the client calls a
 // method of admin.proto instead, and uses Kafka's API only with Apache Kafka.
-//
-// Any thread. The functions block.
+// Calls may come from any thread. The functions block.
 #ifndef QUORATE_CLIENT_ADMIN_CALLS_H_
 #define QUORATE_CLIENT_ADMIN_CALLS_H_
 
