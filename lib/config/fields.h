@@ -3,7 +3,7 @@
 // Maps each key that is one plain value to its field of NodeOptions. The file reader, the check of an application's
 // options and DescribeConfigs all use this list, and the table of keys for the valid values.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_FIELDS_H_
 #define QUORATE_CONFIG_FIELDS_H_
 

@@ -5,7 +5,7 @@
 // a warning, and a likely typo gets its own warning, which suggests the intended key. Unenforced access restrictions
 // (security_keys.h) and unknown quorate.* keys are errors.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_KAFKA_KEYS_H_
 #define QUORATE_CONFIG_KAFKA_KEYS_H_
 

@@ -2,8 +2,7 @@
 //
 // The source rows of the table of keys, from which keys.cc builds it. A broker key that is the default of a topic key
 // appears only in the topic's row.
-//
-// Constants.
+// These are constants, so any thread may read them.
 #ifndef QUORATE_CONFIG_KEY_ROWS_H_
 #define QUORATE_CONFIG_KEY_ROWS_H_
 
@@ -14,8 +13,8 @@ namespace quorate::config {
 
 struct TopicRow {
   Key key;
-  // The broker key that supplies the default; empty: none. If it has no row of its own, it shares the topic key's type,
-  // bounds and default.
+  // The broker key that supplies the default, or empty if there is none. If that key has no row of its own, it shares
+  // the topic key's type, bounds and default.
   absl::string_view broker_key;
   // Older synonyms of broker_key that use larger units, such as minutes and then hours.
   BrokerKey coarser[2] = {};

@@ -10,7 +10,7 @@
 //
 // A new key is one row of topic_keys.cc or broker_keys.cc.
 //
-// Pure functions over constants; any thread.
+// The functions only read constants, so any thread may call them.
 #ifndef QUORATE_CONFIG_KEYS_H_
 #define QUORATE_CONFIG_KEYS_H_
 
@@ -53,15 +53,15 @@ enum class Update : int8_t {
 struct Key {
   absl::string_view name = {};
   KeyType type = KeyType::kString;
-  std::optional<absl::string_view> value = {};  // the default; nullopt: none
+  std::optional<absl::string_view> value = {};  // the default, if there is one
   int64_t min = INT64_MIN;                      // the bounds of a numeric value
   int64_t max = INT64_MAX;
   std::optional<int64_t> or_value = {};  // also valid, though outside the bounds
-  absl::string_view allowed = {};        // the valid texts or list items, separated by ", "; empty: any
+  absl::string_view allowed = {};        // the valid texts or list items, separated by ", "; empty means any
   bool replicas = false;                 // a list of partition:broker, or *
   absl::string_view documentation = {};  // one sentence
   Update update = Update::kReadOnly;
-  absl::string_view idle = {};  // why the key is accepted but has no effect here; empty: it has an effect
+  absl::string_view idle = {};  // why the key is accepted but has no effect here; empty if it has an effect
 };
 
 // The explicitly set values of one resource, by key.
@@ -69,13 +69,13 @@ using Values = std::map<std::string, std::string, std::less<>>;
 
 // All keys of a resource, by name.
 absl::Span<const Key> Keys(Resource resource);
-const Key* FindKey(Resource resource, absl::string_view name);  // null: there is none
+const Key* FindKey(Resource resource, absl::string_view name);  // returns null if there is no such key
 // The key that was probably meant; empty when none is near enough to be a typo.
 absl::string_view NearestKey(Resource resource, absl::string_view name);
 absl::string_view NearestName(absl::Span<const absl::string_view> names, absl::string_view name);
 
 // The broker keys that apply to a topic without its own value. The first one that is set wins: log.retention.ms,
-// log.retention.minutes, log.retention.hours. Empty: the default applies.
+// log.retention.minutes, log.retention.hours. If the list is empty, the topic key's default applies.
 struct BrokerKey {
   absl::string_view name = {};
   int64_t unit = 1;  // the factor that converts it to the topic key's unit

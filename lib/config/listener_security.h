@@ -3,7 +3,7 @@
 // Finds the security protocol of each of a node's listeners, by Kafka's rules: from listener.security.protocol.map, or
 // else from the listener's name. The options check, the file reader and broker registration all use it.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_LISTENER_SECURITY_H_
 #define QUORATE_CONFIG_LISTENER_SECURITY_H_
 

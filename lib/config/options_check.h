@@ -4,7 +4,7 @@
 // and the other keys that the rule involves. The file reader uses these to add a line number, and to omit problems that
 // only follow from another mistake.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_OPTIONS_CHECK_H_
 #define QUORATE_CONFIG_OPTIONS_CHECK_H_
 

@@ -8,7 +8,7 @@
 // is reported as a problem, with its line number. And the text is read as Latin-1, as in Java, only if it isn't valid
 // UTF-8, so names survive in either encoding.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_PROPERTIES_H_
 #define QUORATE_CONFIG_PROPERTIES_H_
 
@@ -22,7 +22,7 @@ namespace quorate::config {
 struct Property {
   std::string key;
   std::string value;
-  int line = 0;  // the number of its first line, from 1; 0: not from a file
+  int line = 0;  // the number of its first line, from 1; 0 if it isn't from a file
 };
 
 struct PropertyProblem {

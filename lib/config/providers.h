@@ -7,8 +7,7 @@
 //   ssl.keystore.password=${file:/run/secrets/kafka.properties:keystore}
 //
 // FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider are built in. Errors never show a value.
-//
-// Any thread. The functions read files and the process's environment.
+// Calls may come from any thread. The functions read files and the process's environment.
 #ifndef QUORATE_CONFIG_PROVIDERS_H_
 #define QUORATE_CONFIG_PROVIDERS_H_
 

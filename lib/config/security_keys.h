@@ -27,7 +27,7 @@ namespace quorate::config {
 // says. These are restrictions that quorate doesn't enforce, and misspelt restriction keys. Correctly spelt `ssl.*` and
 // `sasl.*` keys pass here; ReadTls and ReadSasl check them.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 
 // Returns an error text to follow the key's name, or an empty string if the node may start. The text never includes
 // `value`, which may be a secret.
@@ -37,8 +37,7 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value);
 //
 // Reads and checks the SASL settings of a node's listeners. A key with "listener.name.NAME." in front overrides the
 // plain one. A mechanism's JAAS comes from its prefixed sasl.jaas.config, or else from the file that KAFKA_OPTS names.
-//
-// Any thread.
+// Calls may come from any thread.
 
 // The listeners must have been read.
 void ReadSasl(PropertiesReader& reader, NodeOptions& options);
@@ -52,8 +51,7 @@ std::vector<OptionProblem> CheckLogins(const NodeOptions& options);
 //
 // Reads the ssl.* keys of a node's listeners. A key with "listener.name.NAME." in front overrides the plain one, key by
 // key. No file is opened here: Node::Create loads the stores.
-//
-// Any thread.
+// Calls may come from any thread.
 
 class PropertiesReader;
 

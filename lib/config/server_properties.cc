@@ -139,7 +139,8 @@ void ReadData(PropertiesReader& reader, NodeOptions& options) {
                  [&](int64_t value) { options.snapshots.log_bytes = static_cast<uint64_t>(value); });
 }
 
-// Describes the shell syntax that a path seems to use; empty: none. The properties format takes all of it literally.
+// Describes the shell syntax that a path seems to use; the result is empty if there is none. The properties format
+// takes all of it literally.
 absl::string_view ShellSyntaxIn(absl::string_view path) {
   if (absl::StartsWith(path, "~")) return "'~' isn't expanded";
   if (absl::StrContains(path, '$')) return "variables aren't expanded";

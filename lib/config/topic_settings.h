@@ -9,7 +9,7 @@
 // The broker keys for retention.ms are log.retention.ms, log.retention.minutes and log.retention.hours. Within one
 // layer the finest unit wins.
 //
-// Plain values and pure functions; any thread.
+// The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_CONFIG_TOPIC_SETTINGS_H_
 #define QUORATE_CONFIG_TOPIC_SETTINGS_H_
 
@@ -60,8 +60,8 @@ struct TopicSettings {
   int64_t min_compaction_lag_ms = 0;
   int32_t min_insync_replicas = 1;
   bool preallocate = false;
-  int64_t retention_bytes = -1;        // -1: no limit
-  int64_t retention_ms = 604'800'000;  // -1: for ever
+  int64_t retention_bytes = -1;        // -1 means no limit
+  int64_t retention_ms = 604'800'000;  // -1 means for ever
   int32_t segment_bytes = 1 << 30;
   int32_t segment_index_bytes = 10 << 20;
   int64_t segment_jitter_ms = 0;
