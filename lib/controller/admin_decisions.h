@@ -18,7 +18,7 @@ namespace quorate::controller {
 // Feature levels that an operator requests (KIP-584): kafka-features upgrade and downgrade. All features of a request
 // are updated or none.
 //
-// Stateless; works on a Draft.
+// This code keeps no state of its own; it works on a Draft.
 
 // INVALID_UPDATE_VERSION, with a message that says why, if a feature can't have the requested level.
 absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesRequest& request, Draft& draft);
@@ -35,7 +35,7 @@ RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const Cont
 //
 // Starts and cancels partition reassignments (KIP-455). They complete in controller/partition_change.h.
 //
-// Stateless; works on a Draft.
+// This code keeps no state of its own; it works on a Draft.
 
 // Each partition succeeds or fails by itself. The whole request fails with UNSUPPORTED_VERSION if quorate.version is
 // too low.
@@ -49,7 +49,7 @@ absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassig
 // request succeeds or fails by itself. A request fails as a whole below kQuorateVersionSecurity, and with
 // POLICY_VIOLATION if it is too large for one decision.
 //
-// Stateless; works on a Draft.
+// This code keeps no state of its own; it works on a Draft.
 
 absl::StatusOr<CreateAclsResponse> CreateAcls(const CreateAclsRequest& request, const ControllerConfig& config,
                                               Draft& draft);

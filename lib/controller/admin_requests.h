@@ -3,8 +3,7 @@
 // Admin requests about existing topics, configs, features and security, and the controller's responses. As in
 // controller/requests.h these are Kafka's requests of the same names. AlterConfigs stands for IncrementalAlterConfigs,
 // too, and AlterScramUsers for AlterUserScramCredentials.
-//
-// Plain values.
+// These types only hold data, and do no locking.
 #ifndef QUORATE_CONTROLLER_ADMIN_REQUESTS_H_
 #define QUORATE_CONTROLLER_ADMIN_REQUESTS_H_
 
@@ -23,7 +22,7 @@ struct CreatePartitionsRequest {
   struct Topic {
     std::string name;
     int32_t count = -1;  // the new total, including the existing partitions
-    // Absent: the controller chooses. Else the replicas of each new partition.
+    // Lists the replicas of each new partition. If it is absent, the controller chooses them.
     std::optional<std::vector<ReplicaList>> assignments = {};
   };
   std::vector<Topic> topics;
@@ -72,9 +71,10 @@ struct ElectLeadersRequest {
     std::string topic;
     int32_t partition = -1;
   };
-  // False: elect each partition's first replica. True: elect any replica, even if records are lost.
+  // An unclean election may choose any replica, even if records are lost. Otherwise each partition's first replica is
+  // elected.
   bool unclean = false;
-  std::optional<std::vector<Partition>> partitions = {};  // absent: all
+  std::optional<std::vector<Partition>> partitions = {};  // absent means all partitions
 };
 struct ElectLeadersResponse {
   struct Partition {
@@ -90,7 +90,7 @@ struct AlterReassignmentsRequest {
   struct Partition {
     std::string topic;
     int32_t partition = -1;
-    std::optional<ReplicaList> replicas = {};  // the target; absent: cancel the reassignment
+    std::optional<ReplicaList> replicas = {};  // the target; if absent, the reassignment is cancelled
   };
   std::vector<Partition> partitions;
   bool allow_replication_factor_change = true;
@@ -102,7 +102,7 @@ struct AlterReassignmentsResponse {
 struct UpdateFeaturesRequest {
   struct Feature {
     std::string name;
-    int16_t level = 0;  // 0: off
+    int16_t level = 0;  // 0 means off
     bool allow_downgrade = false;
   };
   std::vector<Feature> features;

@@ -7,7 +7,7 @@
 //                                                             max(2, min.insync.replicas) members
 //   anything else                                             it is fenced only if its session expires
 //
-// Stateless besides the sessions and suspicions; works on a Draft.
+// This code keeps no state besides the sessions and suspicions; it works on a Draft.
 #ifndef QUORATE_CONTROLLER_BROKER_GONE_H_
 #define QUORATE_CONTROLLER_BROKER_GONE_H_
 

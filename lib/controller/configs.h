@@ -3,7 +3,7 @@
 // Dynamic configuration of topics and brokers (KIP-226, KIP-339). The table of keys (config/keys.h) says which values
 // are valid. Each resource of a request succeeds or fails on its own, and all that succeed form one atomic change.
 //
-// Stateless; works on a Draft.
+// This code keeps no state of its own; it works on a Draft.
 #ifndef QUORATE_CONTROLLER_CONFIGS_H_
 #define QUORATE_CONTROLLER_CONFIGS_H_
 

@@ -3,7 +3,7 @@
 // Runs leader elections on request (KIP-183, KIP-460). A preferred election picks the first replica once its broker is
 // back. An unclean election picks any replica, and may lose records.
 //
-// Stateless; works on a Draft.
+// This code keeps no state of its own; it works on a Draft.
 #ifndef QUORATE_CONTROLLER_LEADER_ELECTIONS_H_
 #define QUORATE_CONTROLLER_LEADER_ELECTIONS_H_
 

@@ -1,8 +1,7 @@
 // File: controller/new_partitions.h
 //
 // Chooses the replicas, ISR and leader of a new partition: for new topics, and for topics that get more partitions.
-//
-// Stateless.
+// This code keeps no state.
 #ifndef QUORATE_CONTROLLER_NEW_PARTITIONS_H_
 #define QUORATE_CONTROLLER_NEW_PARTITIONS_H_
 

@@ -49,8 +49,8 @@ class PartitionSweeper {
   // The rules for electing leaders may have changed.
   void OnRulesChanged(const MetadataImage& image);
 
-  // Removes a fenced broker, which may have lost acknowledged records, from every ISR and ELR. False: not done yet;
-  // call again.
+  // Removes a fenced broker, which may have lost acknowledged records, from every ISR and ELR. Returns false if it
+  // isn't done yet; the caller must then call it again.
   bool Drop(const MetadataImage& image, NodeId broker);
 
   // Adds the records of the next slice. Requires draft.is_settled().
