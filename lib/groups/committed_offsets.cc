@@ -99,7 +99,7 @@ wire::OffsetCommitResponse CommittedOffsets::Commit(Event* event, const Caller& 
   return Write(event, *group, request, caller.version >= 10, refused, -1, new_offsets_max);
 }
 
-// K-T8.
+// Handles TxnOffsetCommit. The offsets stay pending until the transaction's marker arrives (K-T8).
 wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, const Caller& caller, Group* group,
                                                               const wire::TxnOffsetCommitRequest& request,
                                                               size_t new_offsets_max) {

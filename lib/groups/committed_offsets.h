@@ -7,8 +7,7 @@
 //
 // An offset of an open transaction is pending until the transaction ends. Of two commits, the one that is later in the
 // log wins, whichever transaction ends first.
-//
-// A value; one thread at a time.
+// Only one thread at a time may use each object.
 #ifndef QUORATE_GROUPS_COMMITTED_OFFSETS_H_
 #define QUORATE_GROUPS_COMMITTED_OFFSETS_H_
 

@@ -15,7 +15,7 @@
 // It holds two kinds of groups: classic ones, whose members assign partitions themselves (classic_group.h), and KIP-848
 // ones, in which the broker assigns them (consumer_group.h).
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_COORDINATOR_H_
 #define QUORATE_GROUPS_COORDINATOR_H_
 
@@ -37,15 +37,15 @@ namespace quorate::groups {
 // A record of __consumer_offsets, in Kafka's format (groups/records.h).
 struct Record {
   std::string key;
-  std::optional<std::string> value;  // nullopt: a tombstone
+  std::optional<std::string> value;  // nullopt for a tombstone
   friend bool operator==(const Record&, const Record&) = default;
 };
 
 struct Reply {
   uint64_t token = 0;  // identifies the request; chosen by the caller
   Response response;
-  // True: the response reveals logged state, so it is sent once all records so far, including this event's, are
-  // committed. False: it is sent at once.
+  // If true, the response reveals logged state, so it is sent once all records so far, including this event's, are
+  // committed. Otherwise it is sent at once.
   bool after_log = false;
 };
 

@@ -7,7 +7,7 @@
 // A group is also a function of its inputs: an Event supplies the time and the metadata, and collects records and
 // responses. Each token passed to Handle gets exactly one response, at once or from a later event.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_GROUP_H_
 #define QUORATE_GROUPS_GROUP_H_
 
@@ -133,16 +133,15 @@ class Group {
   Alarm alarm_;
 };
 
-// Creates a group without members or records. Null: there are no groups of that kind.
+// Creates a group without members or records.
 std::unique_ptr<Group> MakeGroup(GroupKind kind, std::string id);
 
 // The static members of a group (KIP-345). An instance id survives a restart of its client. The member id changes,
 // which fences the previous incarnation.
-//
-// Values; one thread at a time.
+// Only one thread at a time may use each object.
 class StaticMembers {
  public:
-  using InstanceId = std::optional<std::string>;  // none: the member isn't static, and isn't tracked
+  using InstanceId = std::optional<std::string>;  // unset if the member isn't static; it then isn't tracked
 
   void Set(const InstanceId& instance_id, const std::string& member_id) {
     if (instance_id.has_value()) member_ids_[*instance_id] = member_id;
@@ -150,7 +149,7 @@ class StaticMembers {
   void Erase(const InstanceId& instance_id) {
     if (instance_id.has_value()) member_ids_.erase(*instance_id);
   }
-  // Null: no member has that instance id.
+  // Returns null if no member has that instance id.
   [[nodiscard]] const std::string* MemberOf(const InstanceId& instance_id) const {
     const auto found = instance_id.has_value() ? member_ids_.find(*instance_id) : member_ids_.end();
     return found == member_ids_.end() ? nullptr : &found->second;

@@ -88,7 +88,7 @@ bool IsForgotten(const Event& event, const Group& group) {
 //
 // Long work is done in slices: each event appends at most one batch, and the rest follows soon.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 class GroupTable final : public Coordinator {
  public:
   GroupTable(const Options& options, Random* random) : options_(options), random_(*random) {}

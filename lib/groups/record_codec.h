@@ -9,7 +9,7 @@
 // A key is a record type followed by fields that never change. A value is its version followed by fields. Keys have no
 // tagged fields; values have them only in "flexible" versions (KIP-482).
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_RECORD_CODEC_H_
 #define QUORATE_GROUPS_RECORD_CODEC_H_
 

@@ -5,7 +5,7 @@
 //
 // The encoders write the same versions as Kafka 4.4. The decoders read all versions.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_RECORDS_H_
 #define QUORATE_GROUPS_RECORDS_H_
 
@@ -58,8 +58,8 @@ struct OffsetValue {
   int32_t leader_epoch = -1;
   std::string metadata;
   int64_t commit_ms = -1;
-  int64_t expire_ms = -1;  // -1: it expires when the group no longer needs it
-  Uuid topic_id;           // zero: the writer didn't know the id
+  int64_t expire_ms = -1;  // if -1, it expires when the group no longer needs it
+  Uuid topic_id;           // zero if the writer didn't know the id
   friend bool operator==(const OffsetValue&, const OffsetValue&) = default;
 };
 

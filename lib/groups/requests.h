@@ -2,8 +2,7 @@
 //
 // A coordinator's requests and responses: Kafka's own messages, each about one group. The caller splits a request about
 // several groups, and merges the responses.
-//
-// Plain values.
+// These types only hold data, and do no locking.
 #ifndef QUORATE_GROUPS_REQUESTS_H_
 #define QUORATE_GROUPS_REQUESTS_H_
 

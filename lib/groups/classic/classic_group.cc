@@ -43,7 +43,7 @@ struct Joining {
 
 // Handles one JoinGroup of a classic group: a client becomes a member, or a member renews its subscription.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 class ClassicJoin {
  public:
   ClassicJoin(ClassicMembers* members, ClassicRebalance* rebalance) : members_(*members), rebalance_(*rebalance) {}

@@ -10,7 +10,7 @@
 // removed if it doesn't fetch its assignment within that time, or is silent for its session timeout. An issued member
 // id that is never used also expires after the session timeout.
 //
-// Rules: K-C1 to K-C37. One thread at a time.
+// Rules: K-C1 to K-C37. Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_GROUP_H_
 #define QUORATE_GROUPS_CLASSIC_CLASSIC_GROUP_H_
 

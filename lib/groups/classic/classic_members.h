@@ -3,7 +3,7 @@
 // The members of a classic group: their sessions, protocols, leader and pending requests, and the member ids that were
 // issued but not used yet. Generations are in classic_rebalance.h.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_MEMBERS_H_
 #define QUORATE_GROUPS_CLASSIC_CLASSIC_MEMBERS_H_
 
@@ -53,7 +53,7 @@ class ClassicMembers {
   void Load(const GroupValue& group);
   // Reserves an issued member id until the deadline. The join phase waits for it.
   void Reserve(const std::string& id, Instant until);
-  // False: the id wasn't reserved.
+  // Returns false if the id wasn't reserved.
   bool Release(const std::string& id) { return pending_.erase(id) > 0; }
   ClassicMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
   ClassicMember* Rename(Event* event, const std::string& old_id, const std::string& new_id);
@@ -86,7 +86,7 @@ class ClassicMembers {
   [[nodiscard]] const ClassicMember* Known(const wire::JoinGroupRequest& request) const;
   // Returns NONE, UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
   [[nodiscard]] wire::ErrorCode CheckMember(const std::string& id, const std::optional<std::string>& instance_id) const;
-  // Null: there is no such member.
+  // Returns null if there is no such member.
   [[nodiscard]] ClassicMember* Find(const std::string& id);
   [[nodiscard]] bool IsReserved(const std::string& id) const { return pending_.contains(id); }
   [[nodiscard]] size_t reserved() const { return pending_.size(); }

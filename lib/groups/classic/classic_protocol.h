@@ -2,7 +2,7 @@
 //
 // The parts of JoinGroup and LeaveGroup that are the same in both kinds of groups.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_PROTOCOL_H_
 #define QUORATE_GROUPS_CLASSIC_CLASSIC_PROTOCOL_H_
 

@@ -10,7 +10,7 @@
 // A new generation begins whenever the join phase ends, and requests of older generations are refused. The log has the
 // last generation that got its assignment; a new coordinator resumes from there.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_REBALANCE_H_
 #define QUORATE_GROUPS_CLASSIC_CLASSIC_REBALANCE_H_
 

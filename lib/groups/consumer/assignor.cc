@@ -16,7 +16,7 @@ namespace {
 // For assignors only. Numbers all partitions of the subscribed topics consecutively, so that an array can hold their
 // owners.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 class AssignorBoard {
  public:
   static constexpr uint32_t kNoOwner = UINT32_MAX;

@@ -11,7 +11,7 @@
 // Both take time in proportion to subscriptions and partitions: a thousand members and ten thousand partitions take
 // milliseconds (assignor.cc says how, when subscriptions differ).
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_CONSUMER_ASSIGNOR_H_
 #define QUORATE_GROUPS_CONSUMER_ASSIGNOR_H_
 
@@ -33,9 +33,9 @@ struct SubscribedTopic {
 
 struct Subscriber {
   absl::string_view member_id;
-  absl::string_view instance_id;         // empty: none
+  absl::string_view instance_id;         // empty if there is none
   std::vector<uint32_t> topics;          // indexes into the list of topics; ascending
-  const Partitions* assigned = nullptr;  // its current assignment; null: none
+  const Partitions* assigned = nullptr;  // its current assignment; null if there is none
 };
 
 // Returns each subscriber's assignment, in their order. `topics` ascend by id. Each partition goes to exactly one

@@ -10,7 +10,7 @@
 //
 //   Assigning: the target is behind the group. Reconciling: a member is behind the target. Stable: neither is.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_EPOCHS_H_
 #define QUORATE_GROUPS_CONSUMER_CONSUMER_EPOCHS_H_
 

@@ -28,7 +28,7 @@ namespace quorate::groups {
 // rejoin with their owned partitions, and they fetch their assignment. There is no leader, and no member waits for the
 // others.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 
 wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                     const Caller& caller, const wire::JoinGroupRequest& request);
@@ -42,7 +42,7 @@ wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& 
 [[nodiscard]] wire::ErrorCode CheckClassic(const ConsumerMembers& members, const std::string& member_id,
                                            const std::optional<std::string>& instance_id, int32_t generation);
 
-// Imports the members of a classic group into a new group. False: that is impossible, and nothing has changed.
+// Imports the members of a classic group into a new group. If that is impossible, changes nothing and returns false.
 bool ImportClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event, const GroupValue& classic);
 
 namespace {

@@ -12,7 +12,7 @@
 // Targets are computed during heartbeats, so an idle group costs nothing. Only regular expressions over many topics are
 // resolved in the background (consumer_topics.h).
 //
-// Rules: K-G1 to K-G11. One thread at a time.
+// Rules: K-G1 to K-G11. Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_GROUP_H_
 #define QUORATE_GROUPS_CONSUMER_CONSUMER_GROUP_H_
 
@@ -54,7 +54,8 @@ class ConsumerGroup final : public Group {
   [[nodiscard]] bool busy() const override { return !members_.empty(); }
   void Delete(Event* event) override { epochs_.Delete(event); }
 
-  // Imports the members of a classic group into this new group. False: that is impossible, and nothing has changed.
+  // Imports the members of a classic group into this new group. If that is impossible, changes nothing and returns
+  // false.
   bool Import(Event* event, const GroupValue& classic);
 
  private:

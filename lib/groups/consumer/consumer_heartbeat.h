@@ -3,7 +3,7 @@
 // ConsumerGroupHeartbeat, the only request that KIP-848 members need. The error messages are Kafka's, because users
 // search for them.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_HEARTBEAT_H_
 #define QUORATE_GROUPS_CONSUMER_CONSUMER_HEARTBEAT_H_
 

@@ -3,7 +3,7 @@
 // The members of a consumer group: each one's subscription, current and target assignments, and deadlines. This class
 // appends a record for each change. Epochs are in consumer_epochs.h.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_MEMBERS_H_
 #define QUORATE_GROUPS_CONSUMER_CONSUMER_MEMBERS_H_
 
@@ -67,13 +67,13 @@ class ConsumerMembers {
   // Adds a member regardless of the limits.
   ConsumerMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
   void Remove(Event* event, const std::string& id);
-  // True: a member was removed.
+  // Returns whether a member was removed.
   bool DropLate(Event* event);
   void KeepAlive(const Event& event, ConsumerMember* member);
   void SetTask(const Event& event, ConsumerMember* member);  // starts the member's rebalance timeout
 
   // ---- Subscriptions and partitions ----
-  // Updates a member's description. True: the group needs a new assignment.
+  // Updates a member's description. Returns whether the group needs a new assignment.
   bool Update(Event* event, ConsumerMember* member, MemberValue info);
   void SetTarget(Event* event, ConsumerMember* member, Partitions target);
   void SetAssignment(Event* event, ConsumerMember* member, MemberAssignmentValue next);
@@ -81,7 +81,7 @@ class ConsumerMembers {
   [[nodiscard]] bool IsFree(const PartitionId& id) const { return !held_.contains({id.topic, id.partition}); }
 
   // ---- Looking up ----
-  // Null: there is no such member.
+  // Returns null if there is no such member.
   [[nodiscard]] const ConsumerMember* Find(const std::string& id) const;
   [[nodiscard]] ConsumerMember* Find(const std::string& id) {
     return const_cast<ConsumerMember*>(std::as_const(*this).Find(id));

@@ -6,7 +6,7 @@
 //
 // The group keeps these same structs in memory (consumer_group.h), so nothing is translated.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_RECORDS_H_
 #define QUORATE_GROUPS_CONSUMER_CONSUMER_RECORDS_H_
 
@@ -50,7 +50,7 @@ struct MemberValue {
   std::string client_id;
   std::string client_host;
   std::vector<std::string> topics;  // ascending, without duplicates
-  std::string regex;                // empty: none
+  std::string regex;                // empty if there is none
   int32_t rebalance_timeout_ms = -1;
   std::optional<std::string> assignor;
   std::optional<Classic> classic;

@@ -3,7 +3,7 @@
 // The topics that the members of a consumer group subscribe to, by name or by regular expression. A regular expression
 // over many topics is resolved in slices (TopicSearch).
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_TOPICS_H_
 #define QUORATE_GROUPS_CONSUMER_CONSUMER_TOPICS_H_
 
@@ -35,7 +35,7 @@ absl::Status CheckRegex(const std::string& regex);
 // milliseconds, between which the coordinator does other work. Most searches need one slice, because they scan only the
 // range of names that can match.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 class TopicSearch {
  public:
   // `regex` must have passed CheckRegex.
@@ -44,7 +44,7 @@ class TopicSearch {
   TopicSearch(const TopicSearch&) = delete;
   TopicSearch& operator=(const TopicSearch&) = delete;
 
-  // Scans the next slice of names. False: more remain.
+  // Scans the next slice of names. Returns false if more remain.
   bool Continue();
   [[nodiscard]] int slices() const { return slices_; }
   [[nodiscard]] const MetadataImagePtr& image() const { return image_; }
