@@ -73,7 +73,7 @@ struct DiskFacts {
   NodeId node = kNoNode;
   std::string path = {};
   absl::Status status = {};  // not OK if the directory is offline
-  int64_t free_bytes = -1;   // -1: unknown
+  int64_t free_bytes = -1;   // -1 if unknown
   int64_t total_bytes = -1;
   int64_t reserve_bytes = 0;  // writes of records are refused when free space falls to this
 };

@@ -51,7 +51,7 @@ struct Listener::Connection {
   std::atomic<State> state{State::kReading};
   std::string bytes;  // the request, then the response; the worker owns it in kHandling
   size_t sent = 0;
-  std::shared_ptr<net::TlsSession> tls;  // null: plain, or the handshake has failed
+  std::shared_ptr<net::TlsSession> tls;  // null without TLS, or if the handshake has failed
   net::TlsSession::Step handshake = net::TlsSession::Step::kDone;
   size_t encrypted = 0;  // response bytes that are encrypted so far
   std::string records;   // encrypted output; with TLS, `sent` is an offset into it

@@ -67,8 +67,8 @@ struct ListenerOptions {
   size_t request_bytes_max = 16u << 10;
   absl::Duration request_timeout = absl::Seconds(5);
   absl::Duration response_timeout = absl::Seconds(15);
-  std::shared_ptr<net::TlsContext> tls = {};  // null: plain HTTP
-  std::shared_ptr<LogSink> log_sink = {};     // for failed handshakes; null: none
+  std::shared_ptr<net::TlsContext> tls = {};  // null for plain HTTP
+  std::shared_ptr<LogSink> log_sink = {};     // for failed handshakes; may be null
 };
 
 class Listener {

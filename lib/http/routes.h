@@ -30,7 +30,7 @@ Response Route(const Sources& sources, const Request& request);
 //
 // Writes metrics in Prometheus's text format, through prometheus-cpp.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 
 std::string PrometheusText(const Metrics& metrics);
 
@@ -39,7 +39,7 @@ std::string PrometheusText(const Metrics& metrics);
 // The data of the status page. Its size is bounded, however large the cluster is: topics and partitions with problems
 // come first, and a filter reaches the others.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 
 // `filter` selects topics and groups by a part of their names. `opened` names a topic whose partitions are listed.
 std::string StatusJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened);

@@ -1,8 +1,7 @@
 // File: http/snapshot.h
 //
 // Everything that the HTTP listener shows of a node and its cluster, at one moment.
-//
-// Plain values.
+// These types only hold data, and do no locking.
 #ifndef QUORATE_HTTP_SNAPSHOT_H_
 #define QUORATE_HTTP_SNAPSHOT_H_
 
