@@ -82,7 +82,7 @@ class DiskJournal final : public Journal {
 
   [[nodiscard]] const std::string& path() const { return options_.path; }
   [[nodiscard]] bool is_offline() const { return loop_.is_offline(); }
-  // As Has, but also true until a removal is on disk.
+  // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const { return queue_.Knows(key); }
   // Stops the threads and completes all calls, as the destructor would. The destructor then completes nothing, so calls
   // made after this need another Close. Returns whether any calls were still pending.
@@ -98,7 +98,7 @@ class DiskJournal final : public Journal {
   // OK unless the writer is offline or stuck. Such an error also applies to partitions that may use the reserve.
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
-  // As Settler::SettleAll, but stops all direct writes first, so that their partitions settle too.
+  // Stops all direct writes, so that their partitions settle too, and then calls Settler::SettleAll.
   void SettleAll(absl::Duration limit, Done done, bool is_last);
 
   // Calls `done` with the result of `work` on the lane's thread.

@@ -2,7 +2,7 @@
 //
 // Builders for this module's errors.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_JOURNAL_ERRORS_H_
 #define QUORATE_JOURNAL_ERRORS_H_
 

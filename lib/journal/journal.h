@@ -85,7 +85,7 @@ struct PartitionState {
   Offset high_watermark;  // start <= high_watermark <= end
   Offset end;
   std::vector<EpochStart> epochs;      // sorted by epoch and by start offset
-  Offset snapshot_offset = kNoOffset;  // kNoOffset: there is no producer snapshot
+  Offset snapshot_offset = kNoOffset;  // kNoOffset if there is no producer snapshot
   std::string snapshot;
   // Names the corrupt file and position, if known; else empty. Everything else can be read.
   std::string damage;
@@ -103,7 +103,7 @@ struct KnownPartition {
   uint64_t bytes = 0;            // size of all batches, in segments and in the journal
   bool damaged = false;          // Open has the details
   Offset undamaged_end = {};     // the first damaged offset, or else the end
-  Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1: there is none
+  Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1 if there is none
 };
 
 // A partition's directory that has records, but is unknown to the journal beside it: it was copied in from elsewhere.
@@ -131,13 +131,13 @@ struct SegmentLimits {
 struct LogPart {
   Offset begin;
   Offset end;  // where the next part begins
-  // An upper bound on its timestamps; -1: no record has one; INT64_MAX: unknown.
+  // An upper bound on its timestamps. It is -1 if no record has a timestamp, and INT64_MAX if no bound is known.
   int64_t newest_ms = INT64_MAX;
 };
 
 struct CopiedLog;  // journal/import/log_copy.h
 
-// Infinite: no limit.
+// An infinite value means no limit.
 struct RetentionLimits {
   uint64_t bytes = UINT64_MAX;                    // retention.bytes
   absl::Duration age = absl::InfiniteDuration();  // retention.ms
@@ -154,7 +154,7 @@ struct CompactionLimits {
   // Keeps all transaction markers, because another replica may have a transaction's records and still lack its marker.
   bool keeps_markers = false;
   // Called before each step of the pass, on the settler's thread and without a lock held. False cancels the rest of
-  // the pass. Null: always true.
+  // the pass. If it is null, every step is permitted.
   std::function<bool()> permitted = nullptr;
 };
 
@@ -174,7 +174,7 @@ struct JournalOptions {
   DirectoryId directory_id;  // from its meta.properties
   FlushMode flush = FlushMode::kJournal;
   // True creates a journal if the directory has none: only right after it was formatted, or when it comes from a
-  // release without partitions. False: a missing journal is an error, since it may have held acknowledged records
+  // release without partitions. If false, a missing journal is an error, since it may have held acknowledged records
   // (F-D15).
   bool create = false;
   int16_t quorate_version = kQuorateVersionJournal;  // applies until SetQuorateVersion is called
@@ -185,13 +185,15 @@ struct JournalOptions {
   uint64_t segment_bytes = 64u << 20;      // size of a journal segment, not of a partition's segment
   uint64_t tail_bytes = 64u << 20;         // quorate.data.tail.bytes: the newest batches, kept in memory
   uint64_t queue_bytes = 32u << 20;        // queued bytes at which HasQueueSpace returns false
-  // quorate.data.reserve.bytes: records are refused when only this much is free on the file system; 0: never.
+  // quorate.data.reserve.bytes: records are refused when only this much is free on the file system. 0 turns the reserve
+  // off.
   uint64_t reserve_bytes = 256u << 20;
   uint64_t compaction_bytes = 64u << 20;  // memory for the keys of one compaction pass
   size_t open_files = 512;                // limit on open segment files: half for readers, half for writers
-  // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments; 0: it doesn't run.
+  // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments. 0 turns the scrubber off.
   uint64_t scrub_bytes_per_second = 8u << 20;
-  // quorate.data.direct.bytes: a busy partition with this many bytes per group bypasses the journal; 0: none does.
+  // quorate.data.direct.bytes: a busy partition with this many bytes per group bypasses the journal. 0 turns direct
+  // writes off.
   uint64_t direct_bytes = 0;
   absl::Duration settle_age = absl::Seconds(10);
   // quorate.data.journal.retention.ms: the journal's files are replaced when they have held a batch for so long.
@@ -199,10 +201,10 @@ struct JournalOptions {
   // The journal deletes its spare files after this long without an append.
   absl::Duration shrink_after = absl::InfiniteDuration();
 
-  FileSystem* files = nullptr;           // null: PosixFileSystem()
-  ExecutorFactory* executors = nullptr;  // null: ThreadExecutorFactory()
-  Clock* clock = nullptr;                // null: SystemClock()
-  std::shared_ptr<LogSink> log_sink;     // null: NullLogSink()
+  FileSystem* files = nullptr;           // null means PosixFileSystem()
+  ExecutorFactory* executors = nullptr;  // null means ThreadExecutorFactory()
+  Clock* clock = nullptr;                // null means SystemClock()
+  std::shared_ptr<LogSink> log_sink;     // null means NullLogSink()
   // The first write or sync failed: the directory is offline until the next start. Called once, on the journal's
   // thread, without a lock held; must not wait for the journal. May be null.
   std::function<void(absl::Status)> on_offline;
@@ -237,7 +239,8 @@ class Journal {
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
   // Whether the partition's directory has failed. That lasts until the next start.
   [[nodiscard]] virtual bool IsOffline(PartitionKey key) const = 0;
-  // As PartitionState::damaged. A range is listed before a Read reports it. Empty for unknown partitions.
+  // Returns the offsets that can't be read (see PartitionState::damaged). A range is listed before a Read reports it.
+  // An unknown partition has none.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
   // The last epoch that SetBrokerEpoch stored, if this directory has everything that it ever acknowledged, apart from
   // the damaged ranges; else nullopt.
@@ -286,14 +289,14 @@ class Journal {
   // Fills damaged offsets with another replica's batches, which are in memory and checked by the caller. Offsets of
   // `range` without a batch become a gap. All other records stay. Returns the offset from which the caller continues.
   // The damage is cleared once the whole range, or its whole part in one segment, is filled; otherwise the filled part
-  // is cleared soon after the last call. Completes in any order. kOverloaded: try again in a moment.
+  // is cleared soon after the last call. Completes in any order. After kOverloaded, try again in a moment.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Imports a copy of another broker's segments as the log of a partition that never had a record, all or nothing.
   virtual void Import(PartitionKey key, const CopiedLog& log, Done done) = 0;
 
   // ---- Reading. Whole batches; the first one holds `from`, or is the next one after a gap. At least one batch, then
   // as many as fit into `max_bytes`; none at the end. ----
-  // Reads from memory. nullopt: the batches are no longer there; use Read.
+  // Reads from memory. Returns nullopt if the batches are no longer there; the caller must then use Read.
   virtual std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) = 0;
   // Reads from the disk, including batches that aren't in memory. Slices are in memory, or are ranges of files that
   // have a descriptor(). Below the start or above the end: kInvalidArgument. Every read verifies its batches: it stops

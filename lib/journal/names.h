@@ -9,7 +9,7 @@
 //   TOPIC-PARTITION.ID-delete                                a removed partition's directory, as Kafka calls it
 //   TOPIC-PARTITION.ID-stray                                 a directory that was set aside, likewise
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_JOURNAL_NAMES_H_
 #define QUORATE_JOURNAL_NAMES_H_
 

@@ -36,7 +36,7 @@ struct Placement {
   int64_t broker_epoch = -1;
 };
 
-// nullopt: the file is missing, unreadable or damaged.
+// Returns nullopt if the file is missing, unreadable or damaged.
 std::optional<Placement> ReadPlacement(FileSystem* files, const std::string& directory);
 
 class PlacementFile {
@@ -73,7 +73,7 @@ class PlacementFile {
   const std::string directory_;
 
   // Only Write uses these three.
-  std::unique_ptr<File> file_;  // null: the next write replaces the file
+  std::unique_ptr<File> file_;  // if null, the next write replaces the file
   uint64_t file_bytes_ = 0;
   bool has_warned_ = false;
 

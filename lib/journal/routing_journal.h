@@ -37,7 +37,7 @@ struct UnavailableDirectory {
 };
 
 struct RoutingOptions {
-  std::string placement_path = {};  // the placement file's directory; empty: there is no such file
+  std::string placement_path = {};  // the placement file's directory; empty if there is no such file
   // If set, Open tolerates any unavailable directory except the one with this id. If unset, it tolerates none.
   std::optional<DirectoryId> required = {};
   std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already failed to use

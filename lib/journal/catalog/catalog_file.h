@@ -4,7 +4,7 @@
 // `replay_from` on. It is written a slice at a time while the journal keeps growing, so each entry records up to where
 // it is complete.
 //
-// Blocking; one thread at a time.
+// Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_
 #define QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_
 
@@ -28,7 +28,7 @@ struct CatalogHeader {
   uint64_t replay_from = 0;   // recovery replays the frames from this position on
   uint64_t needs_from = 0;    // the journal below this position isn't needed
   uint64_t complete_to = 0;   // the journal's durable end when this catalog was finished
-  int64_t broker_epoch = -1;  // -1: none
+  int64_t broker_epoch = -1;  // -1 if there is none
   uint64_t bytes = 0;         // size of the file
 };
 

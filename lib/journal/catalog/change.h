@@ -3,7 +3,7 @@
 // The body of a `change` frame: every change of a partition except batches and producer snapshots. One struct serves
 // all types, since recovery replays them in the same way as they took effect.
 //
-// Plain values; any thread.
+// These types only hold data; any thread may use them.
 #ifndef QUORATE_JOURNAL_CATALOG_CHANGE_H_
 #define QUORATE_JOURNAL_CATALOG_CHANGE_H_
 
@@ -46,7 +46,7 @@ struct Change {
 };
 
 std::string EncodeChange(const Change& change);
-// nullopt: the bytes are malformed, or the type is unknown.
+// Returns nullopt if the bytes are malformed or the type is unknown.
 std::optional<Change> DecodeChange(absl::string_view bytes);
 
 }  // namespace quorate::journal

@@ -2,7 +2,7 @@
 //
 // Sorted, disjoint ranges of damaged offsets, and their form in a catalog (docs/internals/formats/catalog.md).
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_JOURNAL_CATALOG_DAMAGED_RANGES_H_
 #define QUORATE_JOURNAL_CATALOG_DAMAGED_RANGES_H_
 

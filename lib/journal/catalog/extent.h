@@ -39,15 +39,16 @@ struct Extent {
 uint32_t ExtendExtentChecksum(uint32_t checksum, const wire::Batch& batch);
 
 std::string EncodeExtent(const Extent& extent);
-std::optional<Extent> DecodeExtent(absl::string_view bytes);  // nullopt: malformed
+std::optional<Extent> DecodeExtent(absl::string_view bytes);  // returns nullopt if the bytes are malformed
 
-// Compares extents with their segments during recovery. Blocking; one thread at a time.
+// Compares extents with their segments during recovery. Calls block, and only one thread at a time may make them.
 class ExtentVerifier {
  public:
   explicit ExtentVerifier(FileSystem* files) : files_(files) {}
 
-  // kCorruption: the segment in `directory` lacks the batches. They must lie in one segment. With `rewrites`, intact
-  // batches are written again, because a failed sync may have left them readable but not on the disk (F-D09).
+  // Fails with kCorruption if the segment in `directory` lacks the batches. They must lie in one segment. With
+  // `rewrites`, intact batches are written again, because a failed sync may have left them readable but not on the disk
+  // (F-D09).
   absl::Status Verify(const std::string& directory, const Extent& extent, bool rewrites);
   // Makes the rewritten batches durable.
   absl::Status Sync();

@@ -4,7 +4,7 @@
 // change is a method here, so that recovery, which replays the journal, reaches the same state as the previous
 // incarnation.
 //
-// Plain values; the owner guards them.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_JOURNAL_CATALOG_PARTITION_LOG_H_
 #define QUORATE_JOURNAL_CATALOG_PARTITION_LOG_H_
 
@@ -36,7 +36,7 @@ struct Run {
 
 struct ProducerSnapshot {
   Offset offset;
-  uint64_t position = 0;  // in the journal; 0: it has settled into OFFSET.note
+  uint64_t position = 0;  // in the journal; 0 if it has settled into OFFSET.note
   uint32_t bytes = 0;
   friend bool operator==(const ProducerSnapshot&, const ProducerSnapshot&) = default;
 };
@@ -47,7 +47,7 @@ struct BatchesSummary {
   Offset last;
   uint64_t bytes = 0;
   std::vector<EpochStart> epochs;  // the first batch's leader epoch, and each later change of epoch
-  int64_t newest_ms = -1;          // the largest timestamp; -1: there is none
+  int64_t newest_ms = -1;          // the largest timestamp; -1 if there is none
 };
 
 struct Extent;  // extent.h
@@ -63,8 +63,8 @@ struct PartitionLog {
   std::vector<Run> runs;
   std::vector<ProducerSnapshot> snapshots;
   bool sweep = false;  // the directory needs a sweep: it may hold files or bytes that this entry doesn't list
-  std::string damage;  // describes the corruption, with file and offset; empty: none is known
-  std::vector<OffsetRange> damaged;  // as PartitionState::damaged
+  std::string damage;  // describes the corruption, with file and offset; empty if none is known
+  std::vector<OffsetRange> damaged;  // the offsets that can't be read; sorted and disjoint
   Offset cleaned_to;                 // compaction left no duplicate keys below this
   // Batches of an older epoch followed those of a newer one, so `epochs` no longer gives each batch's epoch.
   bool epochs_fell = false;
@@ -99,17 +99,17 @@ struct PartitionLog {
   // ---- Queries ----
   // Whether it never had a record, so that none of its leader epochs matters.
   [[nodiscard]] bool IsUnused() const { return end == Offset(0) && segments.empty() && runs.empty(); }
-  // As Journal::Parts.
+  // Returns the log's parts on disk, oldest first.
   [[nodiscard]] std::vector<LogPart> Parts() const;
   [[nodiscard]] uint64_t TotalBytes() const;
   [[nodiscard]] uint64_t RunBytes() const;              // the part that is in the journal
   [[nodiscard]] Offset SegmentEnd(size_t index) const;  // the offset after the segment's last batch, or a little above
   [[nodiscard]] uint64_t OldestPosition() const;        // the oldest journal position that it needs; UINT64_MAX: none
   [[nodiscard]] Offset UndamagedEnd() const { return damaged.empty() ? end : damaged.front().begin; }
-  [[nodiscard]] Epoch LastBatchEpoch() const;  // -1: there is no batch
+  [[nodiscard]] Epoch LastBatchEpoch() const;  // returns -1 if there is no batch
   // The bounds of the last segment that begins at or below `offset`, or else of the first. Requires a segment.
   [[nodiscard]] SegmentBounds BoundsAt(Offset offset) const;
-  // The newest producer snapshot at or below the end; null: none.
+  // The newest producer snapshot at or below the end, or null if there is none.
   [[nodiscard]] const ProducerSnapshot* NewestSnapshot() const;
 
  private:

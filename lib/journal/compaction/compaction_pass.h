@@ -41,7 +41,7 @@ namespace quorate::journal {
 // many records it loses (K-L43). A batch that loses none stays byte for byte as it is, unless Kafka's Java client can't
 // read its compression.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 
 enum class BatchFate { kAsItIs, kChanged, kGone };
 
@@ -50,14 +50,15 @@ struct CleaningTimes {
   int64_t delete_retention_ms = 0;  // how long a tombstone stays after the first pass that sees it
 };
 
-// Calls `visit` with each record and its offset. False: the records can't be read.
+// Calls `visit` with each record and its offset. Returns false if the records can't be read.
 bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::RecordView&, int64_t offset)> visit);
 
 // Drops the records for which `is_newest` is false, and expired tombstones. `keep_empty`: the batch carries producer
 // state, and stays even without records. A batch whose records can't be read stays as it is.
 BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::string_view key, int64_t offset)> is_newest,
                      bool keep_empty, const CleaningTimes& times, std::string* out);
-// As CleanBatch, for the marker of a transaction that has no records left.
+// Cleans the marker of a transaction that has no records left. The marker first gets a delete horizon, and is dropped
+// once that has passed, unless `keep` is set.
 BatchFate CleanMarker(const wire::Batch& marker, bool keep, const CleaningTimes& times, std::string* out);
 // The batch without records.
 std::string EmptyBatch(const wire::Batch& batch);
@@ -89,7 +90,7 @@ class CompactionSurvey {
     int16_t epoch = -1;      // producer epoch of the last data batch
     int64_t last_marker = -1;
     int64_t newest_ms = -1;
-    int64_t open_since = -1;               // first offset of the open transaction; -1: none
+    int64_t open_since = -1;               // first offset of the open transaction; -1 if there is none
     std::map<int64_t, bool> endings = {};  // offset of a marker → whether it commits
   };
   absl::flat_hash_map<int64_t, Producer> producers_;
@@ -127,7 +128,7 @@ class CompactionPass {
     Offset end;                   // end offset of the last segment in `log`
     Offset cleaned_to;            // below this no key occurs twice
     Offset log_start;
-    std::vector<EpochStart> epochs;  // empty: unknown
+    std::vector<EpochStart> epochs;  // empty if unknown
     // Earlier segments are left out, and may have older values of a key. So no tombstone or marker may be dropped.
     bool is_partial = false;
     uint64_t number = 0;  // identifies the pass; never used twice
@@ -136,7 +137,7 @@ class CompactionPass {
     int64_t now_ms = 0;
     size_t keys_bytes_max = 0;
     bool has_last_segment = false;  // `log` includes the last segment; its last batch stays, so readers reach the end
-    bool merges = true;             // false: each segment is replaced by itself, which needs the least space
+    bool merges = true;             // if false, each segment is replaced by itself, which needs the least space
     std::function<bool(uint64_t bytes)> borrow_space;  // reserves disk space for the new segments
     std::function<void(uint64_t bytes)> give_space_back;
   };
@@ -147,7 +148,8 @@ class CompactionPass {
     kChange,  // write change() to the journal and call Step again, or call Discard
     kDone,
   };
-  // kDiskFull: there is too little space for the new segments. Those that were already replaced stay replaced.
+  // Fails with kDiskFull if there is too little space for the new segments. Those that were already replaced stay
+  // replaced.
   absl::StatusOr<Progress> Step();
   [[nodiscard]] const Change& change() const { return change_; }
   // The damaged offsets, after Step has returned kCorruption.

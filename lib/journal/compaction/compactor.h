@@ -35,7 +35,7 @@ class Compactor {
     std::function<void()> want_catalogs;                               // requests two new catalogs soon
     std::function<SegmentLimits(const PartitionKey&)> segment_limits;  // as set by SetSegmentLimits
     std::function<bool(uint64_t bytes)> has_free_space;                // on the disk
-    std::function<bool(uint64_t bytes)> borrow_space;                  // as FreeSpace::Borrow
+    std::function<bool(uint64_t bytes)> borrow_space;                  // reserves disk space for a pass's output
     std::function<void(uint64_t bytes)> give_space_back;
     std::function<bool()> is_disk_full;  // records are refused
     std::function<bool(const PartitionKey&)> is_settling;
@@ -47,7 +47,7 @@ class Compactor {
   // The objects that the pointers refer to outlive it.
   Compactor(const JournalOptions& options, SharedCatalog* catalog, Executor* executor, Hooks hooks);
 
-  // As Journal::Compact.
+  // Keeps the newest record of each key in the closed segments, if the log is dirty enough; see Journal::Compact.
   void Compact(const PartitionKey& key, const CompactionLimits& limits, Journal::Done done);
   void Stop() { stopping_ = true; }  // no further step begins
   // Completes all pending requests. Call it when nothing runs on the executor any more.
@@ -88,7 +88,7 @@ class Compactor {
   PartitionKey key_;                      // the partition of the running pass
   uint64_t number_ = 0;                   // the number of the running pass
   std::function<bool()> permitted_;       // CompactionLimits::permitted of the running pass
-  std::unique_ptr<CompactionPass> pass_;  // null: no pass is running
+  std::unique_ptr<CompactionPass> pass_;  // null if no pass is running
 };
 
 }  // namespace quorate::journal

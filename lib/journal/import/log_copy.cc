@@ -32,13 +32,14 @@ namespace {
 //     if (!batch.ok() || !batch->has_value()) break; …
 //   }
 //
-// Blocking; one thread at a time.
+// Calls block, and only one thread at a time may make them.
 class LogScanner {
  public:
   LogScanner(std::unique_ptr<File> file, std::string path, const LogSegment& log)
       : file_(std::move(file)), path_(std::move(path)), bytes_(log.bytes), begin_(log.base) {}
 
-  // Valid until the next call. nullopt at the end. kCorruption: the next bytes aren't a valid batch.
+  // The result is valid until the next call, and is nullopt at the end. Fails with kCorruption if the next bytes aren't
+  // a valid batch.
   absl::StatusOr<std::optional<wire::Batch>> Next();
   [[nodiscard]] uint64_t position() const { return position_; }  // after the last batch returned
 

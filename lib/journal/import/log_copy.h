@@ -11,7 +11,7 @@
 //   absl::StatusOr<CopiedLog> copy = CopyLog(job);
 //   if (copy.ok()) journal->Import(key, *copy, done);
 //
-// Blocking; any thread, one copy at a time per data directory.
+// Calls block. Any thread may make them, but only one copy at a time may run per data directory.
 #ifndef QUORATE_JOURNAL_IMPORT_LOG_COPY_H_
 #define QUORATE_JOURNAL_IMPORT_LOG_COPY_H_
 
@@ -50,7 +50,8 @@ struct CopiedLog {
   uint64_t bytes = 0;
 };
 
-// kInvalidArgument: it isn't a partition's directory, or wasn't shut down cleanly. kCorruption names file and byte.
+// Fails with kInvalidArgument if the source isn't a partition's directory, or wasn't shut down cleanly. kCorruption
+// names file and byte.
 absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
 // Removes the remains of a copy, imported or not. OK if there is none.
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
@@ -59,7 +60,7 @@ absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 // there, like a compaction's output, which no catalog lists. One change in the journal then makes them the partition's
 // log. A crash before that leaves an empty partition, and files that the sweep removes.
 //
-// Blocking; on the settler's thread.
+// Calls block, and run on the settler's thread.
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";
 // Takes the place of a compaction's number in the segments' names. No compaction has this number.
 inline constexpr uint64_t kImportPass = 1;

@@ -28,7 +28,8 @@ class BadBlocks {
   // `options` must outlive this object.
   explicit BadBlocks(const JournalOptions& options) : options_(options) {}
 
-  // As File::ReadAt, but a lost block reads as zeros. After the first `needed` bytes, a failing block ends the result.
+  // Reads like File::ReadAt, but a lost block reads as zeros. After the first `needed` bytes, a failing block ends the
+  // result.
   absl::Status Read(File* file, const std::string& path, uint64_t position, uint64_t needed, uint64_t length,
                     std::string* out);
 

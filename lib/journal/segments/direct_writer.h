@@ -50,7 +50,7 @@ class DirectWriter {
     PartitionKey key;
     const std::vector<BufferSlice>* batches = nullptr;
     const BatchesSummary* summary = nullptr;
-    std::optional<Extent> extent = std::nullopt;  // the result; none: the batches go to the journal
+    std::optional<Extent> extent = std::nullopt;  // the result; if unset, the batches go to the journal
   };
 
   // The arguments must outlive this object.
@@ -106,7 +106,7 @@ class DirectWriter {
 
   void Count(absl::Span<const Append> appends);
   void Request(const PartitionKey& key, Instant now);
-  // Opens the writer if the settler has granted the segment. False: the stream must stop.
+  // Opens the writer if the settler has granted the segment. Returns false if the stream must stop.
   [[nodiscard]] bool CheckGrant(Stream* stream);
   [[nodiscard]] bool StaysBusy(Stream* stream, Instant now) const;
 
@@ -114,7 +114,7 @@ class DirectWriter {
   // These three never sync the batches of earlier extents, so after an error the new batches can still go to the
   // journal.
   absl::Status WriteBatches(Stream* stream);
-  absl::StatusOr<bool> CopyRuns(Stream* stream);  // true: all runs are copied
+  absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);
   absl::Status StartWriteOut(Stream* stream) const;
   absl::Status FallBack(Stream* stream, absl::Status error);

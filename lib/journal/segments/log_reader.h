@@ -6,7 +6,7 @@
 // Reads are divided among lanes, each with a thread of its own. One lane has the reads near the end of a log, for which
 // followers, tailing consumers and opening partitions wait. Readers that are far behind share the others.
 //
-// Blocking, except LaneOf. Read must run on its lane's thread; the other methods may be called from any thread.
+// All methods but LaneOf block. Read must run on its lane's thread; the other methods may be called from any thread.
 #ifndef QUORATE_JOURNAL_SEGMENTS_LOG_READER_H_
 #define QUORATE_JOURNAL_SEGMENTS_LOG_READER_H_
 
@@ -49,7 +49,7 @@ struct OpenSegmentFiles {
   std::string path;
   std::shared_ptr<File> file;
   uint64_t generation = 0;               // the partition's generation when the files were opened
-  std::unique_ptr<File> index;           // null: there was none
+  std::unique_ptr<File> index;           // null if there was none
   std::map<Offset, uint64_t> resume_at;  // file positions at which reads ended, by the next offset to read
   OffsetRange served = {};               // the latest contiguous range of offsets that was read
 };
@@ -83,11 +83,12 @@ class LogReader {
 
   // The lane for a read that begins at `from`.
   [[nodiscard]] size_t LaneOf(const PartitionKey& key, Offset from) const;
-  // As Journal::Read.
+  // Reads and verifies whole batches from the disk, beginning at `from`; see Journal::Read.
   absl::StatusOr<std::vector<BufferSlice>> Read(size_t lane, const PartitionKey& key, Offset from, size_t max_bytes);
-  // As Journal::Open.
+  // Returns the partition's state, for Journal::Open.
   absl::StatusOr<PartitionState> ReadState(const PartitionKey& key) const;
-  // As Journal::SeekTime. Returns `from` if the index can't be read.
+  // Returns the offset at which a search for `timestamp` should begin (see Journal::SeekTime). Returns `from` if the
+  // index can't be read.
   [[nodiscard]] Offset SeekTime(const PartitionKey& key, Offset from, int64_t timestamp) const;
   // The truncation that leaves nothing at or above `offset`.
   absl::StatusOr<Change> FindTruncation(const PartitionKey& key, Offset offset) const;
@@ -120,14 +121,14 @@ class LogReader {
   // kCorruption if `from` is known to be damaged.
   [[nodiscard]] absl::Status CheckReadable(const PartitionKey& key, Offset from) const;
 
-  // nullopt: the batches have moved meanwhile, or damage was marked; try again.
+  // Holds nullopt if the batches have moved meanwhile or damage was marked; the caller must then try again.
   using Pieces = absl::StatusOr<std::optional<std::vector<BufferSlice>>>;
   Pieces ReadRuns(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) const;
   Pieces ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
   Pieces ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
                   size_t max_bytes) const;
   // Reads the run's frame into `*frame`, and returns the batches in it. `*path` and `*position` get their location.
-  // nullopt: the run has settled, and its journal segment was recycled.
+  // Returns nullopt if the run has settled and its journal segment was recycled.
   absl::StatusOr<std::optional<absl::string_view>> ReadRun(const Run& run, std::string* frame, std::string* path,
                                                            uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
@@ -135,7 +136,7 @@ class LogReader {
   // freed.
   absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
                                                              Offset offset) const;
-  // Null: the partition's segments have changed since `source` was looked up.
+  // Returns null if the partition's segments have changed since `source` was looked up.
   absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> OpenSegment(const PartitionKey& key, const Source& source) const;
   // The first offset that lies after the segment and isn't below `from`.
   [[nodiscard]] Offset AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const;

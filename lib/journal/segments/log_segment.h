@@ -2,7 +2,7 @@
 //
 // One segment of a partition, as catalogs and changes describe it.
 //
-// Plain values; any thread.
+// These types only hold data; any thread may use them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_LOG_SEGMENT_H_
 #define QUORATE_JOURNAL_SEGMENTS_LOG_SEGMENT_H_
 
@@ -23,9 +23,9 @@ struct LogSegment {
   uint64_t bytes = 0;
   int64_t first_timestamp = -1;             // max timestamp of the first batch
   int64_t max_timestamp = -1;               // the largest timestamp; if no batch has any, the time of the last write
-  Offset max_timestamp_offset = kNoOffset;  // last offset of the batch with max_timestamp; kNoOffset: no timestamps
-  // The number of the compaction that wrote the segment, whose file may still be named BASE.log.PASS.cleaned. 0: the
-  // file has its final name.
+  Offset max_timestamp_offset = kNoOffset;  // last offset of the batch with max_timestamp; kNoOffset if none has one
+  // The number of the compaction that wrote the segment, whose file may still be named BASE.log.PASS.cleaned. It is 0
+  // if the file has its final name.
   uint64_t pass = 0;
 
   // ---- In memory only ----

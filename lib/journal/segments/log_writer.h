@@ -3,7 +3,7 @@
 // Appends batches to a partition's last segment, byte for byte as Kafka would, with Kafka's indexes beside them, and
 // rolls a new segment when it is time (K-L20 to K-L23).
 //
-// Blocking; one thread at a time. Appending makes nothing durable.
+// Calls block, and only one thread at a time may make them. Appending makes nothing durable.
 #ifndef QUORATE_JOURNAL_SEGMENTS_LOG_WRITER_H_
 #define QUORATE_JOURNAL_SEGMENTS_LOG_WRITER_H_
 
@@ -30,7 +30,7 @@ class LogWriter {
     int64_t now_ms = 0;            // for batches without timestamps
     bool roll = false;             // the first batch rolls a new segment
     uint64_t pass = 0;             // if not 0, the compaction's number; segments then get temporary names
-    bool starts_write_out = true;  // false: the caller starts the write-out itself
+    bool starts_write_out = true;  // if false, the caller starts the write-out itself
   };
   // `log`: the partition's segments; the last one is continued.
   LogWriter(Options options, std::vector<LogSegment> log);

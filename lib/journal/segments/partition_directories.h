@@ -3,7 +3,7 @@
 // Creates, sweeps and removes the directories of partitions. A sweep removes the files that no catalog names. Each
 // operation can be repeated after a crash at any point.
 //
-// Blocking; one thread at a time. An operation is durable only if it says so.
+// Calls block, and only one thread at a time may make them. An operation is durable only if it says so.
 #ifndef QUORATE_JOURNAL_SEGMENTS_PARTITION_DIRECTORIES_H_
 #define QUORATE_JOURNAL_SEGMENTS_PARTITION_DIRECTORIES_H_
 
@@ -37,13 +37,13 @@ class PartitionDirectories {
   // Removes the files that `log` doesn't name. With `truncate`, no reader needs the bytes beyond the segments' ends,
   // and they are truncated.
   absl::Status Sweep(const PartitionKey& key, const PartitionLog& log, bool truncate) const;
-  // Renames a compaction's output over the old segments. False: there was none.
+  // Renames a compaction's output over the old segments. Returns false if there was no output to rename.
   absl::StatusOr<bool> RenameCleaned(const PartitionKey& key, const PartitionLog& log) const;
   absl::Status Remove(const Removal& removal) const;
   // Gives the partition's directory, if it has one, the name of a stray. Durable.
   absl::Status MakeStray(const PartitionKey& key, absl::string_view topic) const;
   absl::StatusOr<std::vector<UnlistedPartition>> FindUnlisted(const Catalog& catalog) const;
-  // As Journal::SweepStrays.
+  // Deletes each stray directory for which `is_due` returns true.
   absl::Status SweepStrays(const Journal::StrayVisitor& is_due) const;
 
  private:

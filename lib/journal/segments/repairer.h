@@ -39,7 +39,7 @@ class Repairer {
   Repairer(const JournalOptions& options, Parts parts);
   ~Repairer();
 
-  // As Journal::Repair.
+  // Fills the damaged offsets in `range` with another replica's batches; see Journal::Repair.
   void Repair(const PartitionKey& key, OffsetRange range, std::vector<BufferSlice> batches, Journal::OffsetDone done);
   void Stop() { stopping_ = true; }  // no further step begins
   // Completes all pending calls. Call it when nothing runs on the executor any more.
@@ -72,7 +72,7 @@ class Repairer {
   // The executor's thread only.
   std::deque<Call> calls_;
   Executor::TimerId timer_ = Executor::kNoTimer;
-  std::unique_ptr<Rewrite> rewrite_;  // null: no repair is running, and the fields below are unused
+  std::unique_ptr<Rewrite> rewrite_;  // null if no repair is running; the fields below are then unused
   Phase phase_ = Phase::kBefore;
   PartitionKey key_;
   uint64_t number_ = 0;           // this repair's PartitionLog::pass

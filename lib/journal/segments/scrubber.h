@@ -29,7 +29,7 @@ namespace quorate::journal {
 
 // Compares a segment's offset index and time index with its batches, and builds both anew on the way.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 class IndexAudit {
  public:
   // `index` and `time_index` are the files' contents, empty for a missing file.
@@ -82,12 +82,12 @@ class Scrubber {
     std::unique_ptr<File> log;
     std::unique_ptr<File> index;
     std::unique_ptr<SegmentScanner> scanner;
-    std::unique_ptr<IndexAudit> audit;  // null: the scan skips some batches, so the indexes can't be checked
+    std::unique_ptr<IndexAudit> audit;  // null if the scan skips some batches, so the indexes can't be checked
   };
 
   void Schedule();
   void Step();
-  bool NextPartition();  // false: the pass is over
+  bool NextPartition();  // returns false if the pass is over
   void NextSegment();
   absl::Status OpenSegment(Segment* segment, SegmentBounds bounds);
   void ScanSegment(uint64_t cost_max);

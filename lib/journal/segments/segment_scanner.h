@@ -5,7 +5,7 @@
 // A batch's CRC doesn't cover its offset, length and leader epoch. So the scanner checks that offsets are in order and
 // that epochs match the catalog. It can't detect a corrupt offset that stays within a gap left by compaction.
 //
-// Blocking; one thread at a time.
+// Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SEGMENT_SCANNER_H_
 #define QUORATE_JOURNAL_SEGMENTS_SEGMENT_SCANNER_H_
 
@@ -37,7 +37,7 @@ struct SegmentBounds {
   LogSegment segment;
   Offset end;                      // all its batches end at or below this
   Offset log_start;                // the epochs of earlier batches aren't known
-  std::vector<EpochStart> epochs;  // empty: unknown
+  std::vector<EpochStart> epochs;  // empty if unknown
 };
 
 // Whether the batch has the leader epoch that the catalog knows for its offset.
@@ -85,7 +85,7 @@ class SegmentScanner {
 
   // Returns fewer than `length` bytes at the end of the file.
   absl::StatusOr<absl::string_view> BytesAt(uint64_t position, uint64_t length, uint64_t read_ahead);
-  // nullopt: no batch can begin there.
+  // Returns nullopt if no batch can begin at `position`.
   absl::StatusOr<MaybeHeader> HeaderAt(uint64_t position, uint64_t read_ahead);
   [[nodiscard]] MaybeHeader ParseHeader(absl::string_view bytes, uint64_t position) const;
   absl::Status SkipContiguous(Offset from);

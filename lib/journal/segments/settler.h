@@ -63,7 +63,7 @@ class UnusableDirectories {
  private:
   struct Failure {
     Backoff backoff{absl::Seconds(1), absl::Seconds(8)};
-    Instant retry_at = Instant::Infinite();  // infinite: the partition is in the settler's queue
+    Instant retry_at = Instant::Infinite();  // infinite while the partition is in the settler's queue
   };
 
   const JournalOptions& options_;
@@ -90,7 +90,7 @@ class Settler {
 
   // Signals that the journal has new data. Cheap; the settler sleeps while there is none.
   void Wake();
-  void WakeNow();  // as Wake, but skips the tick; for Catalog::direct_requests
+  void WakeNow();  // wakes the settler without waiting for its tick, to serve Catalog::direct_requests
   void Stop();     // no further step begins
   void SetSegmentLimits(const PartitionKey& key, const SegmentLimits& limits) { limits_.Set(key, limits); }
   [[nodiscard]] SegmentLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
@@ -104,12 +104,12 @@ class Settler {
   void RemoveEarly(const PartitionKey& key);
   // Whether the last step failed for a transient reason, such as a full disk. The settler retries by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
-  // The settler's recent throughput, not counting its pacing delays; 0: unknown.
+  // The settler's recent throughput, not counting its pacing delays, or 0 if it is unknown.
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_; }
   // OK unless the partition's own directory keeps it from settling.
   [[nodiscard]] absl::Status CheckDirectory(const PartitionKey& key) const { return unusable_.Check(key); }
-  // As Journal::Settle.
-  // `is_last`: the journal stops next, so no reader needs the truncated end of a segment any more.
+  // Settles as much as it can within `limit`, so that the next start has little to read.
+  // `is_last` means that the journal stops next, so no reader needs the truncated end of a segment any more.
   void SettleAll(absl::Duration limit, Journal::Done done, bool is_last = true);
 
  private:
@@ -124,7 +124,7 @@ class Settler {
   void OnError(absl::Status error);
   // Not OK if partitions that can't settle pin so much of the journal that the others may never get space.
   [[nodiscard]] absl::Status CheckPinned() const;
-  void SetStalled(const absl::Status& cause);  // OK: no longer stalled
+  void SetStalled(const absl::Status& cause);  // an OK status ends the stall
   void TakeTick();
   void MeasureRate(Instant now);
   // Whether the journal is so full that batches settle whatever their age.

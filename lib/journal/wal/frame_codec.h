@@ -4,7 +4,7 @@
 // frame carries its position in the endless journal and is bound to its directory. So a frame that is left from an
 // earlier use of the segment, or that the disk misplaced, is invalid (F-D06).
 //
-// Pure functions and plain values; any thread.
+// The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_JOURNAL_WAL_FRAME_CODEC_H_
 #define QUORATE_JOURNAL_WAL_FRAME_CODEC_H_
 
@@ -40,7 +40,7 @@ struct SegmentHeader {
   bool has_trailing_block = false;
 };
 std::string EncodeSegmentHeader(DirectoryId directory, const SegmentHeader& header);
-// nullopt: not the header of a segment of this directory that begins at `position`.
+// Returns nullopt unless `block` is the header of a segment of this directory that begins at `position`.
 std::optional<SegmentHeader> ParseSegmentHeader(absl::string_view block, DirectoryId directory, uint64_t position);
 
 enum class FrameKind : uint32_t {
@@ -72,7 +72,8 @@ class FrameCodec {
   // The header at the start of `bytes`, if there is one that was written for `position`. Its checksum isn't verified,
   // because that needs the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
-  // As Peek, for a frame whose kind may be unknown. It counts as a change, whose checksum covers the whole body.
+  // Works like Peek, but also accepts a frame of an unknown kind. Such a frame counts as a change, whose checksum
+  // covers the whole body.
   [[nodiscard]] static std::optional<FrameHeader> PeekAnyKind(absl::string_view bytes, uint64_t position);
   // Whether the checksum is right. `frame` has header and body.
   [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const {
@@ -113,7 +114,7 @@ std::optional<std::string> CorrectLengthOrKind(const FrameCodec& codec, uint64_t
 // Whether one damaged byte in the header is all that is wrong with the checksum of `frame`, which has batches.
 bool IsOnlyHeaderDamaged(const FrameCodec& codec, uint64_t position, absl::string_view frame);
 
-// As ParseSegmentHeader, for a block that may have one damaged byte.
+// Parses the segment header in a block that may have one damaged byte.
 std::optional<SegmentHeader> CorrectSegmentHeader(absl::string_view block, DirectoryId directory, uint64_t position);
 
 }  // namespace quorate::journal

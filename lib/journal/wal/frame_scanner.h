@@ -3,7 +3,7 @@
 // Walks the frames of one journal segment. Between groups lie zeros up to the next block; anything else that isn't a
 // frame ends the walk.
 //
-// Blocking; one thread at a time.
+// Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_
 #define QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_
 

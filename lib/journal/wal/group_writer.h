@@ -8,7 +8,7 @@
 // Only one group is in flight at a time, so a crash can tear only the last one. Several groups that were written
 // without a sync (FlushMode::kNone) count as one here.
 //
-// One thread at a time; durable_end() from any.
+// Only one thread at a time may use it, but any thread may call durable_end().
 #ifndef QUORATE_JOURNAL_WAL_GROUP_WRITER_H_
 #define QUORATE_JOURNAL_WAL_GROUP_WRITER_H_
 
@@ -55,7 +55,8 @@ class GroupWriter {
   // Whether an extent isn't durable yet, or the added batches may still become an extent.
   [[nodiscard]] bool MayHaveExtents() const { return adds_extents_ || has_unflushed_extents_; }
 
-  // Writes the added frames, without making them durable. kDiskFull: there was no space, and it can be called again.
+  // Writes the added frames, without making them durable. Fails with kDiskFull if there is no space, and can then be
+  // called again.
   absl::Status Write();
   // Makes everything written durable, and applies it to the catalog.
   absl::Status Flush();

@@ -44,7 +44,7 @@ class JournalSegments {
   void AddFree(JournalSegment segment);
 
   // Returns a file, under its new name, for the segment that begins at `position` and holds at least `bytes`. A
-  // recycled file keeps its old contents. kDiskFull: there is no space, and nothing has changed.
+  // recycled file keeps its old contents. Fails with kDiskFull if there is no space; nothing has changed then.
   absl::StatusOr<JournalSegment> Begin(uint64_t position, uint64_t bytes);
   // Frees the segments below `position`, which no catalog on disk needs, except those that hold one of the sorted
   // positions `pinned`.

@@ -4,7 +4,7 @@
 // newest good catalog, and the frames after it. Frames that are readable but may not be on disk (F-D09) are copied into
 // a new segment before anything is built on them.
 //
-// Blocking; before anything else uses the directory.
+// Recovery blocks, and must run before anything else uses the directory.
 #ifndef QUORATE_JOURNAL_WAL_RECOVERY_H_
 #define QUORATE_JOURNAL_WAL_RECOVERY_H_
 

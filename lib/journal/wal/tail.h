@@ -56,7 +56,7 @@ class Tail {
   void Forget(Partition* partition, Offset start);
   // All calls up to this one are on disk.
   void SetDurable(uint64_t call);
-  // As Journal::ReadTail.
+  // Reads batches from memory. Returns nullopt if they are no longer there.
   std::optional<std::vector<BufferSlice>> Read(const Partition& partition, Offset from, size_t max_bytes) const;
 
  private:

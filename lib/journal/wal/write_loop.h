@@ -35,7 +35,7 @@ class AppendPacer {
  private:
   Clock* const clock_;
   const uint64_t journal_bytes_;
-  mutable std::atomic<int64_t> paid_until_{0};  // appends wait until this Instant, in nanoseconds; 0: no wait
+  mutable std::atomic<int64_t> paid_until_{0};  // appends wait until this Instant, in nanoseconds; 0 means no wait
 };
 
 class WriteLoop {

@@ -34,7 +34,7 @@ struct AppendCall {
 };
 struct ChangeCall {
   PartitionKey key;
-  std::optional<Change> change;  // none: the call only flushes
+  std::optional<Change> change;  // unset if the call only flushes
   Journal::Done done;
   absl::Status refusal;
   bool imports = false;  // imports a copied log
@@ -104,7 +104,7 @@ class WriteQueue {
   void RaiseWatermark(PartitionKey key, Offset high_watermark);
   std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes);
 
-  // As DiskJournal::Knows.
+  // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const;
   // Reads the tail's first batches, after the disk had none from `from` on. Returns nullopt and updates `*tail_from` if
   // the tail doesn't begin there, because batches may have been evicted since the disk was read. The caller then reads
@@ -120,13 +120,13 @@ class WriteQueue {
 
   [[nodiscard]] uint64_t bytes() const;  // size of the calls that haven't completed
   [[nodiscard]] Health health() const;
-  [[nodiscard]] absl::Duration WriteAge() const;  // as Journal::WriteAge
+  [[nodiscard]] absl::Duration WriteAge() const;  // how long calls have waited without any being written
 
   // From now on the queue wakes no writer; WriteLoop::Close completes the remaining calls.
   void Stop();
   [[nodiscard]] bool stopping() const;
-  // Runs `post` under the lock, so that the journal's executors still exist. False: the journal is stopping, and `post`
-  // didn't run.
+  // Runs `post` under the lock, so that the journal's executors still exist. If the journal is stopping, returns false
+  // without running `post`.
   bool RunUnlessStopping(absl::FunctionRef<void()> post) const;
 
   // ---- For the writer ----
@@ -134,7 +134,7 @@ class WriteQueue {
   void TakeGroup(uint64_t bytes_max, std::vector<Call>* calls);
   // The group is written or has failed: applies its results to the tail. `is_durable`: the tail may evict its batches.
   void FinishGroup(const std::vector<Call>& calls, bool is_durable);
-  // True: the writer is idle from now on, and the next call wakes it.
+  // If the queue is empty, marks the writer as idle and returns true. The next queued call then wakes the writer.
   bool IdleIfEmpty();
   // Queues a frame with the high watermarks that have risen. Without any, it does so only if `even_if_empty`.
   bool PushWatermarks(bool even_if_empty);
