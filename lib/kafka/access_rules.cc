@@ -34,8 +34,7 @@ namespace quorate::kafka {
 // A Ruling offers the steps that make up the rules below. The steps chain, and do nothing once the request is refused:
 //
 //   ruling.Need(kRead, Resource::Group(request.group_id)).EachTopic(kRead, &Request::topics, &Response::topics);
-//
-// One thread.
+// Calls must all come from one thread.
 
 // The part of a Ruling that doesn't depend on the API.
 class AnyRuling {

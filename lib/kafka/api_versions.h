@@ -3,7 +3,7 @@
 // Builds the ApiVersions response: this node's identity, APIs, versions and features. Clients request it first and rely
 // on it, so it lists only the APIs that have a handler.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_KAFKA_API_VERSIONS_H_
 #define QUORATE_KAFKA_API_VERSIONS_H_
 

@@ -100,8 +100,8 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   // Each callback runs at most once, on the I/O thread.
   struct Events {
-    // The first request has arrived or, with SASL, the login has succeeded. False: the connection is over a limit, and
-    // is closed without a response.
+    // Runs when the first request has arrived or, with SASL, the login has succeeded. Returns false if the connection
+    // is over a limit; the connection is then closed without a response.
     std::function<bool(const std::string& client_id, bool may_be_node)> on_identified;
     // The connection is closed, and no other event follows.
     std::function<void()> on_closed;
@@ -143,7 +143,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   net::IoThread* const thread_;
   // Only the I/O thread uses these.
   Events events_;
-  const std::unique_ptr<Login> login_;  // null: the listener has no SASL
+  const std::unique_ptr<Login> login_;  // null if the listener has no SASL
   Executor::TimerId login_timer_ = Executor::kNoTimer;
   // The handshake's client id; raw SASL tokens carry no header.
   std::string login_client_id_;

@@ -4,7 +4,7 @@
 // because clients look nowhere else: for Produce, for example, in each partition. groups::Refuse does the same for the
 // group APIs.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_KAFKA_FILL_ERROR_H_
 #define QUORATE_KAFKA_FILL_ERROR_H_
 

@@ -36,11 +36,11 @@ class Exchange;
 
 // `clock` and `replicas` must outlive the ApiTable.
 struct GuardParts {
-  std::shared_ptr<security::Authorizer> authorizer = {};  // null: everything is allowed
-  std::shared_ptr<security::Quotas> quotas = {};          // null: no client is throttled
+  std::shared_ptr<security::Authorizer> authorizer = {};  // if null, everything is allowed
+  std::shared_ptr<security::Quotas> quotas = {};          // if null, no client is throttled
   std::function<MetadataImagePtr()> image = {};
   Clock* clock = nullptr;
-  broker::Replicas* replicas = nullptr;  // null: this node serves no Fetch
+  broker::Replicas* replicas = nullptr;  // if null, this node serves no Fetch
   bool auto_create_topics = true;
   std::string inter_broker_listener = {};
 };

@@ -6,7 +6,7 @@
 // After SaslHandshake version 0, tokens come as raw frames without a request header. After version 1 they come in
 // SaslAuthenticate, and the client may re-authenticate later, as the same user.
 //
-// One thread. No sockets, no clock.
+// Only one thread may use it. It uses no sockets and no clock.
 #ifndef QUORATE_KAFKA_LOGIN_H_
 #define QUORATE_KAFKA_LOGIN_H_
 
@@ -35,7 +35,7 @@ class Login {
   };
   struct Step {
     Result result = Result::kContinues;
-    std::vector<BufferSlice> response = {};  // a whole frame; empty: none
+    std::vector<BufferSlice> response = {};  // a whole frame; empty if there is none
     std::string why = {};                    // for the log
   };
 

@@ -53,7 +53,7 @@ struct ServerOptions {
   // max.connections; never more than half of the descriptors that this process may have. Other brokers, and connections
   // to controller listeners, have a separate reserve.
   int connections_max = std::numeric_limits<int>::max();
-  // max.connections.per.ip; 0: half of connections_max, so that one address can't shut out all others.
+  // max.connections.per.ip. 0 means half of connections_max, so that one address can't shut out all others.
   int connections_per_address_max = 0;
   std::map<std::string, int> listener_connections_max = {};  // limits by listener name
   // The deadline passed to handlers. A request with its own timeout uses that instead.
@@ -73,8 +73,8 @@ struct ServerOptions {
   // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
   // connection.
   std::function<std::optional<absl::Duration>(const std::string& listener, const std::string& peer)> admit = {};
-  Clock* clock = nullptr;             // null: SystemClock()
-  std::shared_ptr<LogSink> log_sink;  // null: NullLogSink()
+  Clock* clock = nullptr;             // null means SystemClock()
+  std::shared_ptr<LogSink> log_sink;  // null means NullLogSink()
 };
 
 class Server {

@@ -64,14 +64,14 @@ struct Backend {
   NodeId self = kNoNode;
   requests::Requests* requests = nullptr;
   Clock* clock = nullptr;
-  broker::Replicas* replicas = nullptr;         // null: this node holds no records, and offers no API for them
-  broker::GroupCoordinators* groups = nullptr;  // null: this node offers no consumer group API
+  broker::Replicas* replicas = nullptr;         // if null, this node holds no records, and offers no API for them
+  broker::GroupCoordinators* groups = nullptr;  // if null, this node offers no consumer group API
   bool auto_create_topics = true;               // auto.create.topics.enable
-  const config::Values* properties = nullptr;   // NodeOptions::properties; null: nothing is set
+  const config::Values* properties = nullptr;   // NodeOptions::properties; null if nothing is set
   // Must be thread-safe and quick. If null, DescribeLogDirs isn't offered.
   std::function<std::vector<LogDir>()> log_dirs = nullptr;
   size_t auto_create_topics_max = SIZE_MAX;                 // quorate.auto.create.topics.max
-  broker::TransactionCoordinators* transactions = nullptr;  // null: this node offers no transaction API
+  broker::TransactionCoordinators* transactions = nullptr;  // if null, this node offers no transaction API
   OwnConfigs own_configs = {};
 };
 
@@ -154,8 +154,7 @@ inline std::string ClusterText(const Backend& backend) {
 // ---- Internal topics ------------------------------------------------------------------------------------------------
 //
 // The requests that create the internal topics, sent when a client first needs a coordinator.
-//
-// Pure functions.
+// The functions keep no state and have no side effects.
 
 // `properties`: this broker's static configuration (offsets.topic.*).
 controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image);

@@ -2,7 +2,7 @@
 //
 // Converts a status into a Kafka error code, and an error message that tools print verbatim.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_KAFKA_HANDLERS_ERRORS_H_
 #define QUORATE_KAFKA_HANDLERS_ERRORS_H_
 

@@ -2,8 +2,7 @@
 //
 // Routes the group APIs to their coordinators (broker/coordinator/coordinators.h). A request that names several
 // groups is split, and the responses are merged in request order.
-//
-// Any thread.
+// Calls may come from any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_
 #define QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_
 
