@@ -2,8 +2,7 @@
 //
 // The requests that a broker sends to the active controller, and their responses (KIP-631, KIP-497). They mirror
 // Kafka's messages of the same names, and live here because neither `broker` nor `controller` may include the other.
-//
-// Plain values.
+// These types only hold data, and do no locking.
 #ifndef QUORATE_METADATA_BROKER_REQUESTS_H_
 #define QUORATE_METADATA_BROKER_REQUESTS_H_
 
@@ -51,7 +50,7 @@ struct BrokerHeartbeatResponse {
 
 struct IsrMember {
   NodeId broker = kNoNode;
-  BrokerEpoch epoch = kNoBrokerEpoch;  // kNoBrokerEpoch: not checked
+  BrokerEpoch epoch = kNoBrokerEpoch;  // kNoBrokerEpoch skips the check
 };
 struct AlterPartitionRequest {
   struct Partition {

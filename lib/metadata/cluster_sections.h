@@ -131,7 +131,7 @@ class ProducerIdsSection {
 
   absl::Status Apply(const ProducerIdsRecord& record, const ImageState& image, Changes* changes);
 
-  [[nodiscard]] int64_t next() const { return next_; }  // 0: none was allocated
+  [[nodiscard]] int64_t next() const { return next_; }  // returns 0 if none was allocated
   [[nodiscard]] MetadataDigest digest() const;
 
  private:

@@ -33,7 +33,7 @@ class ConfigsSection {
 
   struct Changes {
     absl::btree_set<TopicId> topics;
-    absl::btree_set<NodeId> brokers;  // kNoNode: the defaults for all brokers
+    absl::btree_set<NodeId> brokers;  // kNoNode stands for the defaults of all brokers
     void Describe(const ImageState& after, MetadataDelta* delta) const;
   };
 
@@ -56,7 +56,8 @@ class ConfigsSection {
 
   // Empty when nothing is set. The references are valid as long as this section.
   [[nodiscard]] const ConfigMap& OfTopic(const TopicId& topic) const { return Of(topics_, topic); }
-  [[nodiscard]] const ConfigMap& OfBroker(NodeId broker) const { return Of(brokers_, broker); }  // kNoNode: defaults
+  // kNoNode selects the defaults for all brokers.
+  [[nodiscard]] const ConfigMap& OfBroker(NodeId broker) const { return Of(brokers_, broker); }
   [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
 
   // visit(id, const ConfigMap&) -> false to stop; for ids from `first` on. Resources without settings are skipped.

@@ -5,7 +5,7 @@
 // (docs/internals/formats/records.md). Input that these functions decline goes to the general path in record_codec.cc,
 // which reports any error.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_METADATA_PARTITION_CODEC_H_
 #define QUORATE_METADATA_PARTITION_CODEC_H_
 

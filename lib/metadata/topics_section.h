@@ -57,7 +57,7 @@ class TopicsSection final : public TopicsState {
   // Caches the last result, because the records of one topic are consecutive.
   std::optional<Slot> SlotOf(const TopicId& id);
 
-  TopicId last_topic_;  // zero: none
+  TopicId last_topic_;  // zero if there is none
   Slot last_slot_ = 0;
 };
 

@@ -6,7 +6,7 @@
 //   absl::Status status = metadata::RequireQuorateVersion(image, 1, "changing configs");
 //   if (!status.ok()) return status;
 //
-// Pure function; any thread.
+// The function keeps no state, so any thread may call it.
 #ifndef QUORATE_METADATA_VERSION_GATE_H_
 #define QUORATE_METADATA_VERSION_GATE_H_
 
