@@ -71,13 +71,14 @@ struct AcceptLoopOptions {
   int connections_max = 0;
   int connections_per_address_max = 0;
   absl::Duration handshake_timeout;
-  // Null: the port is plain. Otherwise every connection begins with a handshake, and is sniffed inside it.
+  // If it is null, the port has no TLS. Otherwise every connection begins with a handshake, and is sniffed inside it.
   std::shared_ptr<TlsContext> tls;
-  // Takes connections that begin as HTTP/2. Null: they are refused.
+  // Takes connections that begin as HTTP/2. If it is null, they are refused.
   absl::AnyInvocable<void(AcceptedConnection)> on_http2;
-  // Takes connections that begin as quorate's TCP protocol. Null: they are refused.
+  // Takes connections that begin as quorate's TCP protocol. If it is null, they are refused.
   absl::AnyInvocable<void(AcceptedConnection)> on_tcp;
-  // Takes connections that begin as Kafka's protocol, and counts and limits them itself. Null: they are refused.
+  // Takes connections that begin as Kafka's protocol, and counts and limits them itself. If it is null, they are
+  // refused.
   std::shared_ptr<ConnectionHandler> kafka;
   // Called about once a second on the loop's thread, for housekeeping of the protocols behind it.
   absl::AnyInvocable<void()> on_tick;

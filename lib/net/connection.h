@@ -2,7 +2,8 @@
 //
 // An accepted or dialled connection, on its way to a FrameStream or a Relay. Its TLS handshake, if any, is complete.
 //
-// A plain value. Its holder owns `fd`, and gives it up by passing the value on or by closing the descriptor.
+// The struct doesn't close `fd`. Its holder owns `fd`, and gives it up by passing the struct on or by closing the
+// descriptor.
 #ifndef QUORATE_NET_CONNECTION_H_
 #define QUORATE_NET_CONNECTION_H_
 
@@ -19,7 +20,7 @@ struct Connection {
   int fd = -1;                   // connected and non-blocking
   std::string first_bytes = {};  // already read from it, and decrypted
   std::string peer = {};         // "127.0.0.1:54321" or "[::1]:54321"
-  // Null: the connection is plain. Otherwise every byte must pass through the session, so never read or write `fd`.
+  // Without TLS this is null. Otherwise every byte must pass through the session, so never read or write `fd`.
   std::shared_ptr<TlsSession> tls = {};
   // "User:" and the mapped subject of the other side's verified certificate, if it showed one.
   std::string principal = kAnonymousPrincipal;

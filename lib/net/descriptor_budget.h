@@ -2,8 +2,7 @@
 //
 // Divides the process's file descriptors among their uses. On a node with two listeners the shares add up to less than
 // the limit; the rest is for the metadata log, snapshots, outgoing connections and the application.
-//
-// Values; any thread.
+// These types only hold data; any thread may use them.
 #ifndef QUORATE_NET_DESCRIPTOR_BUDGET_H_
 #define QUORATE_NET_DESCRIPTOR_BUDGET_H_
 

@@ -34,8 +34,8 @@ struct Dialled {
 
 struct DialOptions {
   absl::Duration timeout = {};           // includes the handshake
-  std::shared_ptr<TlsContext> tls = {};  // null: plain
-  std::string server_name = {};          // the name that the certificate must have; empty: the dialled host
+  std::shared_ptr<TlsContext> tls = {};  // null without TLS
+  std::string server_name = {};          // the name that the certificate must have; empty means the dialled host
   bool http2 = false;                    // the handshake offers "h2"
   Names* names = Names::System();        // outlives the dial
 };

@@ -11,7 +11,7 @@
 //   read into reader.Space() and, behind it, into some buffer; then
 //   reader.Fill(n) and, while bytes are left in the buffer, reader.Next(&bytes)
 //
-// One thread. No sockets, no clock.
+// Only one thread may use it. It uses no sockets and no clock.
 #ifndef QUORATE_NET_FRAME_READER_H_
 #define QUORATE_NET_FRAME_READER_H_
 
@@ -60,7 +60,7 @@ class FrameReader {
 
  private:
   [[nodiscard]] size_t FirstCapacity(size_t arrived) const;
-  bool Reserve(size_t capacity);  // false: there is no memory
+  bool Reserve(size_t capacity);  // returns false if there is no memory
   absl::StatusOr<bool> TakeLength(absl::string_view* bytes);
 
   size_t frame_bytes_max_;

@@ -107,7 +107,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   // Returns true if the caller should read again now; false if the socket was empty or the connection has closed.
   bool ReadOnce();
   absl::StatusOr<TlsSession::Received> Receive(absl::Span<char> space);
-  // Delivers the complete frames. False: reading must stop for now.
+  // Delivers the complete frames. Returns false if reading must stop for now.
   bool Deliver();
   bool OutputBlocksInput();
   bool HasBudget();
@@ -133,7 +133,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   IoThread* const thread_;
   IoThread::Impl* const io_;
   const FrameStreamOptions options_;
-  const std::shared_ptr<TlsSession> tls_;  // null: plain
+  const std::shared_ptr<TlsSession> tls_;  // null without TLS
 
   // Only the I/O thread uses these.
   std::shared_ptr<FrameReceiver> receiver_;

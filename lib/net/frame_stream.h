@@ -36,7 +36,7 @@ struct FrameStreamOptions {
   // If true, the stream reads no further request until its earlier responses are written. Only servers set it. A client
   // must keep reading, or both sides could wait for each other.
   bool waits_for_output = false;
-  ByteBudget* budget = nullptr;  // outlives the stream; null: none
+  ByteBudget* budget = nullptr;  // outlives the stream; may be null
   // Output that the socket doesn't take for this long is stalled: see SetResponseBudget.
   absl::Duration stall_timeout = absl::Seconds(2);
 };

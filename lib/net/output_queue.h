@@ -4,7 +4,7 @@
 // files without passing them through this process. With TLS, both kinds are encrypted a batch of records at a time, and
 // only when the socket has taken the batch before.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_NET_OUTPUT_QUEUE_H_
 #define QUORATE_NET_OUTPUT_QUEUE_H_
 
@@ -38,7 +38,7 @@ class OutputQueue {
   void Clear();
 
  private:
-  // Each returns how many bytes went out; 0: the socket takes no more now.
+  // Each returns how many bytes went out, or 0 if the socket takes no more now.
   absl::StatusOr<uint64_t> WriteMemory(int socket);
   absl::StatusOr<uint64_t> SendFile(int socket);
   absl::StatusOr<bool> WriteEncrypted(int socket, TlsSession* tls);

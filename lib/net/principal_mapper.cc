@@ -21,7 +21,7 @@ namespace quorate::net {
 // One part of a rule's replacement: literal text, followed by a capture group of the match.
 struct ReplacementPart {
   std::string text;
-  int group = -1;  // -1: none
+  int group = -1;  // -1 if there is none
 };
 
 namespace {
@@ -239,7 +239,7 @@ struct PrincipalMapper::Rule {
   absl::Status Parse(absl::string_view* text);
   [[nodiscard]] std::optional<std::string> Apply(absl::string_view subject) const;
 
-  std::unique_ptr<RE2> regex;  // null: DEFAULT
+  std::unique_ptr<RE2> regex;  // null means DEFAULT
   std::vector<ReplacementPart> replacement;
   bool to_lower = false;
   bool to_upper = false;

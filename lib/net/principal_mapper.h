@@ -27,7 +27,7 @@ std::string ShownSubject(absl::string_view subject);
 
 class PrincipalMapper {
  public:
-  // "RULE:regex/replacement/[L or U]" and "DEFAULT", separated by commas. Empty: DEFAULT.
+  // Parses a comma-separated list of "RULE:regex/replacement/[L or U]" and "DEFAULT". An empty list means DEFAULT.
   static absl::StatusOr<std::shared_ptr<const PrincipalMapper>> Parse(absl::string_view rules);
   ~PrincipalMapper();
 

@@ -6,7 +6,7 @@
 // A Kafka request begins with a four-byte length and a two-byte API key. Text and TLS can't be mistaken for that: read
 // as a length, their first four bytes are 350 MiB or more.
 //
-// Pure functions of the bytes so far; any thread.
+// The functions depend only on the bytes received so far, so any thread may call them.
 #ifndef QUORATE_NET_SNIFFER_H_
 #define QUORATE_NET_SNIFFER_H_
 

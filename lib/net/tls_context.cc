@@ -250,7 +250,7 @@ bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
 
 struct TlsContext::Loaded {
   Owned<SSL_CTX, SSL_CTX_free> context;
-  CertificatePtr certificate;  // null: there is no key
+  CertificatePtr certificate;  // null if there is no key
   std::shared_ptr<const PrincipalMapper> mapper;
   TlsClientAuth client_auth = TlsClientAuth::kNone;
   bool verify_host_name = true;

@@ -27,7 +27,7 @@ constexpr size_t kReadAheadBytes = 256u << 10;
 
 bool IsTemporary(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
 
-// Null: there is no memory.
+// Returns null if the buffer can't be allocated.
 char* ReadAheadBuffer() {
   thread_local std::unique_ptr<char[]> buffer;
   if (buffer == nullptr) buffer.reset(new (std::nothrow) char[kReadAheadBytes]);

@@ -79,7 +79,7 @@ class TlsSession {
   // OpenSSL's callbacks use the rest, inside calls that hold the lock.
   int handshake_socket_ = -1;  // set inside Handshake
   size_t handshake_bytes_ = 0;
-  int socket_error_ = 0;  // an errno; -1: the end of the input
+  int socket_error_ = 0;  // an errno; -1 means the end of the input
   std::string unread_;
   absl::string_view input_;
   std::string* output_ = nullptr;
