@@ -32,7 +32,8 @@ class AccessControl {
   void OnCaughtUp();
   void CollectMetrics(MetricsBuilder* out) const;
 
-  // As kafka::ServerOptions::admit.
+  // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
+  // connection.
   [[nodiscard]] std::optional<absl::Duration> AdmitConnection(const std::string& listener,
                                                               const std::string& peer) const;
   // Admits peers that have CLUSTER_ACTION. Null without an authorizer.
@@ -49,8 +50,7 @@ class AccessControl {
 // ---- Logins ---------------------------------------------------------------------------------------------------------
 //
 // The accounts of a node's SASL listeners, and the warning about listeners without authentication.
-//
-// Any thread.
+// Calls may come from any thread.
 
 using AccountsByListener = std::map<std::string, std::shared_ptr<const security::SaslAccounts>>;
 

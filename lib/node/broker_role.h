@@ -39,7 +39,7 @@ class BrokerRole {
     StatusBoard* status;
     absl::AnyInvocable<void(absl::Status)> halt;  // stops the node
     requests::Requests* requests = nullptr;
-    std::function<absl::Duration()> write_age = nullptr;  // as BrokerProbes::Parts
+    std::function<absl::Duration()> write_age = nullptr;  // returns the age of the oldest pending log write
   };
   BrokerRole(const NodeOptions& options, const NodeDependencies& dependencies, Parts parts);
 

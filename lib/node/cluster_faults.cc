@@ -24,8 +24,7 @@ namespace quorate::node {
 //
 // Builds the responses for a TestCluster's injected errors. The error code goes where a broker would put it, because
 // clients look nowhere else: for Produce, for example, in each partition.
-//
-// Any thread.
+// Calls may come from any thread.
 
 namespace {
 

@@ -91,12 +91,12 @@ class DataPlane {
   }
   // This broker has caught up with the metadata and is unfenced. Clients are served from now on.
   void OnInService();
-  // Sets the registration under which this broker may lead and propose ISRs; kNoBrokerEpoch: it may not.
+  // Sets the registration under which this broker may lead and propose ISRs. With kNoBrokerEpoch it may do neither.
   void SetLeadingEpoch(BrokerEpoch epoch);
   void OnControllerChanged();
 
-  // Completes pending requests, flushes everything to disk and closes connections, within `limit`. 0: without waiting
-  // for anything. Only the first call acts; others return when it has finished.
+  // Completes pending requests, flushes everything to disk and closes connections, within `limit`. With a limit of 0 it
+  // waits for nothing. Only the first call acts; others return when it has finished.
   void Stop(absl::Duration limit);
 
   // The directory of the records, and that of the metadata log if it is another one.
@@ -149,7 +149,7 @@ class DataPlane {
   std::atomic<int16_t> quorate_version_{0};
   std::atomic<size_t> failed_directories_{0};
   std::unique_ptr<journal::Journal> journal_;
-  std::unique_ptr<net::IoThreads> threads_;               // null: no port speaks Kafka's protocol
+  std::unique_ptr<net::IoThreads> threads_;               // null if no port speaks Kafka's protocol
   std::shared_ptr<BrokerWatch> watch_;                    // null without sockets
   std::unique_ptr<kafka::ReplicaClient> replica_client_;  // null without sockets
   std::unique_ptr<RpcReplicaChannel> rpc_channel_;        // used instead without sockets

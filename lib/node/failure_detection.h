@@ -48,7 +48,8 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   static std::shared_ptr<BrokerWatch> Make(NodeId self, absl::Duration session_timeout, Clock* clock,
                                            requests::Requests* requests);
 
-  // Sets the client whose connections are used. Null: stops watching, and the previous client is no longer used.
+  // Sets the client whose connections are used. A null client stops the watching, and the previous client is no longer
+  // used.
   void SetClient(kafka::ReplicaClient* client);
   // The epoch of this broker's registration.
   void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }

@@ -2,7 +2,7 @@
 //
 // Formats the directories of a node that has never run (NodeOptions::format_if_empty).
 //
-// Blocking; any thread.
+// Calls block, and any thread may make them.
 #ifndef QUORATE_NODE_FIRST_FORMAT_H_
 #define QUORATE_NODE_FIRST_FORMAT_H_
 

@@ -4,7 +4,7 @@
 // .txnindex for each segment with an abort marker, and a producer snapshot with the open transactions. Without them,
 // Kafka would serve the records of aborted and open transactions as committed.
 //
-// Blocking; any thread.
+// Calls block, and any thread may make them.
 #ifndef QUORATE_NODE_KAFKA_PARTITION_H_
 #define QUORATE_NODE_KAFKA_PARTITION_H_
 

@@ -2,7 +2,7 @@
 //
 // The admin requests with which a TestCluster moves leaders. It sends them to one broker, as Kafka's tools would.
 //
-// One thread at a time. Each call blocks until its response.
+// Calls must come from one thread at a time. Each call blocks until its response.
 #ifndef QUORATE_NODE_LEADER_MOVER_H_
 #define QUORATE_NODE_LEADER_MOVER_H_
 

@@ -34,7 +34,7 @@ namespace quorate::node {
 // Queries a cluster through an AdminClient for facts that the metadata lacks: the brokers' disks and the groups' lag.
 // The same file implements CheckHealth.
 //
-// Blocking; any thread.
+// Calls block, and any thread may make them.
 
 // A read-only broker config. While a partition that the broker leads has a long transaction, its value names that
 // partition. This also reveals hanging transactions, which the coordinators don't know.
@@ -70,7 +70,7 @@ class Monitor {
 
   // Opens the HTTP listener, if the options have one. Without sockets, as in a simulation, it neither surveys nor logs.
   absl::Status Start(bool has_sockets);
-  // Idempotent.
+  // Calling it again has no effect.
   void Stop();
 
   // Waits up to a second for a survey. If there is no recent one, it waits up to `wait_max` for the facts about health.

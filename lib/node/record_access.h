@@ -40,7 +40,7 @@ class RecordAccess final : public client::LocalNode {
     std::function<bool()> is_in_host;
     // Receives the exceptions that application code throws.
     std::function<void(absl::Status)> on_exception;
-    // Auto-creates a topic, as for a Kafka client that names a missing one. Null: auto-creation is disabled.
+    // Auto-creates a topic, as for a Kafka client that names a missing one. It is null if auto-creation is disabled.
     std::function<void(std::string topic, absl::AnyInvocable<void(absl::Status) &&> done)> create_topic;
     // Creates one of the two internal topics, and calls back when the attempt has ended, whatever its outcome.
     std::function<void(absl::string_view name, Task done)> create_internal_topic;

@@ -29,7 +29,7 @@ namespace quorate::node {
 
 class ScramUsers final : public MetadataPublisher {
  public:
-  // Blocking. With an empty `directory` nothing is stored. A damaged file gives kCorruption.
+  // The call blocks. With an empty `directory` nothing is stored. A damaged file gives kCorruption.
   static absl::StatusOr<std::shared_ptr<ScramUsers>> Open(FileSystem* files, std::string directory,
                                                           std::shared_ptr<LogSink> log_sink);
   ScramUsers(FileSystem* files, std::string directory, std::shared_ptr<LogSink> log_sink);
@@ -50,7 +50,7 @@ class ScramUsers final : public MetadataPublisher {
   FileSystem* const files_;
   const std::string directory_;
   const std::shared_ptr<LogSink> log_sink_;
-  MetadataImagePtr stored_;  // the file's users at the start; null: there was no file
+  MetadataImagePtr stored_;  // the file's users at the start; null if there was no file
   std::vector<ScramUser> formatted_;
   std::atomic<bool> caught_up_{false};
   bool is_publisher_ = false;  // used on the strand only

@@ -2,8 +2,7 @@
 //
 // Reads the metadata of a stopped node: the newest snapshot on its disk, and the log after it. The last records of that
 // log may be uncommitted, and the caller must tolerate that.
-//
-// Blocking.
+// Calls block.
 #ifndef QUORATE_NODE_STORED_METADATA_H_
 #define QUORATE_NODE_STORED_METADATA_H_
 
@@ -17,7 +16,8 @@
 
 namespace quorate::node {
 
-// Applies a batch's records to `builder`, until its work exceeds `work_max`. kCorruption: a record can't be applied.
+// Applies a batch's records to `builder`, until its work exceeds `work_max`. Fails with kCorruption if a record can't
+// be applied.
 absl::Status ReplayBatch(const Batch& batch, metadata::ImageBuilder* builder, size_t work_max = SIZE_MAX);
 
 // `directory` must be open, and none of its Make…Store methods may have been called yet.

@@ -3,7 +3,7 @@
 // A topic's effective settings for its replicas: the values of its own configuration, of the cluster's, and of this
 // node's file, looked up in that order (config/topic_settings.h).
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_NODE_TOPIC_SETTINGS_H_
 #define QUORATE_NODE_TOPIC_SETTINGS_H_
 
