@@ -3,8 +3,7 @@
 // A failure-detection timeout that follows recent latencies: the lower bound plus twice the highest recent latency, at
 // most the upper bound. A peak halves every five seconds, so a busy cluster gets more time and a calm one fails over
 // quickly.
-//
-// A value; one thread at a time.
+// Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_ADAPTIVE_TIMEOUT_H_
 #define QUORATE_PARTITION_ADAPTIVE_TIMEOUT_H_
 
@@ -17,7 +16,7 @@
 namespace quorate::partition {
 
 struct SilenceBounds {
-  absl::Duration min = absl::InfiniteDuration();  // infinite: only Kafka's timeouts apply
+  absl::Duration min = absl::InfiniteDuration();  // if infinite, only Kafka's timeouts apply
   absl::Duration max = absl::InfiniteDuration();  // wins if it is below `min`
 
   [[nodiscard]] bool enabled() const { return min != absl::InfiniteDuration(); }

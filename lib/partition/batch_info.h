@@ -1,8 +1,7 @@
 // File: partition/batch_info.h
 //
 // The parts of a record batch that a replica needs: its offsets and its producer. The bytes stay where they are.
-//
-// Plain values.
+// These types only hold data, and do no locking.
 #ifndef QUORATE_PARTITION_BATCH_INFO_H_
 #define QUORATE_PARTITION_BATCH_INFO_H_
 
@@ -12,7 +11,8 @@
 
 namespace quorate::partition {
 
-// The one record of a control batch ends its producer's transaction. kEmptied: compaction has removed that record.
+// The one record of a control batch ends its producer's transaction. kEmptied means that compaction has removed that
+// record.
 enum class Marker : uint8_t { kNone, kAbort, kCommit, kEmptied };
 
 // Sequence numbers go from 0 to 2^31 - 1 and then begin again.
@@ -30,7 +30,7 @@ struct BatchInfo {
   Offset base;  // the first record's offset, which the leader assigns
   int32_t last_delta = 0;
   int32_t leader_epoch = -1;
-  int64_t producer_id = -1;  // -1: not idempotent
+  int64_t producer_id = -1;  // -1 if the producer isn't idempotent
   int16_t producer_epoch = -1;
   int32_t first_sequence = -1;
   bool transactional = false;

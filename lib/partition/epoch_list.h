@@ -2,8 +2,7 @@
 //
 // The start offset of each leader epoch in a log. Two logs agree up to the end of the last epoch that both know with
 // the same start, which tells a follower where to truncate (KIP-101, KIP-279).
-//
-// A value; one thread at a time.
+// Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_EPOCH_LIST_H_
 #define QUORATE_PARTITION_EPOCH_LIST_H_
 

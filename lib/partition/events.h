@@ -188,7 +188,7 @@ struct FollowerFetch {
   NodeId replica = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;
   Offset from;
-  Offset start = kNoOffset;  // kNoOffset: the follower checks or repairs its log, and must not join the ISR
+  Offset start = kNoOffset;  // kNoOffset while the follower checks or repairs its log, and so must not join the ISR
   int32_t leader_epoch = -1;
   int32_t last_epoch = -1;
   Offset high_watermark = kNoOffset;  // the follower's, if it sends one

@@ -1,8 +1,7 @@
 // File: partition/followers.h
 //
 // A leader's view of its followers: how far each is durable, and when it was last caught up.
-//
-// Values; one thread at a time.
+// Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_FOLLOWERS_H_
 #define QUORATE_PARTITION_FOLLOWERS_H_
 

@@ -8,7 +8,7 @@
 //   - With a damaged log it fetches only the damaged ranges, and its store patches them in. It stays out of the ISR
 //     meanwhile. A range that is damaged on the leader, too, waits for the next leader.
 //
-// replica.h documents the events. One thread at a time.
+// replica.h documents the events. Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_FOLLOWING_H_
 #define QUORATE_PARTITION_FOLLOWING_H_
 

@@ -13,7 +13,7 @@
 //
 // A replica that holds up the others leaves the ISR early, the leader included.
 //
-// replica.h documents the events. One thread at a time.
+// replica.h documents the events. Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_LEADING_H_
 #define QUORATE_PARTITION_LEADING_H_
 

@@ -7,7 +7,7 @@
 //
 // The log is closed until it is first read, and during a truncation (Truncate). Open supplies its state.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_LOG_STATE_H_
 #define QUORATE_PARTITION_LOG_STATE_H_
 
@@ -25,8 +25,7 @@ namespace quorate::partition {
 
 // The operations that wait at a partition until an offset is reached: writes for their acknowledgement, readers for
 // data. Each has a token that the caller chose; nothing polls.
-//
-// Values; one thread at a time.
+// Only one thread at a time may use each object.
 
 class WaitingWrites {
  public:

@@ -21,7 +21,7 @@ namespace {
 // or as zigzag varints. If `previous` is given, the varint holds the difference from `*previous`, which is then set to
 // the field's value.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 
 class SnapshotFieldWriter {
  public:

@@ -6,8 +6,7 @@
 // Each producer has its epoch and its last five batches: as many as a client has in flight. All five survive a restart
 // and a leader change, because each replica learns them from the log (Observe) and keeps them in a producer snapshot
 // (Encode). The table is bounded: a leader refuses new producers at its limit, and forgets none before it expires.
-//
-// A value; one thread at a time.
+// Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_PRODUCERS_H_
 #define QUORATE_PARTITION_PRODUCERS_H_
 
@@ -48,7 +47,7 @@ class Producers {
   };
   // Whether a leader that keeps at most `producers_max` producers may append `batch`.
   [[nodiscard]] Verdict Check(const BatchInfo& batch, size_t producers_max) const;
-  // As Check, for a batch without sequence numbers: a marker, or a coordinator's records (K-T24).
+  // Checks the epochs of a batch without sequence numbers: a marker, or a coordinator's records (K-T24).
   [[nodiscard]] wire::ErrorCode CheckEpochs(const BatchInfo& batch) const;
 
   // Records that `batch` is in the log. Followers accept whatever their leader accepted. `now_ms` is the time for

@@ -12,7 +12,7 @@
 // This class chooses the role that the metadata gives the replica, and passes each event on to it (leading.h,
 // following.h). A role lives for one leader epoch, and its state ends with it; the log stays (log_state.h).
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_REPLICA_H_
 #define QUORATE_PARTITION_REPLICA_H_
 
@@ -78,7 +78,7 @@ class Replica {
   // Deletes the records below `offset` (-1: the high watermark). `token` is finished when all live replicas have the
   // new log start offset (K-L32).
   void DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out);
-  // As DeleteRecords, for retention, where no caller waits.
+  // Deletes the records below `offset` for retention. Unlike in DeleteRecords, no caller waits for the followers.
   void RaiseStart(Offset offset, Effects* out) { log_.RaiseStart(offset, out); }
   void OnStartDurable(Instant now, Offset start, Effects* out);
 
@@ -134,8 +134,8 @@ class Replica {
   size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
-  // The store has taken the batches of Effects::repair up to `reached`; nullopt: it has refused them. Call OnDamage
-  // first.
+  // The store has taken the batches of Effects::repair up to `reached`, or has refused them if `reached` is nullopt.
+  // Call OnDamage first.
   void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
   // A follower fetches nothing before `until`.
   void BackOff(Instant until);
@@ -161,7 +161,7 @@ class Replica {
   [[nodiscard]] Producers& producers() { return log_.producers(); }
 
  private:
-  // Null: the replica has another role.
+  // Returns null if the replica has another role.
   [[nodiscard]] Leading* leading() { return std::get_if<Leading>(&role_); }
   [[nodiscard]] const Leading* leading() const { return std::get_if<Leading>(&role_); }
   [[nodiscard]] Following* following() { return std::get_if<Following>(&role_); }

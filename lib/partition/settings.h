@@ -2,8 +2,7 @@
 //
 // A topic's settings for its partitions, as typed values. The code that knows Kafka's keys (compression.type,
 // min.insync.replicas, retention.ms …) builds one for each topic. The defaults are Kafka's.
-//
-// Plain values.
+// These types only hold data, and do no locking.
 #ifndef QUORATE_PARTITION_SETTINGS_H_
 #define QUORATE_PARTITION_SETTINGS_H_
 
@@ -35,7 +34,7 @@ struct Settings {
 
   int32_t max_message_bytes = 1'048'588;                // max.message.bytes: a whole batch, as it was sent
   int64_t max_decompressed_message_bytes = 2147483639;  // max.decompressed.message.bytes
-  std::optional<int8_t> compression;                    // compression.type as a codec number; nullopt: "producer"
+  std::optional<int8_t> compression;                    // compression.type as a codec number; nullopt means "producer"
   int32_t gzip_level = -1;                              // compression.gzip.level
   int32_t lz4_level = 9;                                // compression.lz4.level
   int32_t zstd_level = 3;                               // compression.zstd.level
@@ -46,7 +45,7 @@ struct Settings {
   bool delete_old = true;                                        // cleanup.policy has "delete"
   bool compact = false;                                          // cleanup.policy has "compact"
   absl::Duration retention = absl::Hours(24 * 7);                // retention.ms
-  int64_t retention_bytes = -1;                                  // retention.bytes; -1: any size
+  int64_t retention_bytes = -1;                                  // retention.bytes; -1 means any size
   int64_t segment_bytes = int64_t{1} << 30;                      // segment.bytes
   absl::Duration segment_age = absl::Hours(24 * 7);              // segment.ms
   absl::Duration segment_jitter;                                 // segment.jitter.ms
@@ -62,7 +61,7 @@ struct Settings {
   ThrottleSettings leader_throttle;    // leader.replication.throttled.rate and .replicas
   ThrottleSettings follower_throttle;  // follower.replication.throttled.rate and .replicas
 
-  // Shared by all topics of a broker. nullopt: the value that the broker was started with applies.
+  // Shared by all topics of a broker. If it is unset, the value that the broker was started with applies.
   std::optional<absl::Duration> producer_id_expiration;  // producer.id.expiration.ms
   std::optional<absl::Duration> compaction_interval;     // log.cleaner.backoff.ms
 
