@@ -32,7 +32,7 @@ struct CommittedChunk {
 struct CapturedState {
   LogPosition position;                    // covers everything below; {0, 0}: nothing was applied yet
   int64_t append_time_ms = 0;              // the append time of the last applied batch
-  std::unique_ptr<SnapshotSource> source;  // null: the sink takes no snapshots
+  std::unique_ptr<SnapshotSource> source;  // null if the sink takes no snapshots
   uint64_t session_records = 0;            // the source begins with this many records of client sessions
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;

@@ -5,7 +5,7 @@
 // They travel in control batches, so that a release without sessions halts at them instead of showing them to its state
 // machine. Each of the application's records gets a prefix and keeps its own offset.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_QUORUM_SESSION_RECORDS_H_
 #define QUORATE_QUORUM_SESSION_RECORDS_H_
 

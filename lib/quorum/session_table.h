@@ -5,7 +5,7 @@
 // The table is a function of the log (M-30). The sizes of results decide only which results are kept, never which
 // sessions expire: a state machine whose results differ between members must not make them apply different records.
 //
-// One thread at a time: the apply thread.
+// Only the apply thread uses it.
 #ifndef QUORATE_QUORUM_SESSION_TABLE_H_
 #define QUORATE_QUORUM_SESSION_TABLE_H_
 
