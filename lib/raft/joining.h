@@ -21,7 +21,7 @@ namespace quorate::raft {
 struct Wish {
   std::optional<VoterChange> change;
   Instant ask_at = Instant::Infinite();
-  uint64_t request_id = 0;  // the id of the request in flight; 0: none
+  uint64_t request_id = 0;  // the id of the request in flight; 0 if there is none
 };
 
 class Joining {

@@ -110,7 +110,7 @@ class LeaderWatch {
       : self_(self), silence_(timing.SilenceMin(), timing.Fetch(), timing.KeepAlive()) {}
 
   // ---- The leader's identity. -------------------------------------------------------------------------
-  [[nodiscard]] NodeId id() const { return info_.id; }  // kNoNode: unknown
+  [[nodiscard]] NodeId id() const { return info_.id; }  // kNoNode if unknown
   [[nodiscard]] const std::vector<Endpoint>& endpoints() const { return info_.endpoints; }
   [[nodiscard]] const LeaderInfo& info() const { return info_; }
   // A new epoch begins; its leader may be known already.
@@ -135,7 +135,7 @@ class LeaderWatch {
   void IsSilent();
   [[nodiscard]] bool gone() const { return gone_; }
   [[nodiscard]] bool deposed() const { return deposed_; }
-  [[nodiscard]] NodeId silent() const { return silent_; }  // kNoNode: none
+  [[nodiscard]] NodeId silent() const { return silent_; }  // kNoNode if there is none
   // Whether this replica may report the leader to its peers.
   [[nodiscard]] bool MayBeNamed() const { return !deposed_ && !gone_ && info_.id != silent_; }
   // Whether the leader has been silent for half of the timeout, or there is stronger evidence against it.

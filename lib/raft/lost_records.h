@@ -57,7 +57,7 @@ class LostRecords {
   void Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark);
 
   [[nodiscard]] bool listens_to_askers() const { return blank_ && ran_before_; }
-  // Where the log had ended; nullopt: nothing is known to be lost.
+  // Returns where the log had ended, or nullopt if nothing is known to be lost.
   [[nodiscard]] const std::optional<LogPosition>& lost_end() const { return lost_end_; }
   // A readable description; empty if nothing is missing.
   [[nodiscard]] std::string Describe(const LogPosition& log_end, Epoch epoch) const;

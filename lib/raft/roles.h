@@ -34,7 +34,8 @@ class Roles {
   void BecomeResigned(const Leader& role, bool requested);
   // Moves to `epoch`, forgets the previous epoch's vote and leader, and stores the new state (M-01).
   void EnterEpoch(Epoch epoch, ReplicaKey vote, const LeaderInfo& leader);
-  // Applies the rules that all responses share. True: the response is of our epoch, and its content may be used.
+  // Applies the rules that all responses share. Returns true if the response is of our epoch and its content may be
+  // used.
   bool AcceptAnswer(const Message& message, Epoch epoch, const LeaderInfo& leader);
   // Both halt this replica permanently. HaltWith also notifies the driver.
   void Halt(const absl::Status& cause);

@@ -25,14 +25,14 @@
 namespace quorate::raft {
 
 struct PieceQuestion {
-  uint64_t request_id = 0;               // 0: none in flight
+  uint64_t request_id = 0;               // 0 if none is in flight
   Instant ask_at = Instant::Infinite();  // when to send or resend the request
 };
 
 struct RunningDownload {
   SnapshotDownload file;
   PieceQuestion question = {};
-  uint64_t work_id = 0;  // the id of the write or verification in flight; 0: none
+  uint64_t work_id = 0;  // the id of the write or verification in flight; 0 if there is none
   size_t writing = 0;    // the size of the write in flight, in bytes
   bool verifying = false;
 };

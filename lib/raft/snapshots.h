@@ -25,7 +25,7 @@ namespace quorate::raft {
 // queue behind the chunks.
 class SendBudget {
  public:
-  // 0: no limit.
+  // A rate of 0 means no limit.
   explicit SendBudget(uint64_t bytes_per_second) : rate_(bytes_per_second) {}
 
   // The earliest time for the next chunk.

@@ -38,12 +38,11 @@ namespace quorate::raft {
 // how long the leader waits for it. A leader that leaves at once names those with the longest logs first, because a
 // replica that lacks records can't win. A transfer waits until its target has everything, so the log doesn't affect the
 // choice.
-//
-// Pure.
+// The functions below have no side effects.
 
 struct Successor {
   ReplicaKey key;
-  uint8_t priority = kPriorityDefault;  // kPriorityNever: not eligible
+  uint8_t priority = kPriorityDefault;  // kPriorityNever means not eligible
   Offset durable_end = kNoOffset;
   bool chosen = false;  // leadership is being transferred to it
 };
