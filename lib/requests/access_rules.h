@@ -4,7 +4,7 @@
 // which it is forwarded apply the rule, to the client's principal and address. A request type (rows.h) without a rule
 // isn't served.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ACCESS_RULES_H_
 #define QUORATE_REQUESTS_ACCESS_RULES_H_
 

@@ -3,7 +3,7 @@
 // Encodes and decodes the admin service's messages (proto/quorate/v1/admin.proto). Servers and the admin client share
 // it, so both sides agree. Decoders of requests check counts and lengths (limits.h).
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ADMIN_CODEC_H_
 #define QUORATE_REQUESTS_ADMIN_CODEC_H_
 
@@ -46,7 +46,7 @@ std::string EncodeUpdateFeatures(const controller::UpdateFeaturesRequest& reques
 absl::StatusOr<controller::UpdateFeaturesRequest> DecodeUpdateFeatures(absl::string_view bytes, bool* forwarded);
 
 struct DescribeTopicsCall {
-  std::optional<std::vector<std::string>> names;  // nullopt: all topics whose names follow `after`
+  std::optional<std::vector<std::string>> names;  // nullopt means all topics whose names follow `after`
   std::string after;
   bool with_elr = false;
 };
@@ -54,7 +54,7 @@ std::string EncodeDescribeTopics(const DescribeTopicsCall& call);
 absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes);
 
 struct ListTopicsCall {
-  bool in_pages = false;  // false: all names in one response, as the first releases request them
+  bool in_pages = false;  // if false, all names go in one response, as the first releases request them
   std::string after = {};
 };
 std::string EncodeListTopics(const ListTopicsCall& call);

@@ -2,7 +2,7 @@
 //
 // Converts the public structs of AdminClient and Node to requests, and from responses.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ADMIN_TYPES_H_
 #define QUORATE_REQUESTS_ADMIN_TYPES_H_
 

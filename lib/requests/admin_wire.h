@@ -2,7 +2,7 @@
 //
 // Pieces of the admin service's messages that several of its codecs share.
 //
-// Only for .cc files: it brings protobuf along. Pure functions; any thread.
+// Only for .cc files: it brings protobuf along. The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ADMIN_WIRE_H_
 #define QUORATE_REQUESTS_ADMIN_WIRE_H_
 

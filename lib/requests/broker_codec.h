@@ -5,7 +5,7 @@
 // Decoders check everything that can be checked without knowing the cluster: presence, ranges, lengths, counts
 // (limits.h). kInvalidArgument says what is wrong.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_BROKER_CODEC_H_
 #define QUORATE_REQUESTS_BROKER_CODEC_H_
 
@@ -51,7 +51,7 @@ absl::StatusOr<controller::ReportLogsResponse> DecodeLogsReported(absl::string_v
 
 // Returns the prefix of a forwarded request, which identifies the original client.
 std::string EncodeEnvelope(const CallContext& client);
-// Removes the envelope from `bytes`. Nullopt: the request has none.
+// Removes the envelope from `bytes`. Returns nullopt if the request has none.
 absl::StatusOr<std::optional<CallContext>> TakeEnvelope(absl::string_view* bytes);
 
 }  // namespace quorate::requests

@@ -3,7 +3,7 @@
 // Builds the log lines about changes of the cluster. The node that receives an admin request logs it, because only that
 // node knows the client. The active controller logs the consequences for brokers and partitions, summed per decision.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_CHANGE_LOG_H_
 #define QUORATE_REQUESTS_CHANGE_LOG_H_
 

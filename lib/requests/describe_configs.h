@@ -3,7 +3,7 @@
 // The effective configuration of topics and brokers, with the source of each value: Kafka's DescribeConfigs. A node
 // responds from its image and its own static configuration, so only broker 1 can describe broker 1.
 //
-// Plain values and a pure function; any thread.
+// The function keeps no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_REQUESTS_DESCRIBE_CONFIGS_H_
 #define QUORATE_REQUESTS_DESCRIBE_CONFIGS_H_
 
@@ -23,7 +23,7 @@ namespace quorate::requests {
 struct DescribeConfigsRequest {
   struct Resource {
     metadata::ConfigResource resource;
-    std::vector<std::string> keys = {};  // empty: all keys
+    std::vector<std::string> keys = {};  // empty means all keys
     // For a topic, in process only: describe it as if it had these settings. The topic needn't exist yet.
     std::optional<config::Values> as_if = {};
   };
@@ -32,7 +32,7 @@ struct DescribeConfigsRequest {
 
 struct ConfigState {
   std::string key;
-  std::optional<std::string> value;  // nullopt: there is none, or it is a secret
+  std::optional<std::string> value;  // nullopt if there is none, or it is a secret
   config::Source source = config::Source::kDefault;
   bool read_only = false;  // can't be changed while the broker runs
   bool sensitive = false;

@@ -58,7 +58,7 @@ struct RemoveControllerRequest {
 };
 
 struct TransferLeadershipRequest {
-  std::optional<NodeId> to;  // nullopt: the leader chooses the best candidate
+  std::optional<NodeId> to;  // if nullopt, the leader chooses the best candidate
 };
 
 // ---- The response type of each request ---------------------------------------------------------------------

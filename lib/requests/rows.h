@@ -4,7 +4,7 @@
 // whether it may be retried. Every source of requests (RPCs, Kafka's protocol, the node itself) uses these rows
 // (service.h). docs/internals/contributing.md says how to add one.
 //
-// Constants; any thread.
+// These are constants, so any thread may read them.
 #ifndef QUORATE_REQUESTS_ROWS_H_
 #define QUORATE_REQUESTS_ROWS_H_
 

@@ -46,7 +46,7 @@ struct ServiceParts {
   config::Values file;                          // this node's static configuration, with broker keys
   std::function<config::Values()> own_configs;  // read-only configs that change at run time; may be null
   std::shared_ptr<LogSink> log_sink = NullLogSink();
-  std::shared_ptr<security::Authorizer> authorizer = {};  // null: everything is allowed
+  std::shared_ptr<security::Authorizer> authorizer = {};  // if null, everything is allowed
   std::shared_ptr<security::Quotas> quotas = {};
 };
 

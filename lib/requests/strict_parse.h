@@ -5,7 +5,7 @@
 // 0.1 is strict with responses, too, so the responses to its requests get no new fields
 // (docs/internals/contributing.md).
 //
-// Only for .cc files: it brings protobuf along. Pure functions; any thread.
+// Only for .cc files: it brings protobuf along. The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_STRICT_PARSE_H_
 #define QUORATE_REQUESTS_STRICT_PARSE_H_
 
