@@ -63,7 +63,8 @@ class AclIndex {
  public:
   explicit AclIndex(AclSource source);
 
-  // The operations that an ACL allows and none denies. Nullopt: no ACL covers the resource, for any principal.
+  // The operations that an ACL allows and none denies. Returns nullopt if no ACL covers the resource, for any
+  // principal.
   [[nodiscard]] std::optional<Operations> Find(absl::string_view principal, absl::string_view host,
                                                Resource resource) const;
   // Whether the ACLs allow the operation on at least one resource of this type, existing or not.

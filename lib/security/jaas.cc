@@ -111,7 +111,7 @@ class JaasParser {
     }
   }
 
-  // False: a comment isn't closed.
+  // Returns false if a comment isn't closed.
   bool SkipBlanksAndComments() {
     while (true) {
       rest_ = absl::StripLeadingAsciiWhitespace(rest_);

@@ -7,8 +7,7 @@
 //   };
 //
 // An error names the line and what was expected there. It quotes nothing, because any word may be a password.
-//
-// Pure functions.
+// The functions keep no state and have no side effects.
 #ifndef QUORATE_SECURITY_JAAS_H_
 #define QUORATE_SECURITY_JAAS_H_
 

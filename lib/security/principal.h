@@ -2,7 +2,7 @@
 //
 // Principals and client addresses as text. A principal is "TYPE:NAME", as in "User:alice".
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_SECURITY_PRINCIPAL_H_
 #define QUORATE_SECURITY_PRINCIPAL_H_
 

@@ -55,7 +55,7 @@ class Quotas {
   [[nodiscard]] std::optional<double> FetchBytesMax(const CallContext& client);
   struct FetchVerdict {
     absl::Duration wait = absl::ZeroDuration();
-    bool may_send = true;  // false: nothing was counted, and the response must be empty
+    bool may_send = true;  // if false, nothing was counted, and the response must be empty
   };
   FetchVerdict RecordFetch(const CallContext& client, uint64_t bytes);
 
@@ -65,9 +65,10 @@ class Quotas {
   // Refunds a part of what TakeMutations counted. Returns the time until the budget is no longer overdrawn.
   absl::Duration ReturnMutations(const CallContext& client, double partitions);
 
-  // False: the address is over its quota, and the connection wasn't counted.
+  // Counts a connection from `address`. If the address is over its quota, counts nothing and returns false.
   bool AdmitFrom(absl::string_view address);
-  // Counts a connection against max.connection.creation.rate. Nullopt: too many are waiting, and it wasn't counted.
+  // Counts a connection against max.connection.creation.rate. If too many connections are waiting, counts nothing and
+  // returns nullopt.
   std::optional<absl::Duration> DelayOfConnection();
 
   void CollectMetrics(MetricsBuilder* out) const;
@@ -93,7 +94,7 @@ class Quotas {
     absl::Duration Owe(Instant now, double amount, double limit);
   };
   struct Found {
-    Budget* budget = nullptr;  // null: the client has no such quota
+    Budget* budget = nullptr;  // null if the client has no such quota
     double limit = 0;
   };
   using Entity = std::tuple<QuotaName::Kind, absl::string_view, QuotaName::Kind, absl::string_view>;
