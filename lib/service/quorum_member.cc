@@ -18,7 +18,7 @@ class QuorumMemberImpl final : public QuorumMember {
     if (options.listener.log_sink == nullptr) options.listener.log_sink = options.log_sink;
     if (options.tls.has_value()) options.listener.tls = std::move(options.tls);
     if (absl::Status opened = OpenDirectory(&options); !opened.ok()) return opened;
-    // Takes the port before anything runs, so that a second process changes nothing.
+    // The port is bound before the node is created, so that a duplicate process fails before its node starts.
     absl::StatusOr<std::unique_ptr<TcpListener>> listener = network.listen(std::move(options.listener));
     if (!listener.ok()) return listener.status();
     listener_ = *std::move(listener);
