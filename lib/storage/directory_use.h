@@ -2,7 +2,7 @@
 //
 // Whether a data directory is in use, and whether its metadata log was ever written to.
 //
-// Blocking; any thread.
+// Calls block, and any thread may make them.
 #ifndef QUORATE_STORAGE_DIRECTORY_USE_H_
 #define QUORATE_STORAGE_DIRECTORY_USE_H_
 

@@ -4,7 +4,8 @@
 // line tells two directories without a journal apart: one from an earlier release, which needs its first journal, and
 // one that lost its journal and must not start afresh (F-D15).
 //
-// One thread at a time. Call HadJournal before opening the journal, and MarkJournal after creating it.
+// Calls must come from one thread at a time. Call HadJournal before opening the journal, and MarkJournal after creating
+// it.
 #ifndef QUORATE_STORAGE_JOURNAL_MARK_H_
 #define QUORATE_STORAGE_JOURNAL_MARK_H_
 
