@@ -2,8 +2,7 @@
 //
 // Everything that the invariant checker has seen of replicas, leaders and commits, and the first violation. All checks
 // share this state (referee.h).
-//
-// One thread.
+// Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_EVIDENCE_H_
 #define QUORATE_TESTING_SIMULATOR_EVIDENCE_H_
 

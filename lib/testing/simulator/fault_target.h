@@ -2,8 +2,7 @@
 //
 // The cluster as all kinds of faults see it (nemesis.h): one random source, and scheduled work that is dropped once the
 // faults have ended.
-//
-// One thread.
+// Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_FAULT_TARGET_H_
 #define QUORATE_TESTING_SIMULATOR_FAULT_TARGET_H_
 

@@ -7,8 +7,7 @@
 //
 // A fully connected majority of the voters always remains, with equally fast disks. A node that can't exchange messages
 // with the leader needn't know it or serve calls, but must still not disrupt it.
-//
-// One thread.
+// Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_LASTING_TROUBLE_H_
 #define QUORATE_TESTING_SIMULATOR_LASTING_TROUBLE_H_
 

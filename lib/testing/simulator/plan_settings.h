@@ -1,8 +1,7 @@
 // File: testing/simulator/plan_settings.h
 //
 // Converts a plan's numbers into settings for the machines, the network and the nodes.
-//
-// Pure functions.
+// The functions keep no state and have no side effects.
 #ifndef QUORATE_TESTING_SIMULATOR_PLAN_SETTINGS_H_
 #define QUORATE_TESTING_SIMULATOR_PLAN_SETTINGS_H_
 

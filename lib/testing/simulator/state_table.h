@@ -4,8 +4,7 @@
 // A run compares states periodically, which is cheap but detects a divergence late. So a failed run is repeated with
 // this table, which captures each state after each record. State that a snapshot omits doesn't show here; it shows in
 // the results of a copy (machine_watch.h).
-//
-// One thread.
+// Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_STATE_TABLE_H_
 #define QUORATE_TESTING_SIMULATOR_STATE_TABLE_H_
 
@@ -23,7 +22,7 @@ namespace quorate::testing::simulator {
 class StateTable {
  public:
   // Records the state of `whose` at `end`, as the records of its snapshot. `last` is the record that produced it; null
-  // for a loaded snapshot. False: another node had a different state at that offset.
+  // for a loaded snapshot. Returns false if another node had a different state at that offset.
   bool Note(Offset end, const CommittedRecord* last, const std::string& whose, std::vector<std::string> state);
   // Whether to keep capturing states. It stops at the first difference or at a size limit, because capturing a big
   // state after each of many records takes too long.
