@@ -10,7 +10,7 @@
 namespace quorate::transactions {
 namespace {
 
-// Only markers have this epoch, so that the transactions of a producer's last epoch can still be fenced.
+// This epoch is reserved for markers, so that a producer at its last epoch can still be fenced.
 constexpr int16_t kEpochMax = INT16_MAX;
 constexpr int16_t kEndVersionWithEpochBump = 5;
 // OnTime stops after appending this many bytes of records, and continues in the next event.
@@ -35,8 +35,8 @@ wire::ErrorCode CheckProducer(const Transaction& t, int64_t id, int16_t epoch) {
   return epoch == current_epoch && epoch != kEpochMax ? wire::kNone : wire::kProducerFenced;
 }
 
-// Whether the caller has the previous epoch, which its own request or its transaction's timeout has bumped. Such a
-// producer isn't fenced: it may just have missed the response.
+// Returns whether `id` and `epoch` are the ones that the producer had before its epoch was last bumped, by its own
+// request or by a transaction timeout. That producer may just not have learned the new epoch, so it isn't fenced.
 bool IsPredecessor(const Transaction& t, int64_t id, int16_t epoch) {
   const int64_t last_id = t.producer_epoch == 0 ? t.previous_producer_id : t.producer_id;
   return t.last_producer_epoch >= 0 && epoch == t.last_producer_epoch && id == last_id;
@@ -150,7 +150,7 @@ void Coordinator::OnProducerId(Now now, int64_t id, Effects* out) {
   Dispatch(now, std::move(call), out);
 }
 
-// K-T21.
+// Handles InitProducerId, and fences older producers (K-T21).
 void Coordinator::InitProducer(Now now, Call call, Effects* out) {
   const auto& request = std::get<wire::InitProducerIdRequest>(call.request);
   const int32_t timeout_ms = request.transaction_timeout_ms;
@@ -224,7 +224,8 @@ std::optional<AddResponse> Coordinator::CheckPartitions(const AddRequest& reques
   return response;
 }
 
-// K-T22, K-T10.
+// Handles AddPartitionsToTxn, which adds all of the partitions or none (K-T22). With `verify_only` it only confirms
+// that the transaction already has them (K-T10).
 void Coordinator::AddPartitions(Now now, Call call, Effects* out) {
   const auto& request = std::get<AddRequest>(call.request);
   if (std::optional<AddResponse> refusal = CheckPartitions(request)) {
@@ -263,7 +264,8 @@ void Coordinator::AddPartitions(Now now, Call call, Effects* out) {
   out->responses.push_back({call.token, std::move(response), lacks_some && request.verify_only});
 }
 
-// K-T23, K-T11.
+// Handles EndTxn, which may be repeated but not reversed (K-T23). Under transaction.version 2 it bumps the producer's
+// epoch, so that each transaction has its own (K-T11).
 void Coordinator::EndTransaction(Now now, Call call, Effects* out) {
   const auto& request = std::get<wire::EndTxnRequest>(call.request);
   const auto at = entries_.find(request.transactional_id);
@@ -281,8 +283,8 @@ void Coordinator::EndTransaction(Now now, Call call, Effects* out) {
   }
   if (!bumps && has_ended) return EndAgain(now, at, std::move(call), out);
   if (IsPreparing(transaction)) return WaitForMarkers(&at->second, std::move(call), out);
-  // A producer that bumps epochs can't know whether one of its batches has begun a transaction, so it may abort even if
-  // none is ongoing.
+  // EndTxn needs an ongoing transaction, except for an abort under transaction.version 2. There the first batch begins
+  // the transaction, so a producer whose batch failed can't know whether a transaction has begun.
   if (transaction.state != State::kOngoing && (!bumps || request.committed)) {
     return RespondWithError(call, wire::kInvalidTxnState, out);
   }
@@ -403,7 +405,7 @@ Instant Coordinator::next_deadline() const {
   return deadlines_.empty() ? next_expiry_ : std::min(next_expiry_, deadlines_.begin()->first);
 }
 
-// K-T5, K-T6.
+// Aborts the transactions that have timed out (K-T5), and expires idle transactional ids (K-T6).
 void Coordinator::OnTime(Now now, Effects* out) {
   size_t bytes = 0;
   while (!deadlines_.empty() && deadlines_.begin()->first <= now.time && bytes < kSliceBytes) {

@@ -11,7 +11,7 @@
 // A request that arrives while the markers are written waits briefly for them. Kafka responds CONCURRENT_TRANSACTIONS
 // instead, and the client's backoff then costs more than the transaction.
 //
-// One thread at a time.
+// Calls must come from one thread at a time.
 #ifndef QUORATE_TRANSACTIONS_COORDINATOR_H_
 #define QUORATE_TRANSACTIONS_COORDINATOR_H_
 
@@ -49,7 +49,7 @@ struct Now {
 
 struct Record {
   std::string key;
-  std::optional<std::string> value;  // nullopt: a tombstone
+  std::optional<std::string> value;  // nullopt for a tombstone
 };
 
 struct Reply {

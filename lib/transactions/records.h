@@ -3,7 +3,7 @@
 // The records of __transaction_state, in Kafka's format (docs/internals/formats/transaction-state.md). The key is a
 // transactional id, and the value is its whole state.
 //
-// Pure functions and plain values; any thread.
+// The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_TRANSACTIONS_RECORDS_H_
 #define QUORATE_TRANSACTIONS_RECORDS_H_
 
