@@ -99,7 +99,7 @@ class GrpcOutboundStream final : public OutboundStream,
     if (next == Queue::Next::kFinish) RemoveHold();
   }
 
-  const std::shared_ptr<net::TlsContext> tls_;  // null: plain
+  const std::shared_ptr<net::TlsContext> tls_;  // null without TLS
   std::unique_ptr<GrpcChannel> channel_;
   grpc::ClientContext context_;
   grpc::ByteBuffer incoming_;

@@ -21,7 +21,8 @@
 
 namespace quorate::transport {
 
-// Returns the reactor of a new stream, which `door` owns. Null: too many streams wait, or the listener is stopping.
+// Returns the reactor of a new stream, which `door` owns. Returns null if too many streams wait or the listener is
+// stopping.
 grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& door,
                                               grpc::GenericCallbackServerContext* context, const GrpcCaller& caller);
 

@@ -105,7 +105,7 @@ class GrpcTunnel {
  private:
   struct State;
 
-  std::shared_ptr<net::IoThread> thread_;  // null: it couldn't be started
+  std::shared_ptr<net::IoThread> thread_;  // null if it couldn't be started
   const std::shared_ptr<State> state_;
 };
 

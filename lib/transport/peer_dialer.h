@@ -59,7 +59,7 @@ namespace quorate::transport {
 // the good address soon. It doubles each round, up to the whole connect timeout, so that a slow path is found as well.
 // A single address gets the whole timeout at once.
 //
-// Pure; not thread-safe.
+// The class does no I/O, and is not thread-safe.
 
 class AddressRounds {
  public:
@@ -178,7 +178,7 @@ class PeerDialer {
 
   // The next three queue reports for the handler, and need mutex_ held.
   void Tell(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
-  bool ReportLost(NodeId peer, Link* link);  // false: already reported, or the peer isn't lost
+  bool ReportLost(NodeId peer, Link* link);  // returns false if the peer isn't lost, or was already reported
   void UpdateDetours();
   // Passes the queued reports to the handler. Runs on a thread for which Stop waits.
   void DeliverReports();

@@ -26,7 +26,7 @@ class PeerDoor {
   // Whether any hub was ever added.
   [[nodiscard]] bool IsInUse() const;
 
-  // Takes a new stream. False: too many streams wait, or the listener is stopping.
+  // Takes a new stream. Returns false if too many streams wait or the listener is stopping.
   bool Enter(const std::shared_ptr<InboundStream>& stream);
   // Closes the streams that haven't sent their hello in time, and those whose peers have lost their rights.
   void EndOverdue(Instant now);

@@ -25,7 +25,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
  public:
   struct Target {
     Endpoint endpoint = {};
-    std::string address = {};  // the host's address to dial; empty: try each in turn
+    std::string address = {};  // the host's address to dial; if empty, each is tried in turn
     TcpPurpose purpose = TcpPurpose::kPeer;
     DialSecurity security = {};
   };

@@ -17,7 +17,7 @@
 //
 // The client sends nothing but kOpen and kLogin before the first kAccept. A decoded body points into its input.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_FRAMES_H_
 #define QUORATE_LIB_TRANSPORT_TCP_FRAMES_H_
 

@@ -95,7 +95,7 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
 class TcpServer {
  public:
   struct Login {
-    std::shared_ptr<const security::SaslAccounts> accounts = {};  // null: the port has no SASL
+    std::shared_ptr<const security::SaslAccounts> accounts = {};  // null if the port has no SASL
     absl::Duration timeout = {};
     absl::Duration failure_delay = {};
   };
