@@ -6,7 +6,7 @@
 // The APIs that Kafka's nodes use among themselves (Vote, BrokerHeartbeat and others) are listed for their names. They
 // have no messages here, because quorate's nodes use their own protocol.
 //
-// Constants; any thread.
+// These are constants, so any thread may read them.
 #ifndef QUORATE_WIRE_API_H_
 #define QUORATE_WIRE_API_H_
 

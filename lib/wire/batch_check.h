@@ -10,7 +10,7 @@
 //
 // The checks run in Kafka's order, and the first failure rejects the whole batch.
 //
-// Pure functions and plain values; any thread.
+// The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_WIRE_BATCH_CHECK_H_
 #define QUORATE_WIRE_BATCH_CHECK_H_
 
@@ -57,7 +57,7 @@ struct BatchError {
 struct AcceptedBatch {
   BatchHeader header;
   absl::string_view records;  // points into the request, or into `repacked`
-  bool as_sent = true;        // false: `header` differs from the one that the producer sent
+  bool as_sent = true;        // false if `header` differs from the one that the producer sent
   std::shared_ptr<const std::string> repacked;
 };
 

@@ -2,7 +2,7 @@
 //
 // Fixed-width integers in big-endian byte order, as all of Kafka's formats use them. The caller checks the bounds.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_BIG_ENDIAN_H_
 #define QUORATE_WIRE_BIG_ENDIAN_H_
 

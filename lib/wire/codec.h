@@ -5,7 +5,7 @@
 //
 //   absl::StatusOr<MetadataRequest> request = Decode<MetadataRequest>(frame->body, frame->header.api_version);
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_CODEC_H_
 #define QUORATE_WIRE_CODEC_H_
 

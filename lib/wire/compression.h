@@ -6,7 +6,7 @@
 // A few bytes can claim to hold gigabytes. Decompression stops at a limit, and allocates memory only as output is
 // produced.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_COMPRESSION_H_
 #define QUORATE_WIRE_COMPRESSION_H_
 

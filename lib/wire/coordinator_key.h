@@ -2,8 +2,7 @@
 //
 // Maps a group id or transactional id to a partition of its internal topic, whose leader is the coordinator (K-M7).
 // Kafka's clients never compute this, but its tools and brokers do, so the result must match theirs.
-//
-// Pure function.
+// The function keeps no state and has no side effects.
 #ifndef QUORATE_WIRE_COORDINATOR_KEY_H_
 #define QUORATE_WIRE_COORDINATOR_KEY_H_
 

@@ -12,7 +12,7 @@
 // is nullable, std::string is text unless the rule says kBytes, absl::string_view and Records are record batches. A
 // field's rule names its versions if only some have it. Tagged fields are in the order of their tags.
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_DESCRIBE_H_
 #define QUORATE_WIRE_DESCRIBE_H_
 

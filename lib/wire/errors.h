@@ -5,7 +5,7 @@
 // A code converts to its number, but a number needs a cast to become a code. A peer may send a code that has no
 // enumerator here, so a switch over codes needs a default.
 //
-// Constants; any thread.
+// These are constants, so any thread may read them.
 #ifndef QUORATE_WIRE_ERRORS_H_
 #define QUORATE_WIRE_ERRORS_H_
 

@@ -9,7 +9,7 @@
 //   std::vector<BufferSlice> request = EncodeRequestFrame(header, message);         // a client
 //   absl::StatusOr<ResponseFrame> frame = DecodeResponseFrame(bytes, header.api, header.api_version);
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_FRAME_H_
 #define QUORATE_WIRE_FRAME_H_
 
@@ -50,7 +50,7 @@ inline constexpr absl::string_view kAdminClientId = "quorate-admin";
 struct ResponseFrame {
   int32_t correlation_id = 0;
   absl::string_view body;
-  absl::string_view status = {};  // for DecodeStatus; empty: the header has none
+  absl::string_view status = {};  // for DecodeStatus; empty if the header has none
 };
 absl::StatusOr<ResponseFrame> DecodeResponseFrame(absl::string_view frame, const Api& api, int16_t version);
 

@@ -7,7 +7,7 @@
 //
 // The broker writes the base offset and the leader epoch. The CRC covers only the bytes from the attributes on.
 //
-// Pure functions and plain values; any thread.
+// The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_WIRE_RECORD_BATCH_H_
 #define QUORATE_WIRE_RECORD_BATCH_H_
 
@@ -41,9 +41,9 @@ struct BatchHeader {
   uint32_t crc = 0;
   int16_t attributes = 0;
   int32_t last_offset_delta = -1;  // keeps its value when compaction drops records
-  int64_t base_timestamp = -1;     // milliseconds since 1970; -1: none
+  int64_t base_timestamp = -1;     // milliseconds since 1970; -1 if there is none
   int64_t max_timestamp = -1;
-  int64_t producer_id = -1;  // -1: not idempotent; epoch and sequence are then meaningless
+  int64_t producer_id = -1;  // -1 if the producer isn't idempotent; epoch and sequence are then meaningless
   int16_t producer_epoch = -1;
   int32_t base_sequence = -1;
   int32_t records_count = 0;

@@ -70,7 +70,7 @@ class HeaderReader {
 //   const absl::StatusOr<absl::string_view> records = DecompressRecords(*batch, &memory);
 //   RecordReader reader(*records);
 //
-// Pure functions; any thread.
+// The functions keep no state, so any thread may call them.
 
 // Returns the records for a RecordReader. They point into the batch, or into `*memory` if they were compressed;
 // otherwise `*memory` stays empty.

@@ -3,7 +3,7 @@
 // A field's rules in a message's description, beside its name and type: the versions that have it, since when it may
 // be null, its tag. wire/describe.h shows how descriptions look.
 //
-// Constants; any thread.
+// These are constants, so any thread may read them.
 #ifndef QUORATE_WIRE_RULE_H_
 #define QUORATE_WIRE_RULE_H_
 

@@ -3,7 +3,7 @@
 // Lists a server's APIs, versions and features; usually the first request on a connection. A request of an unknown
 // version gets a version 0 response (K-B2).
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_API_VERSIONS_H_
 #define QUORATE_WIRE_MESSAGES_API_VERSIONS_H_
 

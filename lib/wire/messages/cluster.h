@@ -2,7 +2,7 @@
 //
 // The brokers of a cluster or its controllers, and the partitions of topics, page by page.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_CLUSTER_H_
 #define QUORATE_WIRE_MESSAGES_CLUSTER_H_
 

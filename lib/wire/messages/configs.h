@@ -3,7 +3,7 @@
 // Reads and changes the configurations of topics, brokers, groups and so on. AlterConfigs replaces a resource's whole
 // configuration, which is why IncrementalAlterConfigs exists (KIP-339).
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_CONFIGS_H_
 #define QUORATE_WIRE_MESSAGES_CONFIGS_H_
 

@@ -2,7 +2,7 @@
 //
 // Groups on the consumer protocol (KIP-848), whose members need only the heartbeat request.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_CONSUMER_GROUPS_H_
 #define QUORATE_WIRE_MESSAGES_CONSUMER_GROUPS_H_
 

@@ -2,7 +2,7 @@
 //
 // Records from partitions, for consumers and followers. A response's batches are passed on without being copied.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_FETCH_H_
 #define QUORATE_WIRE_MESSAGES_FETCH_H_
 

@@ -2,7 +2,7 @@
 //
 // Finds the broker that coordinates a group or a transactional id.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_FIND_COORDINATOR_H_
 #define QUORATE_WIRE_MESSAGES_FIND_COORDINATOR_H_
 

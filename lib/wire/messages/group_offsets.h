@@ -2,7 +2,7 @@
 //
 // Commits, fetches and deletes a group's offsets.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_GROUP_OFFSETS_H_
 #define QUORATE_WIRE_MESSAGES_GROUP_OFFSETS_H_
 

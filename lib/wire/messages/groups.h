@@ -3,7 +3,7 @@
 // The requests that tools send about groups, and those of a classic group's members: JoinGroup, SyncGroup, Heartbeat
 // and LeaveGroup.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_GROUPS_H_
 #define QUORATE_WIRE_MESSAGES_GROUPS_H_
 

@@ -17,7 +17,7 @@ namespace quorate::wire {
 //
 // Looks up offsets by timestamp. -1 is the latest offset, -2 the earliest, -3 that of the largest timestamp.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 
 // Special timestamps that request the two ends of a log.
 inline constexpr int64_t kLatestTimestamp = -1;
@@ -65,7 +65,7 @@ struct ListOffsetsResponse {
 //
 // Finds where a leader epoch ends in the log, so that clients and followers can detect a truncation.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 
 struct OffsetForLeaderEpochRequest {
   static constexpr ApiKey kKey = ApiKey::kOffsetForLeaderEpoch;
@@ -106,7 +106,7 @@ struct OffsetForLeaderEpochResponse {
 //
 // Raises the log start offset of partitions.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 
 struct DeleteRecordsRequest {
   static constexpr ApiKey kKey = ApiKey::kDeleteRecords;

@@ -2,7 +2,7 @@
 //
 // Brokers, topics and partition leaders, which every client requests first.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_METADATA_H_
 #define QUORATE_WIRE_MESSAGES_METADATA_H_
 

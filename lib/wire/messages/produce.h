@@ -3,7 +3,7 @@
 // Records for partitions, one batch each. The batches of a request point into its frame. With acks=0 there is no
 // response (K-P1).
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_PRODUCE_H_
 #define QUORATE_WIRE_MESSAGES_PRODUCE_H_
 

@@ -2,7 +2,7 @@
 //
 // quorate's own APIs. A node advertises them only to quorate's own client.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_QUORATE_H_
 #define QUORATE_WIRE_MESSAGES_QUORATE_H_
 

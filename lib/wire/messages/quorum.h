@@ -2,7 +2,7 @@
 //
 // Administration of the quorum and its voters, feature updates, and the unregistration of brokers.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_QUORUM_H_
 #define QUORATE_WIRE_MESSAGES_QUORUM_H_
 

@@ -2,7 +2,7 @@
 //
 // Leader elections, partition reassignments and log directories.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_REPLICAS_H_
 #define QUORATE_WIRE_MESSAGES_REPLICAS_H_
 

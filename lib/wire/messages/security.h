@@ -18,7 +18,7 @@ namespace quorate::wire {
 //
 // SASL authentication, and the administration of SCRAM users and their salted passwords (KIP-554).
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 
 struct SaslHandshakeRequest {
   static constexpr ApiKey kKey = ApiKey::kSaslHandshake;
@@ -114,7 +114,7 @@ struct AlterUserScramCredentialsResponse {
 //
 // Access control lists (ACLs).
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 
 struct DescribeAclsRequest {
   static constexpr ApiKey kKey = ApiKey::kDescribeAcls;
@@ -222,7 +222,7 @@ struct DeleteAclsResponse {
 //
 // Quotas of users and client ids.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 
 struct DescribeClientQuotasRequest {
   static constexpr ApiKey kKey = ApiKey::kDescribeClientQuotas;

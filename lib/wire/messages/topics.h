@@ -2,7 +2,7 @@
 //
 // Creates and deletes topics, and adds partitions. Each topic of a request has a result of its own.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_TOPICS_H_
 #define QUORATE_WIRE_MESSAGES_TOPICS_H_
 

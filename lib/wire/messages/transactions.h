@@ -3,7 +3,7 @@
 // The requests of a transaction, between a producer, its coordinator, its group's coordinator and the leaders of its
 // partitions.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_TRANSACTIONS_H_
 #define QUORATE_WIRE_MESSAGES_TRANSACTIONS_H_
 
@@ -180,7 +180,7 @@ struct WriteTxnMarkersResponse {
 //
 // A producer id and epoch, for idempotent and transactional producers.
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 
 struct InitProducerIdRequest {
   static constexpr ApiKey kKey = ApiKey::kInitProducerId;
@@ -204,7 +204,7 @@ struct InitProducerIdResponse {
 //
 // Requests with which tools investigate a hanging transaction (KIP-664).
 //
-// Plain values; thread-safe as their owner is.
+// These types do no locking; their owner must synchronize access.
 
 struct DescribeProducersRequest {
   static constexpr ApiKey kKey = ApiKey::kDescribeProducers;
