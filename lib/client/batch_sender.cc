@@ -39,6 +39,11 @@ class OutgoingBatch {
     sizes_.push_back(bytes);
   }
 
+  void Reserve(size_t records) {
+    done_.reserve(records);
+    sizes_.reserve(records);
+  }
+
   [[nodiscard]] int32_t count() const { return static_cast<int32_t>(done_.size()); }
   [[nodiscard]] size_t size() const { return encoded_ == nullptr ? builder_.size() : size_; }  // before compression
   [[nodiscard]] size_t charge(size_t record) const { return sizes_[record]; }
@@ -171,8 +176,10 @@ BatchSender::Turn BatchSender::Append(const PartitionPtr& partition, const wire:
   const MutexLock lock(mutex_);
   std::deque<BatchPtr>& waiting = partition->waiting;
   if (waiting.empty() || waiting.back()->size() + bytes > partition->batch_bytes_max) {
+    const int32_t expected = waiting.empty() ? 0 : waiting.back()->count();  // a full batch predicts the next one
     waiting.push_back(
         std::make_shared<OutgoingBatch>(static_cast<wire::Compression>(options_.compression), deadline()));
+    waiting.back()->Reserve(static_cast<size_t>(expected));
   }
   waiting.back()->Add(record, bytes, std::move(done));
   return partition->in_flight == nullptr ? StartNextLocked(partition) : Turn();
@@ -387,15 +394,12 @@ void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& resul
     Partition& partition = *turn.partition;
     const BatchPtr batch = std::exchange(partition.in_flight, nullptr);
     std::vector<Producer::Done>& done = batch->callbacks();
-    for (size_t i = 0; i < done.size(); ++i) {
-      if (result.ok()) {
-        // If the response has no offset, neither do the records.
-        const Offset offset = *result < Offset(0) ? kNoOffset : *result + static_cast<int64_t>(i);
-        callbacks_->Push({std::move(done[i]), RecordPosition{partition.index, offset}, &budget_, batch->charge(i)});
-      } else {
-        callbacks_->Push({std::move(done[i]), result.status(), &budget_, batch->charge(i)});
-      }
-    }
+    callbacks_->PushAll(done.size(), [&](size_t i) -> Delivery {
+      if (!result.ok()) return {std::move(done[i]), result.status(), &budget_, batch->charge(i)};
+      // If the response has no offset, neither do the records.
+      const Offset offset = *result < Offset(0) ? kNoOffset : *result + static_cast<int64_t>(i);
+      return {std::move(done[i]), RecordPosition{partition.index, offset}, &budget_, batch->charge(i)};
+    });
     if (result.ok() && partition.stamp.id >= 0) {
       // Sequences wrap around to 0.
       partition.stamp.sequence = static_cast<int32_t>((int64_t{partition.stamp.sequence} + batch->count()) & INT32_MAX);

@@ -37,6 +37,12 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
     const MutexLock lock(mutex_);
     due_.push_back(std::move(callback));
   }
+  // Queues `make(0)` to `make(count - 1)`, and takes the lock only once.
+  template <typename Make>
+  void PushAll(size_t count, Make make) {
+    const MutexLock lock(mutex_);
+    for (size_t i = 0; i < count; ++i) due_.push_back(make(i));
+  }
   // Call without a lock held: once the node has stopped, the callbacks run inside this call.
   void Schedule() {
     {

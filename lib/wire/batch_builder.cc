@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <string>
+#include <utility>
 
 #include "base/invariant.h"
 #include "wire/compression.h"
@@ -20,6 +21,31 @@ int64_t NullableBytes(const std::optional<absl::string_view>& bytes) {
   const int64_t length = bytes.has_value() ? static_cast<int64_t>(bytes->size()) : 0;
   return ZigZagBytes(length) + length;  // null takes one byte, as an empty value does
 }
+
+// Collects a record's small fields on the stack, because each write to a Writer checks and updates its size.
+class SmallFields {
+ public:
+  void ZigZag(int64_t value) {
+    uint64_t rest = (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
+    for (; rest >= 0x80; rest >>= 7) bytes_[size_++] = static_cast<char>(rest | 0x80);
+    bytes_[size_++] = static_cast<char>(rest);
+  }
+  // Writes the collected fields first if there are bytes to write.
+  void Nullable(const std::optional<absl::string_view>& bytes, Writer* out) {
+    ZigZag(bytes.has_value() ? static_cast<int64_t>(bytes->size()) : -1);
+    if (!bytes.has_value() || bytes->empty()) return;
+    out->Bytes({bytes_, std::exchange(size_, 0)});
+    out->Bytes(*bytes);
+  }
+  void Flush(Writer* out) {
+    for (size_t i = 0; i < size_; ++i) out->Int(static_cast<uint8_t>(bytes_[i]));
+    size_ = 0;
+  }
+
+ private:
+  char bytes_[7 * 10];  // a record has seven numbers before its headers, each of at most ten bytes
+  size_t size_ = 0;
+};
 
 }  // namespace
 
@@ -42,13 +68,15 @@ BatchBuilder::BatchBuilder(const Options& options) {
   int64_t length = 1 + ZigZagBytes(timestamp_delta) + ZigZagBytes(header_.records_count) + NullableBytes(record.key) +
                    NullableBytes(record.value) + ZigZagBytes(headers);
   for (const auto& [key, value] : record.headers) length += NullableBytes(key) + NullableBytes(value);
-  records_.ZigZag(length);
-  records_.Int<int8_t>(0);
-  records_.ZigZag(timestamp_delta);
-  records_.ZigZag(header_.records_count);
-  WriteNullable(record.key, &records_);
-  WriteNullable(record.value, &records_);
-  records_.ZigZag(headers);
+  SmallFields fields;
+  fields.ZigZag(length);
+  fields.ZigZag(0);  // the attributes
+  fields.ZigZag(timestamp_delta);
+  fields.ZigZag(header_.records_count);
+  fields.Nullable(record.key, &records_);
+  fields.Nullable(record.value, &records_);
+  fields.ZigZag(headers);
+  fields.Flush(&records_);
   for (const auto& [key, value] : record.headers) {
     WriteNullable(key, &records_);
     WriteNullable(value, &records_);
