@@ -16,7 +16,7 @@ bool HasReplica(const metadata::PartitionState& partition, NodeId broker) {
   return false;
 }
 
-// Checks the partitions of one image in place. Neighbours usually share a topic, which is looked up once.
+// Checks the partitions of one image in place. Consecutive ones usually share a topic, so the lookup is cached.
 class PartitionSieve {
  public:
   PartitionSieve(const MetadataImage& image, NodeId self, const AffectedPartitions::IsUsed& is_used)
@@ -90,7 +90,7 @@ bool AffectedPartitions::empty() const {
 }
 
 void AffectedPartitions::Take(size_t checks, std::vector<PartitionId>* found) {
-  // The entry being scanned is out of its list, so that other threads may append meanwhile. An unfinished entry returns
+  // Pop the entry and scan it without the lock, so that other threads can append meanwhile. An unfinished entry returns
   // to the front.
   const auto go_on = [&](auto member) {
     RelockableLock lock(mutex_);

@@ -59,7 +59,7 @@ bool IsConcrete(Enum value) {
   return value != Enum::kAny && AclName(value) != AclName(Enum::kUnknown);
 }
 
-// As in Kafka, a host without a slash may be any text. One that is no address matches no client.
+// As in Kafka, a host without a slash may be any text. If it is neither an address nor *, it matches no client.
 absl::Status CheckAclHost(const std::string& host) {
   if (host.empty()) return BadRequest("Host pattern cannot be null or empty");
   const size_t slash = host.find('/');

@@ -36,8 +36,8 @@ void Followers::SetReplicas(const PartitionInfo& partition, NodeId self, Offset 
   }
   for (Follower& follower : followers_) {
     const bool was_in_isr = std::exchange(follower.in_isr, Contains(partition.isr, follower.id));
-    // Mark a lagging follower that has just left the ISR as stalled. Otherwise its recent fetch would make it count as
-    // about to join, and the high watermark would still wait for it.
+    // Mark a lagging follower that has just left the ISR as stalled. Otherwise its recent fetch would make it look
+    // ready to rejoin, and the high watermark would keep waiting for it.
     if (was_in_isr && !follower.in_isr && follower.end < leader_end) follower.stalled = true;
   }
 }

@@ -3,10 +3,10 @@
 // The changes that a replica requests for itself: to update its address (KIP-853, UpdateRaftVoter), to become a voter
 // (KIP-1186), or to replace the disk that it lost. The leader decides; see membership.cc.
 //
-// A voter of a static quorum (controller.quorum.voters) replaces its lost disk in the same way, without being told to.
+// A voter of a static quorum (controller.quorum.voters) that starts on a new disk asks to replace its old entry.
 //
-// A removed replica requests nothing (M-36), or it would rejoin at once (KAFKA-19850). It learns of its removal from
-// the voters record, and the leader knows of it, too.
+// A removed replica requests nothing (M-36), or it would rejoin at once (KAFKA-19850). It finds itself among the
+// removed voters of the voters record.
 #ifndef QUORATE_RAFT_JOINING_H_
 #define QUORATE_RAFT_JOINING_H_
 
