@@ -419,6 +419,28 @@ TEST_CASE("A flipped bit in partition.metadata doesn't make the directory anothe
   CHECK(machine.Open(Key(0)).value().damage.empty());
 }
 
+TEST_CASE("Two logs with one name don't take the directory from each other", "[journal]") {
+  const PartitionKey stray{Uuid(0x1111'1111'1111'1111, 0x2222'2222'2222'2222), 0};
+  const PartitionKey successor{Uuid(0x3333'3333'3333'3333, 0x4444'4444'4444'4444), 0};
+  const std::string old_batch = MakeBatch(0, 1, 1, 100);
+  const std::string new_batch = MakeBatch(0, 1, 1, 200);
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(stray) == absl::OkStatus());
+  REQUIRE(machine.Append(stray, old_batch) == absl::OkStatus());
+  machine.Settle();
+  REQUIRE(machine.Create(successor) == absl::OkStatus());
+  REQUIRE(machine.Append(successor, new_batch) == absl::OkStatus());
+  machine.RunFor(absl::Seconds(30));
+  CHECK(machine.files.Contents("/data/orders-0/00000000000000000000.log") == old_batch);
+  CHECK(machine.ReadAll(successor, 0, 100'000).value() == new_batch);
+
+  REQUIRE(machine.Call([&](auto done) { machine.journal->Remove(stray, std::move(done)); }).ok());
+  machine.RunFor(absl::Seconds(30));
+  CHECK(machine.files.Contents("/data/orders-0/00000000000000000000.log") == new_batch);
+  CHECK(machine.journal->DamagedRanges(successor).empty());
+}
+
 TEST_CASE("A data directory that is removed under a running journal goes out of service", "[journal]") {
   absl::Status reported;
   Machine machine;

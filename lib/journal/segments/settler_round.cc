@@ -85,6 +85,18 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
     log = copy_log();
     if (!log.has_value()) return absl::OkStatus();
     log->sweep = log->sweep || sweep;
+    // The log of a deleted topic stays until the broker sets it aside as a stray, and its successor has the same name.
+    // Neither may take the directory from the other, because the owner's records would be lost.
+    const absl::StatusOr<Uuid> owner = directories_.ForeignTopic(key, log->topic);
+    if (!owner.ok()) return owner.status();
+    const bool is_taken = catalog_->With([&](const Catalog& catalog) {
+      const PartitionLog* other = owner->is_zero() ? nullptr : catalog.Find({*owner, key.partition});
+      return other != nullptr && other->topic == log->topic;
+    });
+    if (is_taken) {
+      return ErrnoError(absl::StrCat("wait for the topic with the id ", owner->ToString(), " to leave"),
+                        directories_.PathOf(key, log->topic), EBUSY);
+    }
     if (absl::Status status = directories_.Make(key, log->topic, !log->segments.empty()); !status.ok()) return status;
   }
   const absl::StatusOr<bool> renamed = directories_.RenameCleaned(key, *log);
