@@ -367,15 +367,21 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
       check_all_partitions_ = true;
       to_update_.insert(to_update_.end(), removed_.begin(), removed_.end());
     }
+    std::vector<TopicId> deleted = delta.topics_transient;
     // Another topic may have the name already, so lookups must not find the old one any more.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
-      if (stored_topics_.contains(gone.id)) seen_deleted_.insert(gone.id);
+      // Until strays are set aside, the journal may have partitions that the last image didn't assign to this broker.
+      if (!stored_names_.empty()) {
+        deleted.push_back(gone.id);
+      } else if (stored_topics_.contains(gone.id)) {
+        seen_deleted_.insert(gone.id);
+      }
       to_update_.insert(to_update_.end(), removed_.lower_bound({gone.id, 0}),
                         removed_.upper_bound({gone.id, INT32_MAX}));
       const auto named = names_.find(gone.name);
       if (named != names_.end() && named->second->id == gone.id) names_.erase(named);
     }
-    RemoveStoredOf(delta.topics_transient);
+    RemoveStoredOf(deleted);
     affected_.Add(before, image_, delta);
     CheckRegistration();
     Schedule();
