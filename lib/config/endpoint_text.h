@@ -1,8 +1,8 @@
 // File: config/endpoint_text.h
 //
 // Kafka's spellings of addresses: "NAME://host:port" for listeners, "host:port" for servers, "id@host:port" for
-// voters; "[::1]:9092" for IPv6 literals. An error message says what is wrong with the text, and the caller puts the
-// key's name in front of it.
+// voters; "[::1]:9092" for IPv6 literals. Errors are half-sentences that say what is wrong with the text, to be
+// put behind the key that it came from.
 //
 // Pure functions; any thread.
 #ifndef QUORATE_CONFIG_ENDPOINT_TEXT_H_

@@ -33,7 +33,7 @@ bool FindSecurityProtocol(const NodeOptions& options, const std::string& listene
       return true;
     }
   }
-  // As in Kafka, an explicit map replaces the whole default map, so the fallbacks below don't apply.
+  // As in Kafka: a map that was given replaces the default one as a whole.
   if (!options.security_protocols.empty()) return false;
   if (ParseProtocol(listener, protocol)) return true;
   *protocol = options.security.Of(listener).protocol();

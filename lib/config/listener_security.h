@@ -1,9 +1,9 @@
 // File: config/listener_security.h
 //
-// Finds the security protocol of each of a node's listeners, by Kafka's rules: from listener.security.protocol.map, or
-// else from the listener's name. The options check, the file reader and broker registration all use it.
+// Which security protocol each listener of a node has, by Kafka's rules: listener.security.protocol.map, or else the
+// names themselves. Read by the checks of the options, by the reader of a file, and by a broker that registers.
 //
-// The functions keep no state, so any thread may call them.
+// Pure functions; any thread.
 #ifndef QUORATE_CONFIG_LISTENER_SECURITY_H_
 #define QUORATE_CONFIG_LISTENER_SECURITY_H_
 
@@ -15,12 +15,12 @@
 
 namespace quorate::config {
 
-// Looks a listener's protocol up in the map, then by the listener's name, then in NodeOptions::security. A controller
-// listener defaults to PLAINTEXT. Returns false if no protocol is found.
+// The protocol of a listener: by the map, else by its name, else by NodeOptions::security, else PLAINTEXT for a
+// controller's. False: it has none.
 bool FindSecurityProtocol(const NodeOptions& options, const std::string& listener, SecurityProtocol* protocol);
 bool ParseProtocol(absl::string_view name, SecurityProtocol* protocol);
 
-// The names of this node's listeners, and those in controller.listener.names.
+// The names of the node's own listeners, and of the controllers' ones.
 std::vector<std::string> UsedListeners(const NodeOptions& options);
 
 // The listener that brokers reach each other through; empty when there is none.

@@ -112,7 +112,7 @@ class Checker {
       Problem("authorizer.class.name", {}, "has no effect among the properties: set security.authorizer.enabled");
     }
     for (const std::string& user : authorizer.super_users) {
-      // Detect a comma-separated list by ",User:", because a distinguished name may contain commas, too.
+      // A distinguished name has commas, too, but no second type.
       if (!absl::StrContains(user, ':') || absl::StrContains(user, ",User:")) {
         Problem("super.users", {}, "must list principals such as User:admin, separated by semicolons");
         return;
@@ -139,7 +139,7 @@ class Checker {
     }
   }
 
-  // Two listeners may share a port only if one has an IPv4 address and the other an IPv6 address.
+  // A port belongs to one listener, or to two of which one is on an IPv4 and the other on an IPv6 address.
   void CheckPorts() {
     for (size_t i = 0; i < options_.listeners.size(); ++i) {
       const Endpoint& one = options_.listeners[i];
@@ -215,8 +215,7 @@ class Checker {
                 ": give an address that they can reach");
       }
     }
-    // A controller listener on a wildcard address advertises this machine's host name. Other listeners need an explicit
-    // address, because remote clients may not be able to resolve that name.
+    // Other controllers are told this machine's name; clients are mostly elsewhere, where that may mean nothing.
     for (const Endpoint& endpoint : options_.listeners) {
       if (options_.IsControllerListener(endpoint.listener)) continue;
       if (IsAnyAddress(endpoint.host) && FindListener(options_.advertised_listeners, endpoint.listener) == nullptr) {

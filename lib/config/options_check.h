@@ -1,10 +1,10 @@
 // File: config/options_check.h
 //
-// Validates a node's options, whether they come from a file or from code. Each problem names the key that it is about,
-// and the other keys that the rule involves. The file reader uses these to add a line number, and to omit problems that
-// only follow from another mistake.
+// The rules that a node's options must obey, apart from how they were written down. Each broken rule is reported
+// under the key that it is about, together with the other keys that it looked at: a reader of a file then adds
+// the line, and leaves out what is only the consequence of another mistake.
 //
-// The functions keep no state, so any thread may call them.
+// Pure functions; any thread.
 #ifndef QUORATE_CONFIG_OPTIONS_CHECK_H_
 #define QUORATE_CONFIG_OPTIONS_CHECK_H_
 
@@ -17,23 +17,22 @@
 
 namespace quorate::config {
 
-// Even a full disk needs this much: a restart may copy a segment of the metadata log, and deleting a topic writes the
-// journal's catalog.
+// A restart may copy a segment of the metadata log, and a deletion writes the catalog.
 inline constexpr uint64_t kReserveBytesMin = 32u << 20;
 
 struct OptionProblem {
   std::string key;      // Kafka's name
-  std::string message;  // text to follow the key: "must …"
+  std::string message;  // half a sentence: "must …"
   std::vector<std::string> also_about;
 };
 
 std::vector<OptionProblem> CheckOptions(const NodeOptions& options);
 
-// Returns warnings about settings that are valid but probably unintended.
+// What is allowed but probably not meant.
 std::vector<OptionProblem> QuestionableOptions(const NodeOptions& options);
 
-// A kInvalidArgument error with a line for each problem. Control characters within a line are escaped. A payload marks
-// the remaining line breaks as safe, so that the CLI prints them unescaped.
+// A kInvalidArgument error with a line for each problem. Control characters within the lines are escaped, and a payload
+// tells the program that the message's line breaks aren't a user's.
 absl::Status ProblemList(absl::string_view subject, const std::vector<std::string>& problems);
 
 }  // namespace quorate::config

@@ -11,14 +11,14 @@
 namespace quorate::config {
 namespace {
 
-// This is larger than any real configuration file, and still cheap to parse.
+// More than any sane file, and little enough to parse without a thought.
 constexpr size_t kTextBytesMax = 1u << 20;
-// Some editors put this mark at the start of a file.
+// Some editors put it before the first character.
 constexpr absl::string_view kByteOrderMark = "\xef\xbb\xbf";
 
 bool IsBlank(char c) { return c == ' ' || c == '\t' || c == '\f'; }
 
-// A line after comments and blank lines are dropped, and continuation lines are joined.
+// Lines as the format sees them: comments and blank lines are gone, continued lines are one.
 struct LogicalLine {
   std::string text;
   int number = 0;

@@ -1,14 +1,14 @@
 // File: config/properties.h
 //
-// Parses Java's properties format, which Kafka's configuration files use: `key=value` lines with comments, escapes, and
-// lines that continue after a backslash. Each value keeps its line number for error messages. server_properties.cc
-// gives the keys their meaning.
+// Java's properties format, which Kafka's configuration files are in: `key=value` lines with comments, lines that
+// continue after a backslash, and escapes. Kept apart from what the keys mean (server_properties.cc), so that each
+// value keeps the line that it came from: an error is only of use if it says where.
 //
-// The rules are those of java.util.Properties.load, with two differences. A malformed \u escape or a line without a key
-// is reported as a problem, with its line number. And the text is read as Latin-1, as in Java, only if it isn't valid
-// UTF-8, so names survive in either encoding.
+// The rules are those of java.util.Properties.load, except that malformed \u escapes and lines without
+// a key are reported with their line instead of thrown or taken as an empty key. And Java takes every file for Latin-1;
+// here that is only what can't be UTF-8, so that names come out as they were typed either way.
 //
-// The functions keep no state, so any thread may call them.
+// Pure functions; any thread.
 #ifndef QUORATE_CONFIG_PROPERTIES_H_
 #define QUORATE_CONFIG_PROPERTIES_H_
 
@@ -22,7 +22,7 @@ namespace quorate::config {
 struct Property {
   std::string key;
   std::string value;
-  int line = 0;  // the number of its first line, from 1; 0 if it isn't from a file
+  int line = 0;  // of its first line, from 1; 0: not from a file
 };
 
 struct PropertyProblem {

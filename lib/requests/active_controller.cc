@@ -13,17 +13,17 @@
 namespace quorate::requests {
 namespace {
 
-// An accepted proposal must not time out, because later decisions depend on it. It ends when it commits or when
-// leadership is lost. Callers have their own deadlines.
+// A proposal that was taken must not be given up by a timer: later decisions rest on it. It ends with its
+// commit or with the leadership; callers have deadlines of their own.
 constexpr absl::Duration kProposalTimeout = absl::Hours(24);
 constexpr absl::Duration kReclaimInterval = absl::Milliseconds(10);
 
 constexpr absl::Duration kTickRetryInterval = absl::Milliseconds(100);
 constexpr absl::Duration kVersionInterval = absl::Seconds(1);
 
-// Background work pauses while more than this many records are uncommitted, so that requests don't queue behind it.
+// Records of slices that nobody waits for, decided and not committed yet.
 constexpr int64_t kAheadMax = 20'000;
-constexpr size_t kContactsMax = 10'000;  // caps contacts_, because a heartbeat may name any broker id
+constexpr size_t kContactsMax = 10'000;  // between two turns; any id may be named
 
 }  // namespace
 
@@ -48,11 +48,11 @@ void ActiveController::Claim(Epoch epoch, const MetadataImagePtr& committed) {
   ++term_;
   {
     const std::lock_guard<std::mutex> lock(contacts_mutex_);
-    contacts_.clear();  // every broker gets a full session timeout from now on
+    contacts_.clear();  // everybody gets a whole session from now on
   }
   last_write_ = engine_->Now();
   tick_not_before_ = Instant();
-  version_due_ = last_write_ + kVersionInterval;  // gives the peers time to report their versions
+  version_due_ = last_write_ + kVersionInterval;  // its peers introduce themselves meanwhile
   controller_.Claim(committed, epoch, engine_->Now());
   Log(LogLevel::kInfo, absl::StrCat("event=controller_claimed node=", self_.value(), " epoch=", epoch.value(),
                                     " metadata_end=", committed->provenance().end.value(),
@@ -75,7 +75,7 @@ void ActiveController::Renounce(const absl::Status& why) {
   std::deque<Deferred> deferred = std::exchange(deferred_, {});
   for (Deferred& waiting : deferred) std::move(waiting.done)(why);
   std::deque<Task> turns = std::exchange(turns_, {});
-  for (Task& turn : turns) std::move(turn)();  // each task sees that the controller is inactive, and fails
+  for (Task& turn : turns) std::move(turn)();  // they find that the term is over
 }
 
 void ActiveController::OnCommitted(const MetadataImagePtr& committed) {
@@ -118,7 +118,7 @@ void ActiveController::Carry(std::vector<metadata::Record> records, uint64_t num
   if (!refused.ok()) std::move (*shared)(refused);
 }
 
-// Proposes the records, and replays them into the uncommitted image. After an error nothing has changed.
+// Hands records to the log and replays them. An error: the log didn't take them, nothing happened.
 absl::Status ActiveController::Propose(absl::Span<const metadata::Record> records, uint64_t number, Completion done) {
   std::vector<std::string> encoded;
   encoded.reserve(records.size());
@@ -138,7 +138,7 @@ absl::Status ActiveController::Propose(absl::Span<const metadata::Record> record
   if (!base.ok()) return base.status();
   last_write_ = engine_->Now();
   if (absl::Status replayed = controller_.Replay(records, *base, epoch, number); !replayed.ok()) {
-    // The records are already in the log, but no node can apply them, so halt.
+    // The controller decided something that no node can apply; it is in the log all the same.
     engine_->Halt(MakeError(Reason::kCorruption, Outcome::kUnknown,
                             absl::StrCat("the controller can't replay its own decision: ", replayed.message())));
   } else {
@@ -169,8 +169,8 @@ void ActiveController::OnProposalFailed(Epoch epoch, const absl::Status& why) {
   ReclaimWhenSettled();
 }
 
-// This node still leads, but the uncommitted image depended on a failed proposal. Waits until every proposal has
-// committed or been dropped, and then claims again from the committed image.
+// Leadership stays, but images rest on a lost proposal: start over from what is committed, once all that was proposed
+// has either been committed or been given up.
 void ActiveController::ReclaimWhenSettled() {
   engine_->ScheduleOnStrand(engine_->Now() + kReclaimInterval, [this] {
     if (!reclaim_ || !engine_->IsActiveLeader() || !engine_->fault().ok()) return;
@@ -188,7 +188,7 @@ void ActiveController::ArmTimer() {
   Instant next = std::max(NextTick(), tick_not_before_);
   if (idle_interval_ > absl::ZeroDuration()) next = std::min(next, last_write_ + idle_interval_);
   if (controller_.MayRaiseVersion()) next = std::min(next, version_due_);
-  // Keep a timer that fires early enough. Deadlines move with every heartbeat, and a needless check is cheap.
+  // A timer that is early enough stays: deadlines move with every heartbeat, and a needless look is cheap.
   if (next.is_infinite() || timer_armed_for_ <= next) return;
   if (timer_ != Executor::kNoTimer) engine_->CancelScheduled(timer_);
   timer_armed_for_ = next;
@@ -221,7 +221,7 @@ void ActiveController::OnTimer() {
     }
   }
   LookAtVersion();
-  // Write a no-op when idle, unless uncommitted records are about to advance the high watermark anyway.
+  // What waits for its commit moves the log by itself.
   const bool is_idle =
       controller_.active() && idle_interval_ > absl::ZeroDuration() && engine_->Now() - last_write_ >= idle_interval_;
   if (is_idle && controller_.uncommitted()->provenance().end <= committed_->provenance().end) {
@@ -283,7 +283,7 @@ void ActiveController::LookAtVersion() {
   }
   const controller::RaiseVersionResponse& response = decision->response;
   if (decision->records.empty()) {
-    // Log each reason once, because the wait may last for a whole rolling upgrade.
+    // Once for each reason: it may last for as long as an update does.
     if (response.waits_for != version_waits_for_) {
       Log(LogLevel::kInfo,
           absl::StrCat("event=quorate_version_waits level=", response.level, " cause=\"", response.waits_for, "\""));

@@ -1,27 +1,26 @@
 // File: requests/active_controller.h
 //
-// Runs the active controller. Each decision of controller::Controller becomes a proposal to the quorum. The response is
-// sent once the records are committed and in this node's image. controller::Controller is pure; this class adds the
+// The active controller at work: what controller::Controller decides becomes a proposal to the quorum, and its answer
+// goes out when that is committed and in this node's image. The controller itself is pure; this is the part with the
 // log, the timers and the waiting callers.
 //
 //   request -> decision on the uncommitted image -> records encoded once -> proposal at a promised offset
-//           -> replayed into the uncommitted image -> committed and applied -> response
+//           -> replayed into the uncommitted image -> committed and applied -> answer
 //
-// The controller becomes active (Claim) once this node's first record of the epoch is committed and applied, and with
-// it all earlier records. It becomes inactive (Renounce) when leadership is lost, and drops its uncommitted images
-// (F-B08). Callers whose records reached the log then get the outcome "unknown", and the others "not applied" (M-31).
-// If a proposal fails while this node still leads, the later images depend on records that will never exist. The
-// controller then renounces too, and claims again once none of its proposals is in flight.
+// Life: it claims once this node's own first record of the epoch is committed and applied, hence every earlier
+// one, too. It renounces when leadership goes: uncommitted images are dropped (F-B08), callers of decisions
+// that were in the log hear "unknown", the others "not applied" (M-31). Should the log refuse one proposal while
+// leadership stays, the images after it rest on records that will never exist; then it renounces as
+// well, and claims again once nothing of it is on its way any more.
 //
-// No task holds the strand for long. A decision about many partitions is split into slices (controller/bounds.h). Each
-// slice is a separate task, so the quorum's messages and timers run in between. Background slices stay close to the
-// committed offset, so that a new request doesn't queue behind all of them.
+// Nothing keeps the strand for long: a decision that concerns many partitions comes in slices (controller/bounds.h),
+// each in a turn of its own, and messages and timers of the quorum have theirs in between. Slices that nobody waits for
+// don't run far ahead of the commits, so that whoever asks for something then doesn't wait behind all of them.
 //
-// A response without records of its own still waits until the image that it was decided on is committed. Otherwise a
-// client could be told that a topic already exists although its creation is later lost.
+// An answer that needs no record waits for the records that it was decided on: "exists already" about a topic whose
+// creation is later lost would be a lie.
 //
-// Threads: any thread may call the methods marked [any]. All other methods and all callbacks run on the engine's
-// strand.
+// Threads: methods marked [any] from any thread; all others on the engine's strand, as all callbacks are.
 #ifndef QUORATE_REQUESTS_ACTIVE_CONTROLLER_H_
 #define QUORATE_REQUESTS_ACTIVE_CONTROLLER_H_
 
@@ -52,30 +51,29 @@ using ControllerDone = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
 
 class ActiveController {
  public:
-  // `clock` and `random` must stay valid until the engine's last callback. An `idle_interval` of 0 turns off the no-op
-  // records (KIP-835).
+  // Pointers outlive the engine's last callback. `idle_interval` 0: no empty records (KIP-835).
   ActiveController(NodeId self, controller::ControllerConfig config, absl::Duration idle_interval, Clock* clock,
                    Random* random, std::shared_ptr<LogSink> log_sink);
 
-  // Call it before the engine starts.
+  // Before the engine starts.
   void Attach(quorum::Engine* engine) { engine_ = engine; }
 
   [[nodiscard]] bool active() const { return controller_.active(); }
-  // The image on which decisions are made: the committed image plus the proposed records. Null while inactive.
+  // What it decides on: the committed image and what it proposed since. Null while it isn't active.
   [[nodiscard]] MetadataImagePtr uncommitted() const { return active() ? controller_.uncommitted() : nullptr; }
 
-  // `committed` must contain every record that was applied before this leadership change.
+  // `committed` holds everything that was applied before.
   void OnLeadership(const Leadership& leadership, const MetadataImagePtr& committed);
-  // Call it for each newly committed image, before completing the proposals that the image contains.
+  // A newer image was committed. Before the proposals in it are completed.
   void OnCommitted(const MetadataImagePtr& committed);
-  // The applier takes these images instead of building them again.
+  // For the applier, which takes them out.
   DecidedImages* decided() { return &decided_; }
-  // Call it when a snapshot replaces the committed image. A leader never loads a snapshot (M-23). If that happens
-  // anyway, the controller renounces, so that no decision outlives the image that it was made on.
+  // What was committed was replaced by a snapshot. A leader never gets one (M-23), so nothing of ours is in its way;
+  // should the impossible happen, no decision outlives the image that it was made on.
   void OnLoaded(const MetadataImagePtr& committed);
   void OnHalted();
 
-  // [any] Records a heartbeat's arrival time, so that its wait for the strand can't expire the broker's session.
+  // [any] A broker's heartbeat counts from its arrival, not from its turn.
   void NoteContact(const controller::BrokerHeartbeatRequest& heartbeat);
 
   // [any] `done` runs exactly once, on the strand.
@@ -96,15 +94,15 @@ class ActiveController {
     Instant when;
   };
   struct Deferred {
-    Offset after;  // the response is due once all records below this offset are committed
+    Offset after;  // complete when everything below is committed
     Completion done;
   };
 
-  // The progress of a request that is decided in several slices.
+  // What was decided of a request in earlier turns.
   template <typename Response>
   struct Part {
-    size_t from = 0;    // where the next slice begins
-    uint64_t term = 0;  // term_ when the earlier slices were decided
+    size_t from = 0;    // where the rest begins
+    uint64_t term = 0;  // of the controller that decided it
     Response response = {};
   };
 
@@ -142,7 +140,7 @@ class ActiveController {
       });
       return;
     }
-    // The last slice's outcome covers all slices: they commit in order, and if one fails, the later ones fail too.
+    // The last part answers for all: they commit in order, and what breaks one breaks the later ones.
     Carry(std::move(decision->records), decision->number,
           [goes_on, response = std::move(decision->response), done = std::move(done)](absl::Status status) mutable {
             if (!status.ok()) {
@@ -154,9 +152,9 @@ class ActiveController {
     ArmTimer();
   }
 
-  // Gives `refused` the outcome "unknown", because the request's earlier slices may still take effect.
+  // Why the rest of a change in several parts wasn't taken: what came before it may take effect all the same.
   static absl::Status Partly(const absl::Status& refused);
-  // Runs `task` on the strand, after the tasks that are already queued there.
+  // `task` runs on the strand, after whatever waits there by now.
   void InAnotherTurn(Task task);
   void RunTurn();
   void TakeContacts();
@@ -185,17 +183,17 @@ class ActiveController {
   controller::Controller controller_;
   Leadership leadership_;
   Epoch claimed_epoch_;
-  uint64_t term_ = 0;  // counts the calls of Claim; one epoch may have several
+  uint64_t term_ = 0;  // counts claims: an epoch may have several
   MetadataImagePtr committed_ = MetadataImage::Empty();
   DecidedImages decided_;
-  std::deque<Deferred> deferred_;              // sorted by `after`
+  std::deque<Deferred> deferred_;              // ascending
   std::deque<Task> turns_;                     // see InAnotherTurn
-  std::mutex contacts_mutex_;                  // guards contacts_
-  absl::btree_map<NodeId, Contact> contacts_;  // heartbeats that arrived since the last TakeContacts
+  std::mutex contacts_mutex_;                  // guards the one below
+  absl::btree_map<NodeId, Contact> contacts_;  // since TakeContacts
   bool reclaim_ = false;
   Instant last_write_;
-  Instant tick_not_before_;  // the end of the backoff after a failed tick
-  Instant version_due_;      // when to check next whether quorate.version can be raised
+  Instant tick_not_before_;  // the log refused what came of the last one
+  Instant version_due_;      // when to ask next whether quorate.version may rise
   std::string version_waits_for_;
   Instant timer_armed_for_ = Instant::Infinite();
   Executor::TimerId timer_ = Executor::kNoTimer;

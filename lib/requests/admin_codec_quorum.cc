@@ -36,7 +36,7 @@ constexpr ReplicaRole kRoles[] = {ReplicaRole::kUnattached, ReplicaRole::kProspe
 int64_t TimeToWire(absl::Time time) { return time == absl::InfinitePast() ? -1 : absl::ToUnixMillis(time); }
 absl::Time TimeFromWire(int64_t ms) { return ms < 0 ? absl::InfinitePast() : absl::FromUnixMillis(ms); }
 
-// Ages are only displayed, so milliseconds are precise enough, and decoding caps them at ten years.
+// Ages are for showing: what is under a millisecond old is not worth a word, and no node is older than ten years.
 int64_t AgeToWire(absl::Duration age) { return absl::ToInt64Milliseconds(age); }
 absl::Duration AgeFromWire(int64_t ms) {
   constexpr int64_t kMax = int64_t{10} * 365 * 24 * 3600 * 1000;
@@ -83,7 +83,7 @@ void ToWire(const PendingVoterChange& pending, v1::PendingVoterChange* out) {
   out->set_catch_up_target(pending.catch_up_target.value());
 }
 
-// Finds the element of `values` whose ToString is `name`.
+// The one of `values` that is called so.
 template <typename T>
 absl::Status FromName(const std::string& name, std::initializer_list<T> values, T* out) {
   for (const T value : values) {
@@ -311,7 +311,7 @@ absl::StatusOr<TransferLeadershipRequest> DecodeTransferLeadership(absl::string_
 }
 
 absl::StatusOr<Nothing> DecodeNothing(absl::string_view bytes) {
-  v1::AddControllerResponse in;  // all three responses are empty, so one type parses them all
+  v1::AddControllerResponse in;  // as empty as the others
   if (absl::Status parsed = ParseResponse(bytes, &in); !parsed.ok()) return parsed;
   return Nothing{};
 }

@@ -2,7 +2,7 @@
 //
 // Pieces of the admin service's messages that several of its codecs share.
 //
-// Only for .cc files: it brings protobuf along. The functions keep no state, so any thread may call them.
+// Only for .cc files: it brings protobuf along. Pure functions; any thread.
 #ifndef QUORATE_REQUESTS_ADMIN_WIRE_H_
 #define QUORATE_REQUESTS_ADMIN_WIRE_H_
 
@@ -27,16 +27,16 @@ inline void ToWire(const Endpoint& endpoint, SecurityProtocol security, v1::Node
   out->set_security_protocol(static_cast<int32_t>(security));
 }
 
-// The result is only displayed, so a port above 65535 is clamped instead of refused.
+// For showing: of a port that can't be one, the nearest that can.
 inline Endpoint FromWire(const v1::NodeAddress& address) {
   return Endpoint{address.listener(), address.host(), static_cast<uint16_t>(std::min(address.port(), 65535u))};
 }
 
-// These two convert the error of one item in a response.
+// What happened to one thing of several.
 void ToWire(const absl::Status& status, v1::ErrorInfo* out);
 absl::Status FromWire(const v1::ErrorInfo& error);
 
-// These two check a request's name lengths and topic count against the limits.
+// Bounds of what one request may name.
 absl::Status CheckName(const std::string& name, absl::string_view what = "a topic name");
 absl::Status CheckTopicCount(int count);
 

@@ -97,7 +97,7 @@ void Forwarder::Try(const PendingPtr& pending) {
           MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                     absl::StrCat(waiting_max_, " requests wait for a leader on this node already; no more are taken"));
     }
-    if (way != Way::kNone) ++calling_out_;  // counted under Stop's lock, so that Drain can't miss this call
+    if (way != Way::kNone) ++calling_out_;  // under the lock that Stop takes: later ones see that there is nothing left
   }
   if (!refusal.ok()) {
     Finish(pending, std::move(refusal));
@@ -109,7 +109,7 @@ void Forwarder::Try(const PendingPtr& pending) {
     if (self->EndAttempt(pending, attempt)) self->OnAnswer(pending, generation, std::move(answer));
   };
   if (left <= absl::ZeroDuration()) {
-    // The deadline timer fails the call.
+    // The deadline's timer answers.
   } else if (way == Way::kHere) {
     ControllerCall call = pending->call;
     call.timeout = left;
@@ -152,7 +152,7 @@ void Forwarder::OnAnswer(const PendingPtr& pending, uint64_t generation, absl::S
     pending->last_error = answer.status();
     pending->may_have_arrived |= OutcomeOf(answer.status()) == Outcome::kUnknown;
     pending->pause = pending->pause == absl::ZeroDuration() ? kPauseMin : std::min(pending->pause * 2, kPauseMax);
-    // Retry without a backoff if leadership has changed since this attempt began.
+    // Whom we asked is no longer whom we would ask: go on at once.
     try_now = generation != generation_;
     if (!try_now && WaitLocked(pending, pending->pause)) return;
   }
@@ -181,7 +181,7 @@ bool Forwarder::WaitLocked(const PendingPtr& pending, absl::Duration retry_in) {
 
 void Forwarder::OnLeadership(const Leadership& leadership, bool active_here) {
   std::vector<PendingPtr> ready;
-  std::vector<std::pair<PendingPtr, uint64_t>> misdirected;  // calls sent to a former leader, and their attempts
+  std::vector<std::pair<PendingPtr, uint64_t>> misdirected;  // with their attempts
   uint64_t former_generation = 0;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -191,15 +191,14 @@ void Forwarder::OnLeadership(const Leadership& leadership, bool active_here) {
     former_generation = generation_++;
     for (const auto& [id, pending] : pending_) {
       if (pending->waiting) ready.push_back(pending);
-      // Abandon only a broker's own request to a former leader. An admin request keeps waiting, because its caller
-      // needs the outcome.
+      // An admin request keeps waiting, because its caller needs the outcome.
       const bool is_replaced = leadership.leader != kNoNode && leadership.leader != pending->sent_to;
       if (!pending->call.mark && pending->sent_to != kNoNode && is_replaced) {
         misdirected.emplace_back(pending, pending->attempt);
       }
     }
   }
-  // Retry on the executor: this method runs on the strand, and encoding a large call would block it.
+  // Not here: this is the strand, and a call may be large.
   for (PendingPtr& pending : ready) {
     executor_->Post([self = shared_from_this(), pending = std::move(pending)] { self->Try(pending); });
   }
@@ -233,7 +232,7 @@ void Forwarder::OnDeadline(const PendingPtr& pending) {
     const Outcome outcome = OutcomeOf(pending->last_error);
     StatusDetail detail = DetailOf(pending->last_error).value_or(StatusDetail());
     detail.outcome = outcome;
-    // Report kNoLeader, not kUnreachable: the caller did reach this node, which couldn't reach the leader.
+    // The caller reached us; whom we couldn't reach is the leader that we remember.
     if (detail.reason == Reason::kUnreachable) detail.reason = Reason::kNoLeader;
     Finish(pending, MakeError(detail, absl::StrCat("the active controller could not be asked within ", span, ": ",
                                                    pending->last_error.message())));
@@ -254,7 +253,7 @@ void Forwarder::Finish(const PendingPtr& pending, absl::StatusOr<ControllerRespo
       --waiting_;
     }
     reply = std::move(pending->reply);
-    // The last attempt wasn't applied, but an earlier one may have been, so the outcome is unknown.
+    // What the last try knows of itself isn't the whole story.
     if (!answer.ok() && pending->may_have_arrived && OutcomeOf(answer.status()) == Outcome::kNotApplied) {
       StatusDetail detail = *DetailOf(answer.status());
       detail.outcome = Outcome::kUnknown;

@@ -1,10 +1,10 @@
 // File: quorate/raft/observer.h
 //
-// Observes every step of a Raft core. The simulator uses it to check the protocol's invariants across all nodes after
-// every event. Benchmarks use it to break down the time of an election.
+// Sees every step that a core takes: for the simulator, whose referee checks the invariants of the protocol after every
+// event, with knowledge that no node has, and for benchmarks that say where the time of an election goes.
 //
-// The driver calls it on its serial executor, after each TakeEffects and before performing any of the effects. It must
-// not call back into the driver.
+// Called by the driver on its strand, after each TakeEffects and before anything of it is performed. Must not call
+// back into the driver.
 #ifndef QUORATE_RAFT_OBSERVER_H_
 #define QUORATE_RAFT_OBSERVER_H_
 
@@ -16,9 +16,9 @@ class Observer {
  public:
   virtual ~Observer() = default;
   virtual void OnStep(const Core& core, const Effects& effects) = 0;
-  // The driver's executor begins or ends one uninterrupted task. Use it to measure how long other tasks have to wait.
+  // The strand begins, or ends, one uninterrupted piece of work: for measuring how long others have to wait.
   virtual void OnTurn(bool begins) { (void)begins; }
-  // The state machine now reflects all records below `end`. `loaded` is true if it got there by loading a snapshot.
+  // The state machine now reflects everything below `end`; `loaded`: by loading a snapshot.
   virtual void OnApplied(Offset end, bool loaded) {
     (void)end;
     (void)loaded;

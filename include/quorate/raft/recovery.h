@@ -1,17 +1,17 @@
 // File: quorate/raft/recovery.h
 //
-// Collects, while the log is opened, the facts that the core needs: each epoch's start offset, and the voter sets.
+// Learns from the log, while it is opened, what the core has to know of it: where epochs start, who votes.
 //
 //   Recovery recovery;
 //   bounds = log->Open([&](const Batch& batch) { return recovery.Visit(batch); });
 //   if (*recovery.MustReset(*bounds, newest)) { log->ResetTo(*newest, …); bounds = {*newest, *newest}; }
 //   auto core = Core::Make(config, recovery.Finish(*bounds, *election_state->Load(), snapshot), random);
 //
-// The newest verified snapshot is the state that this replica knows to be committed. A crash may come after a snapshot
-// has arrived but before the log is reset to it. MustReset detects that, and the caller then resets the log.
+// The newest snapshot that could be verified is what this replica knows to be committed. A crash may have come between
+// the arrival of a snapshot and the reset of the log to it; MustReset sees that, and the reset is done now.
 //
-// Opening reads the whole log anyway, to verify its checksums, so collecting these facts costs little. A separate file
-// would be faster to read, but could disagree with the log.
+// The log is read once, anyway, to check its checksums; these facts fall out of that. Keeping them in a file of their
+// own would be faster to read and could disagree with the log.
 //
 // Link quorate::raft. Single-threaded; used once.
 #ifndef QUORATE_RAFT_RECOVERY_H_
@@ -29,20 +29,20 @@ namespace quorate::raft {
 
 class Recovery {
  public:
-  // Pass the batches in order. Returns kCorruption for a gap, a decreasing epoch or an unreadable control record.
+  // Batches in order. Refuses a gap, an epoch that falls and a control record that can't be read: kCorruption.
   absl::Status Visit(const Batch& batch);
 
-  // Whether the log must be reset to `snapshot`, the newest one. It must if it ends before the snapshot does, or has a
-  // conflicting, uncommitted record there. Returns kCorruption if there is a gap between the snapshot and the log.
+  // Whether the log lacks what `snapshot`, the newest, stands for: it ends below, or holds other records there, which
+  // then were never committed. An error, kCorruption, when it begins behind everything that a snapshot covers.
   absl::StatusOr<bool> MustReset(const LogBounds& bounds, std::optional<LogPosition> snapshot) const;
 
-  // `bounds` are the log's current bounds. After a reset, the visited batches are ignored.
+  // `bounds` as they are by now: after a reset nothing of what was visited counts.
   RecoveredState Finish(const LogBounds& bounds, std::optional<ElectionState> election,
                         std::optional<RecoveredState::Snapshot> snapshot = std::nullopt);
 
  private:
   RecoveredState state_;
-  std::optional<LogPosition> end_;  // the end of the last visited batch
+  std::optional<LogPosition> end_;  // behind the last batch seen
 };
 
 }  // namespace quorate::raft
