@@ -23,7 +23,7 @@ int RunProgram(const std::vector<std::string>& args, Context* context);
 // than a wrapper script per tool, because it costs no shell, passes signals and arguments through untouched, and
 // can't fall out of step with the program.
 
-// What the program is also called while it is started under such a name: an alias of its CLI::App.
+// The program's CLI::App has this alias while the program is started under such a name.
 inline constexpr char kKafkaTool[] = "kafka-tool";
 
 // "topics" for ".../kafka-topics.sh" or "kafka-topics"; nullopt for any other name.
