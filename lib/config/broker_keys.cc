@@ -95,7 +95,7 @@ constexpr Key kBrokerRows[] = {
     Int("quorate.data.direct.bytes", "49152", AtLeast(0),
         "A busy partition with this many bytes per flush is written straight to its segments; 0: never."),
     Boolean("quorate.data.direct.io", "true",
-            "Whether busy partitions bypass the page cache while their readers keep up."),
+            "Whether large writes to segments bypass the page cache while consumers keep up."),
     Long("quorate.data.tail.bytes", "67108864", AtLeast(0),
          "The newest records, kept in memory for consumers and followers."),
     Long("quorate.data.reserve.bytes", "268435456", AtLeast(0),

@@ -63,6 +63,31 @@ TEST_CASE("A file range that a reader holds keeps its bytes after a truncation",
   machine.Stop();
 }
 
+TEST_CASE("A first read returns a file range if it has many bytes in large batches", "[journal]") {
+  Machine machine;
+  SendableFiles sendable(&machine.files);
+  machine.options.files = &sendable;
+  machine.options.tail_bytes = 0;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  const size_t batch_bytes = GENERATE(as<size_t>{}, 4000, 16'000);
+  const size_t total_bytes = GENERATE(as<size_t>{}, 32'000, 96'000);
+  std::string all;
+  for (int64_t offset = 0; all.size() < total_bytes; ++offset) {
+    const std::string batch = MakeBatch(offset, 1, 1, batch_bytes);
+    REQUIRE(machine.Append(Key(0), batch) == absl::OkStatus());
+    all += batch;
+  }
+  machine.Settle();
+  {
+    const std::vector<BufferSlice> slices = machine.Read(Key(0), 0, 1 << 20).value();
+    REQUIRE(slices.size() == 1);
+    CHECK((slices[0].file != nullptr) == (batch_bytes == 16'000 && total_bytes == 96'000));
+    CHECK((Join(slices) == all));
+  }
+  machine.Stop();
+}
+
 TEST_CASE("A truncation to a start inside a batch leaves nothing of that batch in the tail", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

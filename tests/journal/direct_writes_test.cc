@@ -11,6 +11,7 @@
 #include "journal/catalog/extent.h"
 #include "journal/fixtures.h"
 #include "journal/names.h"
+#include "journal/segments/direct_io_appender.h"
 
 namespace quorate::journal {
 namespace {
@@ -364,6 +365,58 @@ TEST_CASE("A failed write with direct I/O is never acknowledged", "[journal]") {
   CHECK_FALSE(log.machine.Append(Key(0), MakeBatch(log.end(), 1, 1, bytes)).ok());
   CHECK(log.machine.journal->IsOffline(Key(0)));
   log.machine.files.SetHook(nullptr);
+  log.Crash(Survival::kNone);
+  log.Start();
+  CHECK(log.HasAllFrom(0));
+}
+
+// A partition that isn't busy, so its batches pass through the journal. The settler then copies them to the segment.
+struct JournaledLog : DirectIoLog {
+  JournaledLog() { machine.options.direct_bytes = 0; }
+
+  // Appends batches and lets the settler copy them. Returns whether it used direct I/O, which alone allocates space.
+  bool Settle(size_t bytes, int count) {
+    bool allocates = false;
+    for (int i = 0; i < count; ++i) Append(bytes);
+    machine.files.SetHook([&](const FileCallInfo& info) {
+      allocates = allocates || (info.call == FileCall::kZeroFill && absl::EndsWith(info.path, kLogSuffix));
+      return absl::OkStatus();
+    });
+    machine.Settle();
+    machine.files.SetHook(nullptr);
+    REQUIRE(machine.files.Contents(PathOf(0)) == From(0));
+    return allocates;
+  }
+};
+
+TEST_CASE("The settler bypasses the page cache for large writes, unless a segment was just read", "[journal]") {
+  JournaledLog log;
+  const bool is_enabled = log.machine.options.direct_io = GENERATE(true, false);
+  log.Start();
+  CHECK_FALSE(log.Settle(100, 1));
+  CHECK(log.Settle(3000, 9) == is_enabled);
+  CHECK(log.Settle(3000, 1) == is_enabled);
+  CHECK(log.HasAllFrom(0));
+  CHECK_FALSE(log.Settle(3000, 9));
+  log.machine.RunFor(kPageCacheTime);
+  CHECK(log.Settle(3000, 9) == is_enabled);
+  log.Crash(Survival::kNone);
+  log.Start();
+  CHECK(log.HasAllFrom(0));
+}
+
+TEST_CASE("The settler loses nothing when its direct I/O fails", "[journal]") {
+  JournaledLog log;
+  log.Start();
+  CHECK(log.Settle(3000, 9));
+  for (int i = 0; i < 9; ++i) log.Append(3000);
+  const FileCall call = GENERATE(FileCall::kZeroFill, FileCall::kWrite, FileCall::kSync, FileCall::kTruncate);
+  const int error = GENERATE(EIO, ENOSPC);
+  log.FailSegments(call, error);
+  log.machine.RunFor(absl::Seconds(15));
+  log.machine.files.SetHook(nullptr);
+  CHECK(log.machine.journal->IsOffline(Key(0)) == (error == EIO));
+  if (error == ENOSPC) CHECK(log.Settle(3000, 9));
   log.Crash(Survival::kNone);
   log.Start();
   CHECK(log.HasAllFrom(0));

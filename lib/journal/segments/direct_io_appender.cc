@@ -43,18 +43,20 @@ void DirectIoQueue::Cancel(const File* file) {
 }
 
 absl::StatusOr<std::unique_ptr<DirectIoAppender>> DirectIoAppender::Attach(DirectIoQueue* queue, File* file,
-                                                                           uint64_t end) {
+                                                                           uint64_t end, bool allocates_ahead) {
   const size_t length = end % DirectIo::kBlockBytes;
   std::string last_block;
   if (absl::Status status = file->ReadAt(end - length, length, &last_block); !status.ok()) return status;
   if (last_block.size() != length) return InvalidError("the segment is too short");
   if (absl::Status status = queue->io().Attach(file); !status.ok()) return status;
-  return std::unique_ptr<DirectIoAppender>(new DirectIoAppender(queue, file, end, std::move(last_block)));
+  return std::unique_ptr<DirectIoAppender>(
+      new DirectIoAppender(queue, file, end, allocates_ahead, std::move(last_block)));
 }
 
 absl::Status DirectIoAppender::AllocateUpTo(uint64_t needed) {
   if (needed <= allocated_) return absl::OkStatus();
-  const uint64_t ahead = std::min({end_, kAllocateAheadBytesMax, queue_->FreeDiskBytes() / kFreeSpaceDivisor});
+  const uint64_t ahead =
+      allocates_ahead_ ? std::min({end_, kAllocateAheadBytesMax, queue_->FreeDiskBytes() / kFreeSpaceDivisor}) : 0;
   uint64_t target = RoundUp(needed + ahead, DirectIo::kBlockBytes);
   absl::Status status = queue_->io().Allocate(file_, allocated_, target - allocated_);
   if (!status.ok() && target > needed) {  // a quota or the limit on a file's size may still allow the needed part

@@ -21,10 +21,15 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "quorate/file_system.h"
 
 namespace quorate::journal {
+
+// After a segment was read, writes go through the page cache for this long. A consumer that is behind then finds the
+// newer batches in memory.
+inline constexpr absl::Duration kPageCacheTime = absl::Seconds(10);
 
 // The writes that wait in the buffer, at most one per file.
 class DirectIoQueue {
@@ -37,6 +42,7 @@ class DirectIoQueue {
   // file, so the owner of each file must get to see the error.
   absl::Status Flush();
 
+  [[nodiscard]] bool has_failed() const { return !failure_.ok(); }
   [[nodiscard]] DirectIo& io() const { return *io_; }
   [[nodiscard]] uint64_t FreeDiskBytes() const { return files_->FreeBytes(directory_).value_or(0); }
 
@@ -57,8 +63,10 @@ class DirectIoQueue {
 
 class DirectIoAppender {
  public:
-  // `file` has `end` bytes, all of them synced. `queue` and `file` must outlive the appender.
-  static absl::StatusOr<std::unique_ptr<DirectIoAppender>> Attach(DirectIoQueue* queue, File* file, uint64_t end);
+  // `file` has `end` bytes. The queue's Flush makes only the appended bytes durable. With `allocates_ahead`, space is
+  // also preallocated for later appends. `queue` and `file` must outlive the appender.
+  static absl::StatusOr<std::unique_ptr<DirectIoAppender>> Attach(DirectIoQueue* queue, File* file, uint64_t end,
+                                                                  bool allocates_ahead);
   ~DirectIoAppender() { queue_->Cancel(file_); }
   DirectIoAppender(const DirectIoAppender&) = delete;
   DirectIoAppender& operator=(const DirectIoAppender&) = delete;
@@ -69,13 +77,19 @@ class DirectIoAppender {
   absl::Status Detach();
 
  private:
-  DirectIoAppender(DirectIoQueue* queue, File* file, uint64_t end, std::string last_block)
-      : queue_(queue), file_(file), end_(end), allocated_(end), last_block_(std::move(last_block)) {}
+  DirectIoAppender(DirectIoQueue* queue, File* file, uint64_t end, bool allocates_ahead, std::string last_block)
+      : queue_(queue),
+        file_(file),
+        allocates_ahead_(allocates_ahead),
+        end_(end),
+        allocated_(end),
+        last_block_(std::move(last_block)) {}
 
   absl::Status AllocateUpTo(uint64_t needed);
 
   DirectIoQueue* const queue_;
   File* const file_;
+  const bool allocates_ahead_;
   uint64_t end_;            // the end of the data, including queued writes
   uint64_t allocated_;      // the file has space up to this position
   std::string last_block_;  // the data after the last block boundary

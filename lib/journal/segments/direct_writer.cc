@@ -20,9 +20,6 @@ constexpr uint64_t kBusyLoad = 16;
 constexpr uint64_t kQuietLoad = 4;
 constexpr absl::Duration kQuietTimeMax = absl::Seconds(5);
 constexpr absl::Duration kStreamBackoff = absl::Seconds(10);
-// A stream (a partition that is written directly) uses the page cache for this long after a read from its segments, or
-// after direct I/O failed to start.
-constexpr absl::Duration kPageCacheTime = absl::Seconds(10);
 
 // In each group commit, a stream that is catching up copies a limited number of bytes from the journal: kCatchUpBytes,
 // plus kCatchUpSpeed times the size of its new batches.

@@ -63,6 +63,10 @@ constexpr int kAttempts = 16;              // a read is retried if the settler m
 constexpr size_t kResumePointsMax = 1024;  // per segment
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // read into memory at once, unless one batch is larger
+// A file range costs a system call to send it, and another for each batch header that the broker inspects. Smaller
+// ranges, and ranges of smaller batches, are therefore cheaper to copy.
+constexpr size_t kSendFileBytesMin = 64u << 10;
+constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
 constexpr uint64_t kNearPartsOfTail = 8;  // a reader that lags by more than tail_bytes / this uses a far lane
 
@@ -73,6 +77,7 @@ bool MayPass(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutO
 LogReader::LogReader(const JournalOptions& options, JournalSegments* segments, const SharedCatalog* catalog,
                      DamageTracker* damage)
     : files_(options.files),
+      clock_(options.clock),
       directory_(options.path),
       codec_(options.directory_id),
       segments_(segments),
@@ -302,9 +307,11 @@ absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> LogReader::OpenSegment(const P
 
 LogReader::Pieces LogReader::ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from,
                                          size_t max_bytes) {
-  if (source.is_direct) {
+  {
+    const Instant now = clock_->Now();
     const MutexLock lock(mutex_);
-    direct_partitions_read_.insert(key);
+    segment_read_at_ = now;
+    if (source.is_direct) direct_partitions_read_.insert(key);
   }
   const Offset base = source.bounds.segment.base;
   std::shared_ptr<OpenSegmentFiles> log = open_.Find({key, base, lane}, source.generation);
@@ -344,6 +351,7 @@ LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& sou
   const uint64_t position = (*item)->position;
   BufferSlice slice{scanner.window(), {}};
   Offset next = from;
+  size_t batches = 0;
   while (item.ok() && item->has_value()) {
     const SegmentScanner::Item found = **item;
     if (!found.batch.has_value()) {
@@ -356,6 +364,7 @@ LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& sou
     const char* begin = slice.memory.empty() ? found.batch->bytes.data() : slice.memory.data();
     slice.memory = absl::string_view(begin, slice.memory.size() + found.batch->bytes.size());
     next = found.offsets.end;
+    ++batches;
     const std::optional<uint64_t> more = scanner.BufferedBatchBytes();
     if (!more.has_value() || slice.memory.size() + *more > max_bytes) break;
     item = scanner.Next(next);
@@ -363,12 +372,13 @@ LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& sou
   if (slice.memory.empty()) return std::vector<BufferSlice>();
   if (log->resume_at.size() >= kResumePointsMax) log->resume_at.clear();
   log->resume_at[next] = position + slice.memory.size();
-  // Serve a repeated read as a file range, so that its readers share the page cache instead of holding a copy each.
   const bool is_repeated = from >= log->served.begin && next <= log->served.end;
-  if (is_repeated && log->file->descriptor() >= 0) {
-    slice = BufferSlice{log->file, {}, log->file.get(), position, slice.memory.size()};
-  } else if (!is_repeated) {
+  if (!is_repeated)
     log->served = {from >= log->served.begin && from <= log->served.end ? log->served.begin : from, next};
+  // A file range is sent with sendfile, which saves a copy. It also lets the readers of one range share the page cache.
+  const bool saves_cpu = slice.memory.size() >= std::max(kSendFileBytesMin, batches * kSendFileBatchBytesMin);
+  if ((saves_cpu || is_repeated) && log->file->descriptor() >= 0) {
+    slice = BufferSlice{log->file, {}, log->file.get(), position, slice.memory.size()};
   }
   return std::vector<BufferSlice>{std::move(slice)};
 }
@@ -376,6 +386,12 @@ LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& sou
 std::set<PartitionKey> LogReader::TakeDirectPartitionsRead() {
   const MutexLock lock(mutex_);
   return std::exchange(direct_partitions_read_, {});
+}
+
+bool LogReader::WasSegmentReadWithin(absl::Duration time) const {
+  const Instant now = clock_->Now();
+  const MutexLock lock(mutex_);
+  return segment_read_at_.has_value() && now - *segment_read_at_ < time;
 }
 
 void LogReader::CloseObsoleteFiles() {

@@ -102,6 +102,8 @@ class LogReader {
 
   // Returns the directly written partitions whose segments were read since the last call.
   std::set<PartitionKey> TakeDirectPartitionsRead();
+  // Whether Read has had to use a segment of any partition within the last `time`.
+  [[nodiscard]] bool WasSegmentReadWithin(absl::Duration time) const;
 
   // Closes the files that a change of the catalog has made obsolete, so that deleting them frees their space.
   void CloseObsoleteFiles();
@@ -148,6 +150,7 @@ class LogReader {
   [[nodiscard]] Offset AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const;
 
   FileSystem* const files_;
+  Clock* const clock_;
   const std::string directory_;
   const FrameCodec codec_;
   JournalSegments* const segments_;
@@ -156,7 +159,8 @@ class LogReader {
   const uint64_t near_bytes_;
   const std::shared_ptr<BufferPool<std::string>> buffers_;  // a reused string isn't zeroed before the read
   OpenFiles open_;
-  Mutex mutex_;
+  mutable Mutex mutex_;
+  std::optional<Instant> segment_read_at_ QUORATE_GUARDED_BY(mutex_);
   std::set<PartitionKey> direct_partitions_read_ QUORATE_GUARDED_BY(mutex_);
 };
 

@@ -179,24 +179,30 @@ absl::Status LogWriter::ContinueSegment() {
   return absl::OkStatus();
 }
 
+absl::Status LogWriter::WriteParts(uint64_t position) {
+  if (!uses_direct_io() && options_.choose_direct_io != nullptr) {
+    if (DirectIoQueue* queue = options_.choose_direct_io(buffered_)) {
+      // A file that can't switch to direct I/O is written through the page cache.
+      direct_io_ = DirectIoAppender::Attach(queue, file_, position, /*allocates_ahead=*/false).value_or(nullptr);
+    }
+  }
+  if (uses_direct_io()) return direct_io_->Append(parts_);
+  if (absl::Status status = file_->WriteAt(position, parts_); !status.ok()) return status;
+  if (!options_.starts_write_out) return absl::OkStatus();
+  // Wait for the previous chunk's write-out, so that at most two chunks compete with the journal's flushes for the
+  // disk.
+  if (position > written_out_) {
+    if (absl::Status status = file_->StartWriteOut(written_out_, position - written_out_); !status.ok()) return status;
+  }
+  return buffered_ < kWriteBytes ? absl::OkStatus() : file_->StartWriteOut(position, buffered_);
+}
+
 absl::Status LogWriter::FlushLog() {
   if (!parts_.empty()) {
     const uint64_t end = log_.back().bytes;
     QUORATE_INVARIANT(buffered_ <= end, "buffered=", buffered_, " end=", end);
-    const uint64_t from = end - buffered_;
-    if (absl::Status status = uses_direct_io() ? direct_io_->Append(parts_) : file_->WriteAt(from, parts_);
-        !status.ok()) {
-      return status;
-    }
-    // Wait for the previous chunk's write-out, so that at most two chunks compete with the journal's flushes for the
-    // disk.
-    if (options_.starts_write_out && from > written_out_) {
-      if (absl::Status status = file_->StartWriteOut(written_out_, from - written_out_); !status.ok()) return status;
-    }
-    if (options_.starts_write_out && buffered_ >= kWriteBytes) {
-      if (absl::Status status = file_->StartWriteOut(from, buffered_); !status.ok()) return status;
-    }
-    written_out_ = from;
+    if (absl::Status status = WriteParts(end - buffered_); !status.ok()) return status;
+    written_out_ = end - buffered_;
   }
   parts_.clear();
   buffered_ = 0;
@@ -275,7 +281,7 @@ void LogWriter::SetLimits(const SegmentLimits& limits, int64_t now_ms) {
 
 absl::Status LogWriter::StartDirectIo(DirectIoQueue* queue) {
   absl::StatusOr<std::unique_ptr<DirectIoAppender>> appender =
-      DirectIoAppender::Attach(queue, file_, log_.back().bytes);
+      DirectIoAppender::Attach(queue, file_, log_.back().bytes, /*allocates_ahead=*/true);
   if (!appender.ok()) return appender.status();
   direct_io_ = *std::move(appender);
   return absl::OkStatus();

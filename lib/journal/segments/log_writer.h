@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -32,6 +33,9 @@ class LogWriter {
     bool roll = false;             // the first batch rolls a new segment
     uint64_t pass = 0;             // if not 0, the compaction's number; segments then get temporary names
     bool starts_write_out = true;  // if false, the caller starts the write-out itself
+    // If set, it is asked before each write of a segment's batches, and gets the size of the write. It returns a queue
+    // to switch the segment to direct I/O, or null to stay with the page cache. The caller must call StopDirectIo.
+    std::function<DirectIoQueue*(uint64_t bytes)> choose_direct_io = nullptr;
   };
   // `log`: the partition's segments; the last one is continued.
   LogWriter(Options options, std::vector<LogSegment> log);
@@ -80,6 +84,7 @@ class LogWriter {
  private:
   [[nodiscard]] bool MustRoll(const wire::Batch& batch) const;
   absl::Status ContinueSegment();  // opens the last segment; sets roll_ if it is missing or too short
+  absl::Status WriteParts(uint64_t position);
   absl::Status FlushIndexes();
   absl::Status FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries);
   void AddIndexEntry(const wire::BatchHeader& header);

@@ -22,6 +22,9 @@ constexpr uint64_t kVisitsPerSegmentMax = 16;
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
 // Visits that only sweep write nothing, so their number needs a limit of its own. Has searches all of them.
 constexpr size_t kVisitsMax = 1024;
+// Direct I/O syncs each write, which pays only for large writes. A write is large if it has this fraction of a journal
+// segment's size, which is 1 MiB by default.
+constexpr uint64_t kLargeWritesPerSegment = 64;
 
 // Whether the error concerns a single path, so that other paths may still work.
 bool IsAboutOnePath(const absl::Status& error) {
@@ -125,10 +128,24 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   options.limits = limits_->Of(key);
   options.now_ms = absl::ToUnixMillis(options_.clock->WallNow());
   options.roll = log->roll;
+  options.choose_direct_io = [this](uint64_t bytes) { return ChooseDirectIo(bytes); };
   visit.writer = std::make_unique<LogWriter>(std::move(options), log->segments);
   visits_.push_back(std::move(visit));
   visiting_ = true;
   return absl::OkStatus();
+}
+
+DirectIoQueue* SettlerRound::ChooseDirectIo(uint64_t bytes) {
+  if (!may_use_direct_io_ || bytes < options_.segment_bytes / kLargeWritesPerSegment) return nullptr;
+  if (reader_->WasSegmentReadWithin(kPageCacheTime)) return nullptr;
+  // A queue that has failed stays failed. The visit that used it was dropped, so a new queue can take its place.
+  if (direct_io_ == nullptr || direct_io_->has_failed()) {
+    absl::StatusOr<std::unique_ptr<DirectIo>> io = options_.files->NewDirectIo();
+    may_use_direct_io_ = io.ok();
+    if (!io.ok()) return nullptr;
+    direct_io_ = std::make_unique<DirectIoQueue>(options_.files, options_.path, *std::move(io));
+  }
+  return direct_io_.get();
 }
 
 bool SettlerRound::IsCurrent(const Visit& visit) const {
@@ -164,11 +181,12 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
       visiting_ = false;
       if (visit.is_shared) *step_bytes += kSharedVisitBytes;
       // Abandon the visit if the partition was truncated or removed meanwhile: its directory may be gone.
-      if (!IsCurrent(visit)) return absl::OkStatus();
-      if (absl::Status status = SettleSnapshots(&visit); !status.ok()) return status;
-      if (absl::Status status = visit.writer->Finish(); !status.ok()) return status;
-      round_files_ += visit.writer->files_written();
-      return absl::OkStatus();
+      if (IsCurrent(visit)) {
+        if (absl::Status status = SettleSnapshots(&visit); !status.ok()) return status;
+        if (absl::Status status = visit.writer->Finish(); !status.ok()) return status;
+        round_files_ += visit.writer->files_written();
+      }
+      return visit.writer->StopDirectIo();
     }
     if (absl::Status status = SettleRun(&visit, *run); !status.ok()) return status;
     *step_bytes += run->bytes;

@@ -7,6 +7,8 @@
 // extra bytes beyond a segment's end, which are cut off before the next write. The bytes below a segment's end are
 // written once and never changed, so a reader never gets a mixture of old and new bytes.
 //
+// Large writes bypass the page cache (direct_io_appender.h), unless a consumer has recently read from a segment.
+//
 // For a partition that is written directly (direct_writer.h), a visit copies no batches. It only writes producer
 // snapshots, and renames or removes the files of closed segments.
 //
@@ -65,6 +67,7 @@ class SettlerRound {
         damage_(damage),
         limits_(limits),
         directories_(options.files, options.path),
+        may_use_direct_io_(options.direct_io),
         files_max_(FilesLimit()) {}
 
   // Deletes the directories of removed partitions. A directory that can't be removed is tried again by the next call.
@@ -118,6 +121,8 @@ class SettlerRound {
   absl::Status RemoveDirectoriesIf(absl::FunctionRef<bool(const Removal&)> is_due);
   // Whether the partition was neither truncated nor removed since the visit began.
   [[nodiscard]] bool IsCurrent(const Visit& visit) const;
+  // Returns null if a write of this size should go through the page cache.
+  DirectIoQueue* ChooseDirectIo(uint64_t bytes);
   absl::Status SettleRun(Visit* visit, const Run& run);
   absl::Status SettleSnapshots(Visit* visit);
   absl::Status SyncRound();
@@ -129,6 +134,9 @@ class SettlerRound {
   DamageTracker* const damage_;
   SegmentLimitsTable* const limits_;
   const PartitionDirectories directories_;
+
+  bool may_use_direct_io_;
+  std::unique_ptr<DirectIoQueue> direct_io_;  // created when first needed; outlives the writers in visits_
 
   size_t files_max_;  // limit on the files that a round keeps open
   std::vector<Visit> visits_;
