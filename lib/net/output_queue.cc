@@ -96,7 +96,8 @@ void OutputQueue::Clear() {
 
 absl::StatusOr<bool> OutputQueue::WriteTo(int socket, TlsSession* tls) {
   if (tls != nullptr) return WriteEncrypted(socket, tls);
-  while (!slices_.empty()) {
+  for (const uint64_t before = bytes_; !slices_.empty();) {
+    if (before - bytes_ >= kTurnBytes) return false;
     absl::StatusOr<uint64_t> written = slices_.front().file == nullptr ? WriteMemory(socket) : SendFile(socket);
     if (!written.ok()) return written.status();
     if (*written == 0) return false;
@@ -108,15 +109,18 @@ absl::StatusOr<bool> OutputQueue::WriteTo(int socket, TlsSession* tls) {
 absl::StatusOr<uint64_t> OutputQueue::WriteMemory(int socket) {
   std::array<iovec, kSlicesPerCall> parts;
   size_t count = 0;
+  size_t total = 0;
   for (const BufferSlice& slice : slices_) {
-    if (slice.file != nullptr || count == parts.size()) break;
-    parts[count++] = {const_cast<char*>(slice.memory.data()), slice.memory.size()};
+    if (slice.file != nullptr || count == parts.size() || total == kTurnBytes) break;
+    const size_t size = std::min<size_t>(slice.memory.size(), kTurnBytes - total);
+    parts[count++] = {const_cast<char*>(slice.memory.data()), size};
+    total += size;
   }
   msghdr message{};
   message.msg_iov = parts.data();
   message.msg_iovlen = count;
   // With MSG_MORE the kernel holds back the last packet until it is full.
-  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (count < slices_.size() ? platform::MoreToSendFlag() : 0);
+  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (total < bytes_ ? platform::MoreToSendFlag() : 0);
   while (true) {
     const ssize_t n = ::sendmsg(socket, &message, flags);
     if (n >= 0) return static_cast<uint64_t>(n);
@@ -145,7 +149,8 @@ absl::StatusOr<uint64_t> OutputQueue::SendFile(int socket) {
     return WriteMemory(socket);
   }
   while (true) {
-    const ssize_t n = platform::SendFile(socket, file, static_cast<off_t>(slice.position), slice.length);
+    const ssize_t n =
+        platform::SendFile(socket, file, static_cast<off_t>(slice.position), std::min(slice.length, kTurnBytes));
     if (n > 0) return static_cast<uint64_t>(n);
     if (n == 0) return absl::DataLossError("a file is shorter than the range to send");
     if (WouldBlock(errno)) return 0;
@@ -164,7 +169,8 @@ absl::StatusOr<bool> OutputQueue::WriteEncrypted(int socket, TlsSession* tls) {
     encrypted_written_ = 0;
   }
   try {
-    while (!slices_.empty()) {
+    for (const uint64_t before = bytes_; !slices_.empty();) {
+      if (before - bytes_ >= kTurnBytes) return false;
       const absl::StatusOr<absl::string_view> records = EncryptBatch(tls);
       if (!records.ok()) return records.status();
       const absl::StatusOr<size_t> written = SendSome(socket, *records, !slices_.empty());

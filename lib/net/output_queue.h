@@ -23,9 +23,13 @@ class TlsSession;
 
 class OutputQueue {
  public:
+  // A fast reader never fills its socket. Without this limit, one large response would hold up the thread's other
+  // connections until all of it is written.
+  static constexpr uint64_t kTurnBytes = 1u << 20;
+
   void Add(std::vector<BufferSlice> slices);
-  // Writes as much as the socket takes without blocking. Returns true when everything is written. After an error of the
-  // connection or of a file, the queue is unusable.
+  // Writes as much as the socket takes without blocking, but stops after about kTurnBytes. Returns true when everything
+  // is written. After an error of the connection or of a file, the queue is unusable.
   absl::StatusOr<bool> WriteTo(int socket, TlsSession* tls = nullptr);
 
   // Includes the bytes that are encrypted and not yet written.

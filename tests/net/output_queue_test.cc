@@ -71,6 +71,21 @@ std::string Transfer(OutputQueue* queue, Pair* pair) {
   }
 }
 
+TEST_CASE("Output that is larger than one turn arrives whole", "[net]") {
+  std::string body;
+  for (int i = 0; body.size() < 3 * OutputQueue::kTurnBytes; ++i) body += std::to_string(i);
+  Pair pair;
+  // Where the system allows so large a buffer, only the limit of a turn ends the first write.
+  const int buffer_bytes = 4 * OutputQueue::kTurnBytes;
+  ::setsockopt(pair.fds[0], SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes));
+  OutputQueue queue;
+  queue.Add({InMemory("head "), InMemory(body), InMemory(" tail")});
+  const uint64_t before = queue.bytes();
+  CHECK_FALSE(queue.WriteTo(pair.fds[0]).value());
+  CHECK(before - queue.bytes() <= OutputQueue::kTurnBytes);
+  CHECK((Transfer(&queue, &pair) == "head " + body + " tail"));
+}
+
 TEST_CASE("Memory and ranges of files leave in order", "[net]") {
   std::string body;
   for (int i = 0; i < 200'000; ++i) body += std::to_string(i);
