@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
+#include "base/send_scope.h"
 #include "base/utf8.h"
 #include "net/monotonic.h"
 #include "wire/frame.h"
@@ -56,9 +57,12 @@ class Connection::Request final : public Exchange {
       metrics->duration.Observe(arrived, connection_->state_->options.clock->Now());
       metrics->response_bytes.Add(SizeOf(frame));
     }
-    if (!connection_->Complete(this, how, std::move(frame), reason)) return;
+    const std::optional<size_t> in_flight = connection_->Complete(this, how, std::move(frame), reason);
+    if (!in_flight.has_value()) return;
     share_ = net::BudgetShare();
-    connection_->OnEnded();
+    if (*in_flight <= 1) return connection_->OnEnded();
+    // This thread may be about to complete the connection's other requests too.
+    SendScope::Defer([connection = connection_] { connection->OnEnded(); });
   }
 
   const std::shared_ptr<Connection> connection_;
@@ -236,7 +240,10 @@ void Connection::BeginLocked(const std::shared_ptr<Request>& request) {
 // An invariant that breaks in a handler closes the connection, because its responses can no longer be trusted.
 void Connection::Run(const std::shared_ptr<Request>& request) {
   const InvariantScope invariants;
-  Handle(request);
+  {
+    const SendScope sends;  // one fetch of a follower may complete many Produce requests
+    Handle(request);
+  }
   const absl::Status broken = InvariantScope::Take();
   if (broken.ok()) return;
   state_->options.log_sink->Write(LogLevel::kError, "kafka",
@@ -324,17 +331,18 @@ void Connection::OnLoginTimeout() {
 
 // ---- Responses -----------------------------------------------------------------------------------------------
 
-bool Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason) {
+std::optional<size_t> Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame,
+                                           absl::string_view reason) {
   const MutexLock lock(mutex_);
   // Each request completes once, because the client would mistake a second response for the next request's.
   if (!QUORATE_INVARIANT(request->end == End::kNone, "ended=", static_cast<int>(request->end),
                          " again=", static_cast<int>(how))) {
-    return false;
+    return std::nullopt;
   }
   request->end = how;
   request->response = std::move(frame);
   request->why = std::string(reason);
-  return true;
+  return in_flight_.size();
 }
 
 void Connection::OnEnded() {

@@ -134,8 +134,9 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   [[nodiscard]] bool MayBeginLocked(const Request& request) const QUORATE_REQUIRES(mutex_);
   void BeginLocked(const std::shared_ptr<Request>& request) QUORATE_REQUIRES(mutex_);
-  // Stores the outcome of a request. Returns false if the request has already completed.
-  bool Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason);
+  // Stores the outcome of a request. Returns the number of requests in flight, or nullopt if the request has already
+  // completed.
+  std::optional<size_t> Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason);
   // Called when a request completes. Sends the responses that are now due.
   void OnEnded();
   void Log(const wire::RequestHeader* header, absl::string_view why);

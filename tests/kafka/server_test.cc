@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/send_scope.h"
 #include "kafka/test_client.h"
 #include "kafka/test_port.h"
 #include "net/monotonic.h"
@@ -146,6 +147,27 @@ TEST_CASE("Responses are sent in request order, whatever order they complete in"
   }
   CHECK(parked.order.size() == kRounds * kInFlight);
   CHECK(std::is_sorted(parked.order.begin(), parked.order.end()));
+}
+
+TEST_CASE("Responses that complete inside nested send scopes are all sent, in request order", "[kafka]") {
+  Parked parked;
+  TestPort port(parked.Table());
+  TestClient client(port.port());
+  constexpr int kInFlight = 5;
+  for (int i = 0; i < kInFlight; ++i) client.Send(Produce(i), kProduceVersion, i);
+  REQUIRE(WaitUntil([&] { return parked.count() == kInFlight; }, absl::Seconds(20)));
+  bool has_run = false;
+  {
+    const SendScope outer;
+    for (size_t i = 0; i < kInFlight; ++i) {
+      const SendScope inner;
+      parked.AnswerOne(i);
+      SendScope::Defer([&] { has_run = true; });
+    }
+    CHECK_FALSE(has_run);
+  }
+  CHECK(has_run);
+  for (int i = 0; i < kInFlight; ++i) CHECK(client.Receive<ProduceResponse>(kProduceVersion, i).throttle_time_ms == i);
 }
 
 TEST_CASE("K-B4: a request of another API waits until those before it are answered", "[kafka]") {

@@ -11,6 +11,7 @@
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/overloaded.h"
+#include "base/send_scope.h"
 #include "base/simulation.h"
 #include "journal/catalog/damaged_ranges.h"
 #include "journal/catalog/partition_log.h"
@@ -153,7 +154,7 @@ void WriteLoop::Drain() {
   queue_.FinishGroup(calls_, /*is_durable=*/writer_.unflushed_bytes() == 0);
   CloseObsoleteFiles();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) GoOffline(std::move(broken));
-  for (Call& call : calls_) {
+  for (const SendScope sends; Call & call : calls_) {
     Complete(&call);
     call.body = WatermarksCall{};  // also releases the callback's captures
   }
