@@ -230,11 +230,14 @@ std::vector<std::string> System::Files() const {
 }
 
 void System::SyncFiles(bool evict) const {
+  std::vector<char> buffer(1 << 20);
   for (const std::string& path : Files()) {
     const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (file < 0) continue;
     ::fdatasync(file);
     if (evict) ::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+    while (!evict && ::read(file, buffer.data(), buffer.size()) > 0) {
+    }
     ::close(file);
   }
 }

@@ -60,7 +60,7 @@ class System {
   [[nodiscard]] Resources UsedOnceIdle() const;
   // Returns the resident memory of the node that uses the most.
   [[nodiscard]] double ResidentMib() const;
-  // Syncs the system's files, and with `evict` drops them from the page cache.
+  // Syncs the system's files. With `evict` it drops them from the page cache; otherwise it reads them into the cache.
   void SyncFiles(bool evict) const;
 
  private:
