@@ -66,8 +66,8 @@ class Core {
   }
 
   void Stop() {
-    std::unique_ptr<RpcClient> rpc;  // its destructor waits for its calls, whose callbacks don't take our locks
     const std::lock_guard<std::mutex> one_at_a_time(stopping_);
+    std::unique_ptr<RpcClient> rpc;  // its destructor waits for its calls, whose callbacks don't take our locks
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       node_ = nullptr;
