@@ -3,9 +3,10 @@
 #
 #   link_static.sh c++ … -o quorate … /usr/lib/…/libgrpc.so.29 …
 #
-# Loading these 50 shared libraries takes three quarters of the run time of a short command. The script replaces all of
-# them or none, because a program with two copies of Protocol Buffers doesn't start. If an archive is missing, the
-# command runs unchanged. OpenSSL and the other libraries stay shared, so that their updates apply without a rebuild.
+# A short quorate command would spend three quarters of its run time loading these 50 shared libraries. The script
+# replaces all of them or none, because a program with two copies of Protocol Buffers doesn't start. If an archive is
+# missing, the linker command runs unchanged. OpenSSL and the other libraries stay shared, so that their updates apply
+# without a rebuild.
 set -euo pipefail
 command=()
 for word in "$@"; do
@@ -20,5 +21,6 @@ for word in "$@"; do
     *) command+=("$word") ;;
   esac
 done
-# The libraries are ordered for shared linking, so let the linker search the archives repeatedly, as a group.
+# The order of static archives matters, and the command's order only suits shared libraries. --start-group makes the
+# linker search the archives repeatedly, so that any order works.
 exec "${command[0]}" -Wl,--start-group "${command[@]:1}" -Wl,--end-group

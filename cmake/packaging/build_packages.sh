@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the Debian packages quorate and libquorate-dev, after installing any missing packaging tools.
+# Installs any missing packaging tools, then builds two Debian packages: quorate and libquorate-dev.
 #
 #   cmake/packaging/build_packages.sh [DIRECTORY]      # build/packages by default
 set -euo pipefail

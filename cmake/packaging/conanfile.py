@@ -20,7 +20,7 @@ class Quorate(ConanFile):  # type: ignore[misc]
     license = "Apache-2.0"
     package_type = "library"
     settings = ("os", "arch", "compiler", "build_type")
-    # Conan replaces this table with the chosen values.
+    # The type is Any because Conan replaces this dict with an object that holds the chosen values.
     options: ClassVar[Any] = {"shared": [True, False], "grpc": [True, False]}
     default_options: ClassVar[dict[str, bool]] = {"shared": False, "grpc": True}
 
@@ -61,7 +61,7 @@ class Quorate(ConanFile):  # type: ignore[misc]
         copy(self, "LICENSE", self.source_folder, Path(self.package_folder) / "licenses")
 
     def package_info(self) -> None:
-        # quorate installs its own CMake package, with its targets and their dependencies, so Conan must not generate
-        # one.
+        # quorate installs its own CMake config files, which define the targets and their dependencies. Conan therefore
+        # must not generate config files.
         self.cpp_info.set_property("cmake_find_mode", "none")
         self.cpp_info.builddirs = ["lib/cmake/quorate"]
