@@ -1,9 +1,10 @@
-// A quorum member as it runs in production: its log is in files, and its peers reach it over gRPC. Each run adds one to
-// a counter that survives the process.
+// A quorum member as it runs in production: it stores its log in files and talks to its peers over gRPC. Each run of
+// the program increments a counter that is stored on disk.
 //
 //   durable_counter DIRECTORY PORT
 //
-// This quorum has one voter. A larger one runs the same code on each machine, with all voters in `initial_voters`.
+// This quorum has one voter. For a larger quorum, run this code on each machine and list all voters in
+// `initial_voters`.
 #include <cstdint>
 #include <cstdio>
 #include <future>

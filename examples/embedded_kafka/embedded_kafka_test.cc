@@ -1,7 +1,7 @@
-// Tests a Kafka client program. Each test starts its own cluster in this process, so it can kill a broker halfway
-// through, which a mock can't do. The tests need no installed or running broker, and leave no files behind.
+// Tests a Kafka client program. Each test starts a real cluster in this process. Unlike a test with a mock, it can
+// therefore kill a broker halfway through. The tests need no Kafka installation, and leave no files behind.
 //
-// Each test prints how long after its start the first record arrived.
+// Each test prints the time from the start of the test until it read the first record.
 #include <chrono>
 #include <cstdio>
 #include <future>

@@ -44,7 +44,8 @@ Invoicing::~Invoicing() {
 }
 
 void Invoicing::Run() {
-  // Only one instance of this program runs, so it reads all partitions itself, from their beginnings.
+  // Only one instance of this program runs, so it needs no group rebalancing. It assigns itself all partitions and
+  // reads them from the beginning.
   std::string error;
   const std::unique_ptr<RdKafka::Topic> orders(RdKafka::Topic::create(consumer_.get(), "orders", nullptr, error));
   RdKafka::Metadata* answer = nullptr;

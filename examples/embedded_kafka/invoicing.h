@@ -1,5 +1,5 @@
-// The program under test: reads the topic `orders` with an ordinary Kafka client, and writes an invoice for each order
-// to `invoices`. It doesn't depend on quorate, and needs only a broker's address.
+// The program under test. It reads the topic `orders` with an ordinary Kafka client, and writes one invoice per order
+// to the topic `invoices`. It doesn't depend on quorate, and needs only a broker's address.
 //
 //   "alice 5"  →  key "alice", value "alice owes 5"
 //   a record that isn't a valid order goes to `rejected` unchanged

@@ -4,7 +4,8 @@
 //   replicated_kv                   grows a quorum to three members, replaces its leader, and checks every value
 //   replicated_kv simulate SEEDS    runs the store under simulated crashes, partitions and disk faults
 //
-// The members share this process, but talk over TCP and have a directory each. In production, each has a process.
+// Here the members share one process, but they talk over TCP and each has its own directory. In production, each member
+// would run in its own process.
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -55,7 +56,7 @@ class Store : public q::StateMachine {
     return found == values_.end() ? "" : *found->second;
   }
 
-  // Copies the keys and shares the values. Another thread writes them out while Apply goes on.
+  // Copies the keys, but only pointers to the values. Another thread writes the copy to disk while Apply continues.
   absl::StatusOr<std::unique_ptr<q::SnapshotSource>> CaptureSnapshot() override {
     return std::make_unique<Snapshot>(values_);
   }
@@ -94,7 +95,8 @@ class Store : public q::StateMachine {
 
 class Server {
  public:
-  // Founds the quorum if `others` is empty. Otherwise it follows them as an observer, until AddVoter makes it a voter.
+  // Starts a new quorum if `others` is empty. Otherwise this member joins the quorum of `others` as an observer, until
+  // AddVoter makes it a voter.
   absl::Status Start(q::NodeId id, const std::string& directory, const q::Endpoint& address,
                      const std::vector<q::Endpoint>& others) {
     const uint64_t high = q::SystemRandom()->Next();
@@ -145,7 +147,7 @@ class Server {
 #define RETURN_IF_ERROR(call) \
   if (const absl::Status status = (call); !status.ok()) return status
 
-// "append" isn't idempotent. With exactly_once, the client can still repeat it when a leader dies.
+// "append" isn't idempotent. The client can still retry it safely after a leader dies, because it sets exactly_once.
 absl::Status Write(q::ProposalClient& client, const std::string& record) {
   const auto written = q::Await<absl::StatusOr<q::Proposed>>(
       [&](auto done) { client.Propose(record, {.timeout = absl::Seconds(30)}, std::move(done)); });
@@ -161,7 +163,7 @@ absl::Status Expect(q::ProposalClient& client, const std::string& key, const std
   return read->answer == value ? absl::OkStatus() : absl::InternalError("expected " + value);
 }
 
-// Voter changes go to the leader, and are safe to repeat.
+// Runs `change`, which adds or removes a voter, on the current leader. Such a change is safe to retry.
 absl::Status AtLeader(std::map<int, Server>& servers, const std::function<absl::Status(q::QuorumNode&)>& change) {
   absl::Status status = absl::UnavailableError("no member leads");
   for (int attempt = 0; attempt < 20; ++attempt) {

@@ -2,8 +2,8 @@
 //
 //   mail_client PID HOST:PORT,HOST:PORT… TOPIC
 //
-// It sends a record every 5 ms for some seconds, kills the process PID with SIGKILL in the middle, and goes on. Then it
-// reads the topic from its beginning, and checks that each record that was acknowledged is there once, and in order.
+// The program sends a record every 5 ms for a few seconds. Halfway through, it kills the process PID with SIGKILL. At
+// the end it reads the topic from the beginning, and checks that every acknowledged record is there once and in order.
 // It prints a summary, and exits with 0 if nothing was lost, repeated or out of order.
 #include <librdkafka/rdkafka.h>
 #include <signal.h>
@@ -21,7 +21,7 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-constexpr milliseconds kPause{5};          // between two records
+constexpr milliseconds kPause{5};          // the interval between two sends
 constexpr milliseconds kBefore{2000};      // how long to send before the kill
 constexpr milliseconds kAfter{2000};       // how long to send once records are acknowledged again
 constexpr milliseconds kPatience{60'000};  // the timeout of every wait
@@ -89,7 +89,7 @@ void Send(rd_kafka_t* producer, const std::string& topic, Mailbox* box) {
   if (error != RD_KAFKA_RESP_ERR_NO_ERROR) Fail(rd_kafka_err2str(error));
 }
 
-// Sends at a steady rate, whatever the cluster does, until `enough` returns true.
+// Sends at a steady rate, without waiting for acknowledgements, until `enough` returns true.
 template <typename Enough>
 void SendUntil(rd_kafka_t* producer, const std::string& topic, Mailbox* box, Enough enough) {
   const SteadyClock::time_point began = SteadyClock::now();
