@@ -1,8 +1,8 @@
 // File: quorate/acl.h
 //
 // Access control lists (ACLs), with Kafka's semantics and numeric codes. A binding allows or denies one operation on
-// the resources that match a pattern. It applies to one principal, when it connects from certain hosts. A filter
-// selects bindings to list or delete.
+// the resources that match a pattern. Each binding names the principal and the client hosts that it applies to. A
+// filter selects bindings to list or delete.
 //
 //   AclBinding read{.resource_type = AclResourceType::kTopic, .resource_name = "orders.",
 //                   .pattern_type = AclPatternType::kPrefixed, .principal = "User:billing",
@@ -78,7 +78,7 @@ struct AclBinding {
   AclOperation operation = AclOperation::kUnknown;
   AclPermission permission = AclPermission::kAllow;
 
-  // Whether the binding's pattern covers the resource of this name. The type isn't compared.
+  // Whether the binding's pattern matches the resource name `name`. The caller must compare the resource type.
   [[nodiscard]] bool Covers(absl::string_view name) const;
   friend auto operator<=>(const AclBinding&, const AclBinding&) = default;
 };
@@ -93,13 +93,13 @@ struct AclFilter {
   AclOperation operation = AclOperation::kAny;
   AclPermission permission = AclPermission::kAny;
 
-  // The filter that selects this binding alone.
+  // Returns a filter that selects only `binding`.
   static AclFilter Of(const AclBinding& binding);
   [[nodiscard]] bool Matches(const AclBinding& binding) const;
   friend bool operator==(const AclFilter&, const AclFilter&) = default;
 };
 
-// Kafka's names, such as "TRANSACTIONAL_ID". A number that isn't listed above gives "UNKNOWN".
+// Returns Kafka's name for the value, such as "TRANSACTIONAL_ID". Returns "UNKNOWN" for a value that isn't in the enum.
 absl::string_view AclName(AclResourceType type);
 absl::string_view AclName(AclPatternType type);
 absl::string_view AclName(AclOperation operation);

@@ -4,9 +4,9 @@
 //
 //   absl::StatusOr<quorate::Proposed> reply = quorate::ProposeAndWait(*node, {.records = {"+1"}});
 //
-// Each function returns the result that the callback would get. It blocks at most slightly longer than its timeout.
-// Don't call them from a node's callback or state machine: that blocks the thread that must deliver the result.
-// Any other thread may call them.
+// Each function returns the result that the callback would get. A function may block slightly longer than its timeout.
+// Don't call these functions from a node's callback or state machine, because they would block the thread that must
+// deliver the result. Any other thread may call them.
 #ifndef QUORATE_BLOCKING_H_
 #define QUORATE_BLOCKING_H_
 
@@ -23,7 +23,8 @@
 
 namespace quorate {
 
-// Makes any callback-based call blocking: passes a callback to `call`, and returns the result that it receives.
+// Makes any callback-based call blocking. Await passes a callback to `call`, waits until the callback is invoked, and
+// returns the callback's argument.
 //   auto position = Await<absl::StatusOr<LogPosition>>([&](auto done) { node->TakeSnapshot(std::move(done)); });
 template <typename Result, typename Call>
 Result Await(Call&& call) {

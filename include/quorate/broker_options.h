@@ -1,8 +1,8 @@
 // File: quorate/broker_options.h
 //
-// A broker's settings for records, replicas and clients: NodeOptions::broker. The names in comments are the keys of
-// server.properties (docs/manual/configuration.md). The defaults are Kafka's unless that page says otherwise.
-// These types only hold data, and do no locking.
+// A broker's settings for records, replicas and clients. An application sets them in NodeOptions::broker. The comment
+// on each field gives its key in server.properties (docs/manual/configuration.md). The defaults are Kafka's unless that
+// page says otherwise. These types only hold data, and do no locking.
 #ifndef QUORATE_BROKER_OPTIONS_H_
 #define QUORATE_BROKER_OPTIONS_H_
 
@@ -12,10 +12,10 @@
 
 namespace quorate {
 
-// When a record counts as stored.
+// Chooses the point at which a broker considers a record stored.
 enum class DataFlush : uint8_t {
-  kJournal,  // once it is on disk
-  kNone,     // once it is written; it reaches the disk a little later, as in Kafka
+  kJournal,  // once the record is flushed to disk, in the journal (the broker's write-ahead log)
+  kNone,     // once the record is written, without waiting for a flush, as in Kafka
 };
 
 struct BrokerOptions {
@@ -68,7 +68,7 @@ struct BrokerOptions {
   absl::Duration transaction_timeout_check_interval = absl::Seconds(10);
 
   // ---- Scrubbing ----------------------------------------------------------------------------------
-  uint64_t scrub_bytes_per_second = 8u << 20;  // quorate.data.scrub.bytes.per.second; 0 turns it off
+  uint64_t scrub_bytes_per_second = 8u << 20;  // quorate.data.scrub.bytes.per.second; 0 disables scrubbing
 };
 
 }  // namespace quorate

@@ -1,7 +1,8 @@
 // File: quorate/broker_versions.h
 //
-// Lists the Kafka APIs and versions that each broker of a cluster advertises. This is also the quickest way to check
-// that a broker serves clients (`quorate broker-api-versions`, docs/manual/cli.md).
+// Lists the Kafka APIs and versions that each broker of a cluster advertises. Listing them is also the quickest way to
+// check that a broker accepts client requests. The command `quorate broker-api-versions` does the same
+// (docs/manual/cli.md).
 //
 //   const auto brokers = DescribeBrokerVersions({{"", "localhost", 9092}}, absl::Seconds(15));
 //

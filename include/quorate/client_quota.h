@@ -1,6 +1,6 @@
 // File: quorate/client_quota.h
 //
-// Quotas of users, client ids and IP addresses (KIP-546), as the metadata stores them.
+// Quotas for users, client ids and IP addresses (KIP-546), in the form in which the cluster metadata stores them.
 //
 //   ClientQuotaChange change{.entity = {.user = QuotaName::Of("alice")},
 //                            .values = {{"producer_byte_rate", 1 << 20}}};
@@ -35,7 +35,7 @@ struct QuotaName {
     kAbsent = 0,   // the entity has no such part
     kDefault = 1,  // applies to every name that has no quota of its own
     kNamed = 2,
-    kAny = 3,  // only in a filter: the default or any name
+    kAny = 3,  // only valid in a filter, where it matches the default and every name
   };
   Kind kind = Kind::kAbsent;
   std::string name = {};  // empty unless kNamed
@@ -47,13 +47,13 @@ struct QuotaName {
   friend auto operator<=>(const QuotaName&, const QuotaName&) = default;
 };
 
-// A user, a client id, or both; or an IP address alone.
+// The owner of a quota: a user, a client id, a user with a client id, or an IP address.
 struct ClientQuotaEntity {
-  QuotaName user = {};  // without "User:"
+  QuotaName user = {};  // the user name, without the prefix "User:"
   QuotaName client_id = {};
-  QuotaName ip = {};  // as the operator wrote it
+  QuotaName ip = {};  // the address as the operator wrote it, not normalized
 
-  // As Kafka's tools print it: "user-principal 'alice', the default client-id".
+  // Formats the entity as Kafka's tools do: "user-principal 'alice', the default client-id".
   [[nodiscard]] std::string ToString() const;
   friend auto operator<=>(const ClientQuotaEntity&, const ClientQuotaEntity&) = default;
 };
@@ -75,7 +75,7 @@ struct ClientQuotaChange {
 // Selects the entities that match every part that is present in `entity`. The default filter selects all entities.
 struct ClientQuotaFilter {
   ClientQuotaEntity entity = {};
-  bool strict = false;  // leaves out entities that have a part that `entity` lacks
+  bool strict = false;  // if true, a match must have no parts other than those in `entity`
 
   [[nodiscard]] bool Matches(const ClientQuotaEntity& candidate) const;
 };

@@ -6,9 +6,9 @@
 //   Proposal proposal{.records = {"+1"}, .id = ProposalId{session, n, n}};  // n = 0, 1, 2 …, one at a time
 //   // Propose it, on whichever node leads, until the outcome is known.
 //
-// A retried proposal doesn't reach the state machine again. It completes with the offset and the results of the first
-// attempt, so the results must depend only on the records. ProposalClientOptions::exactly_once does all this for a
-// remote client.
+// A retried proposal doesn't reach the state machine again. The retry gets the offset and the results of the first
+// attempt, so the results must depend only on the records. A remote client can set ProposalClientOptions::exactly_once,
+// and ProposalClient then manages the session and the retries.
 //
 // The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When a limit is reached, the
 // least recently used session expires, and its proposals fail with kSessionExpired. No clock is involved.
@@ -33,8 +33,8 @@ struct SessionId {
 struct ProposalId {
   SessionId session = {};
   uint64_t sequence = 0;  // unique within the session; need not be ascending
-  // The caller no longer waits for any sequence below this value, which must not exceed `sequence`. The quorum forgets
-  // the results of those proposals, and never applies them afterwards.
+  // Declares that the caller has stopped waiting for the proposals whose sequence is below this value. The quorum
+  // forgets the results of those proposals, and never applies them afterwards. Must not exceed `sequence`.
   uint64_t settled_below = 0;
 
   // A proposal without records and with an empty id opens a session; QuorumNode::OpenSession sends it.
@@ -42,15 +42,15 @@ struct ProposalId {
   friend bool operator==(const ProposalId&, const ProposalId&) = default;
 };
 
-// All members must use the same limits, so the limits are part of the log's format.
+// These limits are fixed as part of the log's format, because all members must expire the same sessions.
 namespace limits {
 inline constexpr uint32_t kSessionsMax = 1u << 18;
 // The largest distance from settled_below to sequence. A proposal beyond it is refused with kOverloaded.
 inline constexpr uint64_t kSessionWindowMax = 1u << 16;
 // The most proposals that the quorum remembers, over all sessions. Proposals below settled_below don't count.
 inline constexpr size_t kSessionProposalsMax = 1u << 18;
-// The limits on remembered results, per proposal and in total; the oldest results are dropped first. A retry whose
-// results were dropped isn't applied again, and fails with kTooLarge.
+// The limits on the size of remembered results, per proposal and in total. The quorum drops the oldest results first.
+// If a proposal's results were dropped, a retry fails with kTooLarge and isn't applied again.
 inline constexpr size_t kSessionResultBytesMax = 1u << 20;
 inline constexpr size_t kSessionResultsBytesMax = 32u << 20;
 }  // namespace limits

@@ -1,13 +1,13 @@
 // File: quorate/cluster_name.h
 //
 // As in Kafka, a cluster id may be any text, such as "my-cluster". An id printed by `quorate storage random-uuid` is
-// used unchanged. Any other text is mapped deterministically to a UUID, which is what the nodes exchange. Users still
-// see the text that they typed, because meta.properties stores it.
+// used unchanged. Any other text is called a cluster name, and is mapped deterministically to a UUID. The nodes
+// exchange only the UUID. Users still see the name that they typed, because meta.properties stores it.
 //
 //   auto id = quorate::ParseClusterId("my-cluster");
 //   FormatDirectory(files, path, {.cluster_id = *id, …}, "my-cluster");
 //
-// The functions have no side effects, except those that take a FileSystem.
+// Only the functions that take a FileSystem have side effects.
 #ifndef QUORATE_CLUSTER_NAME_H_
 #define QUORATE_CLUSTER_NAME_H_
 
@@ -26,13 +26,14 @@ namespace quorate {
 // Fails with kInvalidArgument if the text is empty, unreadable or longer than 255 bytes.
 absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text);
 
-// Whether the id was derived from a text. Derived ids are UUIDs of version 8; random ones have version 4.
+// Whether the id was derived from a cluster name. Derived ids are UUIDs of version 8, and random ids have version 4.
 [[nodiscard]] inline bool IsMadeFromText(const ClusterId& id) {
   constexpr uint64_t kVersionMask = 0xF000, kVersion8 = 0x8000;
   return (id.value().high() & kVersionMask) == kVersion8;
 }
 
-// Like FormatDirectory in storage_adapters.h. The identity's cluster_id must be the id of `cluster_name`.
+// Like FormatDirectory in storage_adapters.h, but also stores the cluster name. `identity.cluster_id` must equal
+// ParseClusterId(cluster_name).
 absl::Status FormatDirectory(FileSystem* files, const std::string& path, const DirectoryIdentity& identity,
                              const std::string& cluster_name);
 

@@ -13,28 +13,30 @@
 //     }
 //   }
 //
-// An application that can't block, or runs under virtual time, uses Read instead, one partition at a time.
+// An application that must not block, or that runs on a simulated clock, calls Read instead of Poll. Read handles one
+// partition at a time.
 //
 // To resume after a restart, commit the positions under a group id (ConsumerOptions::group_id):
 //
 //   (*consumer)->Commit({{partition, fetched.next}}, [](absl::Status stored) { … });
 //   (*consumer)->Committed({partition}, [](absl::StatusOr<quorate::Positions> positions) { … });   // then Seek
 //
-// With Assign the application chooses the partitions, and Kafka's tools show the group's lag. With Subscribe the
-// consumer joins the group, and shares the topics' partitions with its other members, which may be any Kafka clients:
+// With Assign, the application chooses the partitions, and Kafka's tools still show the group's lag. With Subscribe,
+// the consumer joins the group and shares the topics' partitions with the other members. Those members may be any Kafka
+// clients:
 //
 //   auto consumer = quorate::Consumer::Create(node.get(), {.group_id = "billing"});
 //   (*consumer)->Subscribe({"orders"}, {});   // then Poll as above
 //
-// If an assigned topic is deleted and created again, Poll reads the new one from its beginning, or reports
-// OFFSET_OUT_OF_RANGE under OffsetReset::kError.
+// If an assigned topic is deleted and created again, Poll reads the new topic from its beginning. With
+// OffsetReset::kError, Poll reports OFFSET_OUT_OF_RANGE instead.
 //
 // Only records below the high watermark are returned, so a record that was read is never rolled back. Records arrive
 // decompressed, and point into memory that their FetchedRecords owns.
 //
-// All methods are thread-safe. Each callback runs exactly once, with no lock held, on the node's apply thread, which
-// runs all application code. Once the node is shut down, every callback has run, and later calls fail with
-// kShuttingDown. The consumer and the records that it returned may outlive the node.
+// All methods are thread-safe. Each callback runs exactly once, with no lock held. Callbacks run on the node's apply
+// thread, which is the thread that the node uses for all application code. Once the node is shut down, every callback
+// has run, and later calls fail with kShuttingDown. The consumer and the records that it returned may outlive the node.
 #ifndef QUORATE_CONSUMER_H_
 #define QUORATE_CONSUMER_H_
 
@@ -116,8 +118,8 @@ struct ConsumerOptions {
   std::string group_id = {};          // group.id: the group that Commit and Committed use
   absl::Duration commit_timeout = absl::Minutes(1);  // default.api.timeout.ms, for Commit and Committed
   // The remaining options apply to Subscribe only. With auto_commit (enable.auto.commit), the consumer commits the
-  // positions that earlier Polls have reached. It does so periodically, and before partitions are revoked. So handle
-  // all records of a Poll before polling again, or turn this off.
+  // positions that earlier Polls have reached. It does so periodically, and before partitions are revoked. Handle all
+  // records of a Poll before polling again, or turn auto_commit off.
   bool auto_commit = true;
   absl::Duration auto_commit_interval = absl::Seconds(5);  // auto.commit.interval.ms
   absl::Duration session_timeout = absl::Seconds(45);      // session.timeout.ms
@@ -129,9 +131,10 @@ struct ConsumerOptions {
 // all partitions are revoked before new ones are assigned.
 struct RebalanceCallbacks {
   using Callback = std::function<void(const std::vector<TopicPartition>&)>;
-  Callback on_assigned = {};  // partitions start at the committed offsets or by offset_reset; Seek overrides that
-  Callback on_revoked = {};   // a Commit from here is stored before another member takes over
-  Callback on_lost = {};      // the membership has ended, so it is too late to commit; if null, on_revoked runs
+  // Assigned partitions start at their committed offsets, or else as offset_reset says. Call Seek to override that.
+  Callback on_assigned = {};
+  Callback on_revoked = {};  // a Commit made in this callback is stored before another member takes over
+  Callback on_lost = {};     // the membership has ended, so it is too late to commit; if null, on_revoked runs
 };
 
 // A consumer's generation and member id in its group. The defaults mean that it hasn't joined.
@@ -154,7 +157,8 @@ class Consumer {
   using CommittedDone = absl::AnyInvocable<void(absl::StatusOr<Positions>) &&>;
   using OffsetDone = absl::AnyInvocable<void(absl::StatusOr<Offset>) &&>;
 
-  // `node` must be a broker, but needn't be started yet. kInvalidArgument says what is wrong with the node or options.
+  // `node` must be a broker, but needn't be started yet. Fails with kInvalidArgument if the node or an option is
+  // unsuitable.
   static absl::StatusOr<std::unique_ptr<Consumer>> Create(Node* node, ConsumerOptions options);
   // Leaves the group like Unsubscribe, but without a rebalance callback. Then fails pending calls with kShuttingDown
   // before it returns. No callback runs afterwards.
@@ -164,28 +168,28 @@ class Consumer {
   virtual void Read(const TopicPartition& partition, ReadFrom from, ReadOptions options, ReadDone done) = 0;
 
   // Replaces the set of partitions that Poll reads. A partition that was already assigned also seeks to `from`.
-  // Assign and Seek resolve End() and Time() to offsets at once, so Poll returns the records that are sent after the
-  // call. Both methods wait up to two seconds for the partition leaders, unless they are called from a node's callback
-  // or on the application's own executors.
+  // Assign and Seek convert End() and Time() to offsets immediately, so that Poll doesn't miss records that are
+  // produced after the call. For this, both methods wait up to two seconds for the partition leaders. They don't wait
+  // if they are called from a node's callback or on the application's own executors.
   virtual absl::Status Assign(std::vector<TopicPartition> partitions, ReadFrom from) = 0;
   // Changes the position of an assigned partition and discards its prefetched records.
   virtual absl::Status Seek(const TopicPartition& partition, ReadFrom from) = 0;
   // The next offset that Poll reads; nullopt while it isn't known.
   [[nodiscard]] virtual std::optional<Offset> Position(const TopicPartition& partition) const = 0;
 
-  // Blocks until an assigned partition has records; returns an empty result after `timeout`. A zero timeout takes only
-  // prefetched records and never blocks, so it also works under virtual time. An error concerns either the group or a
-  // single partition (one that is missing, for example). If the error persists, it is reported again.
+  // Blocks until an assigned partition has records. Returns an empty result after `timeout`. With a zero timeout, Poll
+  // returns only prefetched records and never blocks, so it also works on a simulated clock. An error concerns either
+  // the group or a single partition, such as a missing partition. If the error persists, it is reported again.
   virtual absl::StatusOr<Polled> Poll(absl::Duration timeout) = 0;
 
-  // Commits positions for the group; OK once they are on the disks of all in-sync replicas. Commits apply in call
-  // order, so the last one wins. Fails with UNKNOWN_MEMBER_ID if the group has members and this consumer isn't one of
-  // them.
+  // Commits positions for the group. `done` gets OK once the positions are on the disks of all in-sync replicas.
+  // Commits apply in call order, so the last one wins. Fails with UNKNOWN_MEMBER_ID if the group has members and this
+  // consumer isn't one of them.
   virtual void Commit(Positions positions, CommitDone done) = 0;
   // Returns the committed offsets of these partitions, in their order; kNoOffset where there is none.
   virtual void Committed(std::vector<TopicPartition> partitions, CommittedDone done) = 0;
 
-  // The methods below have defaults only so that older subclasses compile.
+  // The methods below have default implementations only so that subclasses written for older releases still compile.
 
   // Joins ConsumerOptions::group_id on the classic protocol, with the range and roundrobin assignors. The call replaces
   // an earlier subscription, and can't be combined with Assign. Rebalances proceed only while the application calls
@@ -198,7 +202,8 @@ class Consumer {
   virtual absl::Status Unsubscribe() { return Unimplemented(); }
   // The partitions that Poll reads, including paused ones, ascending.
   [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }
-  // The membership under which Poll returned its latest records. Put it into TransactionOffsets (producer.h).
+  // Returns the generation and member id that this consumer had when Poll last returned records. Put the result into
+  // TransactionOffsets (producer.h).
   [[nodiscard]] virtual GroupMembership CurrentMembership() const { return {}; }
 
   // Poll returns no records of a paused partition until Resume, Assign or a rebalance. Its position stays.
@@ -211,7 +216,7 @@ class Consumer {
   [[nodiscard]] virtual absl::StatusOr<std::vector<TopicPartition>> ListPartitions(absl::string_view /*topic*/) const {
     return Unimplemented();
   }
-  // Returns the offset that `from` means now: the partition's beginning or end, or its first record since a time.
+  // Converts `from` to an offset: the partition's current beginning or end, or its first record at or after a time.
   virtual void FindOffset(const TopicPartition& /*partition*/, ReadFrom /*from*/, OffsetDone done) {
     if (done) std::move(done)(Unimplemented());
   }

@@ -17,12 +17,13 @@ namespace quorate {
 class AdminClient;
 
 struct HealthProblem {
-  std::string kind = {};  // stable, for scripts and alerts: "broker_fenced"
+  std::string kind = {};  // an identifier such as "broker_fenced", which scripts and alerts can rely on
   std::string message = {};
   std::string remedy = {};
 };
 
-// Returns the problems, most severe first; none if all is well. A cluster that can't be reached is a problem too.
+// Returns the problems, most severe first, or an empty list if all is well. An unreachable cluster is reported as a
+// problem.
 // Blocks while it makes a few calls through `admin`.
 std::vector<HealthProblem> CheckHealth(AdminClient& admin);
 

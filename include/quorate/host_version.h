@@ -3,16 +3,17 @@
 // Tracks which record versions the members of a quorum can read, so that an application can change the format of its
 // records during a rolling upgrade.
 //
-// During a rolling upgrade, two releases of your program read one log, and a state machine has to stop at a record that
-// it doesn't know. If the new release wrote its new format as soon as it became leader, it would stop every member that
-// isn't upgraded yet, and the quorum could lose its majority. So give your program a version, raise it with each
-// release that writes something new, and check the members' versions before you write the new format:
+// During a rolling upgrade, two releases of your program read the same log. A state machine has to stop at a record
+// that it can't parse. Suppose that the new release wrote its new format as soon as it became leader. Every member that
+// isn't upgraded yet would stop, and the quorum could lose its majority.
+// To prevent this, give your program a version number, called the host version. Raise it with each release that writes
+// a new format, and check the members' versions before you write that format:
 //
 //   options.host_version = 2;                      // QuorumOptions: this program reads whatever version 2 writes
 //   node->Propose({.records = {NewForm(x)}, .host_version = 2}, …);       // refused while a voter can't read it; or
 //   const bool all_read_it = node->LowestHostVersion().version >= 2;      // ask, and write the old form until then
 //
-// Members exchange their versions when they connect. A member that sends none, such as one on quorate 0.1, counts as
+// Members exchange their versions when they connect. A member that sends no version, as quorate 0.1 does, counts as
 // version 0. docs/manual/embedding-a-quorum.md has the whole procedure ("Change your record format").
 #ifndef QUORATE_HOST_VERSION_H_
 #define QUORATE_HOST_VERSION_H_
@@ -24,12 +25,12 @@
 
 namespace quorate {
 
-// The record version that one member's program can read, and how this node knows it.
+// The newest record version that one member's program can read, and how this node learned that version.
 struct HostVersion {
   enum class Source : uint8_t {
-    kNotHeard,    // not connected since this node started: counts as version 0
-    kRemembered,  // reported on a connection that has closed; the member may return with another version
-    kConnected,   // reported on an open connection
+    kNotHeard,    // the member hasn't connected since this node started, and counts as version 0
+    kRemembered,  // the member reported it, then disconnected, and may return with another version
+    kConnected,   // the member reported it on a connection that is still open
     kItself,      // the member is this node
   };
   int32_t version = 0;

@@ -1,12 +1,12 @@
 // File: quorate/inspection_client.h
 //
-// A client that describes brokers' log directories, and groups that use the consumer protocol (KIP-848). It forwards
-// each call to AdminClient (admin_client.h).
+// A client that describes two things: the log directories of brokers, and groups on the consumer protocol (KIP-848).
+// The client forwards each call to AdminClient (admin_client.h).
 //
 //   auto client = quorate::InspectionClient::Create({.servers = {{"", "localhost", 9092}}});
 //   auto disks = (*client)->DescribeLogDirs(std::nullopt);
 //
-// Calls block, at most for the options' timeout. Thread-safe.
+// Each call blocks for at most InspectionClientOptions::timeout. Thread-safe.
 #ifndef QUORATE_INSPECTION_CLIENT_H_
 #define QUORATE_INSPECTION_CLIENT_H_
 
@@ -30,12 +30,12 @@ struct AssignedMember {
     int32_t partition = 0;
   };
   std::string member_id;
-  std::string instance_id;  // set for a static member
+  std::string instance_id;  // group.instance.id; empty unless the member is static
   std::string client_id;
   std::string host;
   int32_t epoch = 0;
   std::vector<Partition> assignment;  // sorted by topic and partition
-  std::vector<Partition> target;      // the target assignment
+  std::vector<Partition> target;      // the assignment that the member is converging to
 };
 
 // A group on the consumer protocol (KIP-848).
@@ -59,7 +59,8 @@ class InspectionClient {
   static absl::StatusOr<std::unique_ptr<InspectionClient>> Create(InspectionClientOptions options);
   virtual ~InspectionClient() = default;
 
-  // The cluster id as the operator typed it (quorate/cluster_name.h). Controllers serve this call, too.
+  // Returns the cluster id as the operator typed it (quorate/cluster_name.h). `servers` may also be controllers for
+  // this call.
   virtual absl::StatusOr<std::string> ClusterName() = 0;
   // Describes these brokers, or all unfenced brokers if nullopt. Fails with INVALID_REQUEST if a broker doesn't exist.
   // If a broker is unreachable, only its own result carries the error.

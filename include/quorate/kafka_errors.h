@@ -1,13 +1,13 @@
 // File: quorate/kafka_errors.h
 //
-// Kafka's error codes, by Kafka's names. A status carries the code if Kafka has one for that error:
+// Kafka's error codes, under Kafka's names. If an error has a Kafka code, its absl::Status carries that code:
 //
 //   if (KafkaErrorOf(status) == kafka_errors::kTopicAlreadyExists) …
 //
-// KafkaErrorName (quorate/status.h) turns a code into its name. The code tells a client how to react. Clients refresh
-// their metadata after UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, LISTENER_NOT_FOUND,
-// FENCED_LEADER_EPOCH and UNKNOWN_TOPIC_ID. They retry, or find the coordinator again, after
-// COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR.
+// KafkaErrorName (quorate/status.h) turns a code into its name. The code tells a client how to react. These errors make
+// a client refresh its metadata: UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER,
+// LISTENER_NOT_FOUND, FENCED_LEADER_EPOCH and UNKNOWN_TOPIC_ID. These errors make a client retry, or look up the
+// coordinator again: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR.
 //
 // These are constants, so any thread may read them.
 #ifndef QUORATE_KAFKA_ERRORS_H_

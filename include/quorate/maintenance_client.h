@@ -6,8 +6,9 @@
 //   auto elected = (*client)->ElectLeaders(Election::kPreferred, std::nullopt);
 //   absl::Status gone = (*client)->UnregisterBroker(NodeId(3));
 //
-// Calls block, at most for the options' timeout, and try the next server when one can't be reached. All are
-// thread-safe. An error status concerns the whole call; each partition's outcome is in its own result.
+// Each call blocks for at most AdminClientOptions::timeout, and tries the next server if a server is unreachable. All
+// calls are thread-safe. An error status means that the whole call failed. An error of a single partition is in that
+// partition's result.
 #ifndef QUORATE_MAINTENANCE_CLIENT_H_
 #define QUORATE_MAINTENANCE_CLIENT_H_
 
@@ -29,7 +30,7 @@ class MaintenanceClient {
   static absl::StatusOr<std::unique_ptr<MaintenanceClient>> Create(AdminClientOptions options);
   virtual ~MaintenanceClient() = default;
 
-  // With `partitions` nullopt, holds an election for every partition that could have another leader.
+  // If `partitions` is nullopt, the call holds an election for every partition whose leader could change.
   virtual absl::StatusOr<std::vector<ElectionResult>> ElectLeaders(
       Election election, std::optional<std::vector<PartitionName>> partitions) = 0;
   // Unregisters a broker that won't come back, so that the cluster stops waiting for its replicas. If the broker is

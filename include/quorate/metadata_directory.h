@@ -2,7 +2,7 @@
 //
 // Finds the directory of a node's metadata log, as Node::Create does, and reads the metadata in it.
 //
-// Calls block, and any thread may make them.
+// The functions block, and any thread may call them.
 #ifndef QUORATE_METADATA_DIRECTORY_H_
 #define QUORATE_METADATA_DIRECTORY_H_
 
@@ -15,13 +15,14 @@
 
 namespace quorate {
 
-// Normally returns options.metadata_dir(). The exception applies when metadata.log.dir isn't set and the first of
-// log.dirs has never held the metadata log: if another of log.dirs holds the log, that directory is returned. Fails if
-// the choice is ambiguous, or if the node would bootstrap a new cluster next to its old cluster's log. It changes
-// nothing and takes no lock.
+// Normally returns options.metadata_dir(). It searches the other entries of log.dirs only if metadata.log.dir isn't set
+// and the first entry has never held the metadata log. If another entry holds the log, the function returns that entry.
+// Fails if the choice is ambiguous, or if the node would bootstrap a new cluster next to its old cluster's log. The
+// function changes nothing and takes no lock.
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files);
 
-// The metadata of a stopped node, including records that may be uncommitted. Fails with kInUse if the node is running.
+// Reads the metadata of a stopped node. The result includes records that may not be committed. Fails with kInUse if the
+// node is running.
 absl::StatusOr<MetadataImagePtr> ReadMetadataDirectory(FileStorageOptions storage);
 
 }  // namespace quorate

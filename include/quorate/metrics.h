@@ -1,7 +1,7 @@
 // File: quorate/metrics.h
 //
-// A node's metrics as plain values, for an application that has a monitoring system of its own. They have the names and
-// the data model of Prometheus; docs/manual/monitoring.md lists them.
+// A node's metrics as plain values, for an application that has a monitoring system of its own. The metrics follow the
+// naming conventions and the data model of Prometheus. docs/manual/monitoring.md lists them.
 //
 //   const quorate::Metrics metrics = node->CollectMetrics();
 //   const quorate::MetricSample* fenced = quorate::FindSample(metrics, "quorate_brokers", {{"state", "fenced"}});
@@ -26,7 +26,7 @@ using MetricLabels = std::vector<std::pair<std::string, std::string>>;
 struct MetricSample {
   struct Bucket {
     double upper_bound = 0;
-    uint64_t count = 0;  // cumulative: all observations up to the bound
+    uint64_t count = 0;  // the number of all observations up to upper_bound, including lower buckets
   };
   MetricLabels labels = {};
   double value = 0;                  // for a histogram, the sum of its observations

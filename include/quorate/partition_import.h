@@ -1,7 +1,8 @@
 // File: quorate/partition_import.h
 //
-// Imports a partition's records from a Kafka broker, while both that broker and this node are stopped. It implements
-// `quorate storage import-partition` (docs/manual/cli.md). ExportPartition, below, goes the other way.
+// Imports a partition's records from a Kafka broker's directory, while both that broker and this node are stopped.
+// `quorate storage import-partition` (docs/manual/cli.md) calls it. ExportPartition, below, copies a partition to
+// Kafka.
 //
 //   PartitionImport import;
 //   import.directory = "/var/lib/kafka/orders-0";
@@ -9,12 +10,12 @@
 //   absl::StatusOr<ImportedPartition> done = ImportPartition(options, import);
 //
 // The topic must exist in the cluster. This node must have run since the topic was created, and must have an empty
-// replica of the partition. Every batch is copied and checked; the source directory isn't changed. After a crash the
-// partition has all of the records or none. The records keep their offsets and timestamps, and the log continues under
-// this cluster's leader epochs.
+// replica of the partition. The import copies and checks every batch, and doesn't change the source directory. After a
+// crash the partition has either all of the records or none. The records keep their offsets and timestamps. Records
+// that are appended later get this cluster's leader epochs.
 //
-// Import every replica before starting any of them. Otherwise an empty replica might become the leader, and the others
-// would truncate to match it.
+// Import the partition on every replica's node before you start any of those nodes. Otherwise an empty replica might
+// become the leader, and the other replicas would truncate their logs to match it.
 #ifndef QUORATE_PARTITION_IMPORT_H_
 #define QUORATE_PARTITION_IMPORT_H_
 
@@ -64,7 +65,7 @@ struct ExportedPartition {
   Offset start;
   Offset end;
   uint64_t aborted_transactions = 0;
-  uint64_t open_transactions = 0;  // they stay open in Kafka, until an operator aborts them
+  uint64_t open_transactions = 0;  // these transactions stay open in Kafka until an operator aborts them
 };
 
 // Copies this node's replica to a stopped Kafka broker, and writes Kafka's indexes of aborted transactions. The call

@@ -12,16 +12,18 @@
 // While a partition has a batch in flight, new records for that partition collect in the next batch. The producer never
 // waits for a batch to fill. A missing topic is created if auto.create.topics.enable allows it.
 //
-// Guarantees: a record that completes with OK is stored as `acks` says. The records that one thread sends to one
-// partition are stored in order. With idempotence, retries store no duplicates. A leader change causes a retry, and
-// only the delivery timeout causes an error; OutcomeOf says whether the record may have been stored anyway.
+// Guarantees: a record that completes with OK is stored on the replicas that `acks` requires. The records that one
+// thread sends to one partition are stored in order. With idempotence, retries store no duplicates. After a leader
+// change the producer retries, and fails the record only when the delivery timeout expires. OutcomeOf(status) then says
+// whether the record may have been stored anyway.
 //
 // Memory is bounded: a record counts against buffer_bytes until its callback begins. When the buffer is full,
 // SendOrWait waits, TrySend returns kOverloaded, and Send passes kOverloaded to the callback.
 //
-// All methods are thread-safe, and don't block unless they say so. Each callback runs exactly once, with no lock held,
-// on the node's apply thread, which runs all application code. A callback may call Send. Once the node is shut down,
-// every callback has run, and a later Send fails at once with kShuttingDown. The producer may outlive its node.
+// All methods are thread-safe, and don't block unless they say so. Each callback runs exactly once, with no lock held.
+// Callbacks run on the node's apply thread, which is the thread that the node uses for all application code. A callback
+// may call Send. Once the node is shut down, every callback has run, and a later Send fails at once with kShuttingDown.
+// The producer may outlive its node.
 #ifndef QUORATE_PRODUCER_H_
 #define QUORATE_PRODUCER_H_
 
@@ -49,7 +51,7 @@ class Node;
 
 // The replicas that must have a record before it counts as stored.
 enum class Acks : int16_t {
-  kNone = 0,    // none
+  kNone = 0,    // no replica
   kLeader = 1,  // the partition's leader
   kAll = -1,    // all in-sync replicas, and at least min.insync.replicas of them
 };
@@ -60,7 +62,8 @@ enum class RecordCompression : int8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 
 // The names in comments are those of Kafka's producer.
 struct ProducerOptions {
   Acks acks = Acks::kAll;  // acks
-  // enable.idempotence. Without it a batch with an unknown outcome isn't retried, and its records fail with that error.
+  // enable.idempotence. If this is false, the producer doesn't retry a batch whose outcome is unknown. It fails the
+  // batch's records instead.
   bool idempotence = true;
   RecordCompression compression = RecordCompression::kNone;  // compression.type
   absl::Duration delivery_timeout = absl::Minutes(2);        // delivery.timeout.ms: from Send to the callback
@@ -75,9 +78,9 @@ struct ProducerOptions {
 struct TransactionOffsets {
   std::string group_id = {};
   std::vector<std::pair<TopicPartition, Offset>> positions = {};  // the next offset to read
-  // The result of Consumer::CurrentMembership after the Poll. If the group has rebalanced since, the transaction is
-  // aborted. If you leave this field unset, give all producers that process the same input partition the same
-  // transactional id.
+  // The result of Consumer::CurrentMembership, taken after the Poll that returned the input records. If the group has
+  // rebalanced since then, the transaction is aborted. If you leave this field unset, give the same transactional id to
+  // all producers that process the same input partition.
   GroupMembership member = {};
 };
 
@@ -103,38 +106,41 @@ class Producer {
   using Done = absl::AnyInvocable<void(absl::StatusOr<RecordPosition>) &&>;
   using TransactionDone = absl::AnyInvocable<void(absl::Status) &&>;
 
-  // `node` must be a broker, but needn't be started yet. kInvalidArgument says what is wrong with the node or options.
+  // `node` must be a broker, but needn't be started yet. Fails with kInvalidArgument if the node or an option is
+  // unsuitable.
   static absl::StatusOr<std::unique_ptr<Producer>> Create(Node* node, ProducerOptions options);
   // Fails pending records with kShuttingDown before it returns. No callback runs afterwards. Call Flush first.
   virtual ~Producer() = default;
 
   // Copies the record. `done` may be null. A later record may be stored even if this one is refused with kOverloaded.
-  // If thousands of refusals are queued behind a slow callback, each further refused Send blocks for a millisecond.
+  // The callbacks of refused records wait in a queue. If a slow callback lets thousands of them pile up, each further
+  // refused Send blocks for a millisecond.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
   // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed. Returns
-  // kDeadlineExceeded after `timeout`. Don't call it from a callback (it returns kRefused), or under virtual time,
-  // which can't advance while the call blocks.
+  // kDeadlineExceeded after `timeout`, and kRefused if it is called from a callback. Don't call it on a simulated
+  // clock, which can't advance while the call blocks.
   virtual absl::Status Flush(absl::Duration timeout) = 0;
 
   // Like Send, but returns a refusal such as kOverloaded directly. `done` is moved from only if the result is OK.
   virtual absl::Status TrySend(const ProducerRecord& record, Done&& done) {
     return SendOrWait(record, std::move(done), absl::ZeroDuration());
   }
-  // Like TrySend, but blocks for up to `timeout` while the buffer is full. In a callback it doesn't wait, because only
-  // callbacks free the buffer. Don't call it under virtual time. The default implementation calls Send.
+  // Like TrySend, but blocks for up to `timeout` while the buffer is full. If it is called from a callback, it doesn't
+  // wait, because space is freed only when the next callback begins. Don't call it on a simulated clock. The default
+  // implementation calls Send.
   virtual absl::Status SendOrWait(const ProducerRecord& record, Done&& done, absl::Duration /*timeout*/) {
     Send(record, std::move(done));
     return absl::OkStatus();
   }
 
-  // ---- Transactions. These calls retry each of their requests for up to delivery_timeout. PRODUCER_FENCED is final: a
-  // newer producer has the transactional id. After any other error, begin a new transaction.
+  // ---- Transactions. These calls retry each of their requests for up to delivery_timeout. PRODUCER_FENCED is final,
+  // because a newer producer has taken over the transactional id. After any other error, begin a new transaction.
   // Wait until `done` has run with OK before you send records. The first call fences earlier producers with the same
   // transactional id, and aborts their open transaction.
   virtual void BeginTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }
-  // Waits for the transaction's records and commits, or aborts if one of them has failed. The transaction is over in
-  // any case; after an error, OutcomeOf says whether it may have been committed.
+  // Waits for the transaction's records, then commits the transaction. If a record has failed, it aborts instead.
+  // Either way, the transaction ends. After an error, OutcomeOf(status) says whether it may have been committed.
   virtual void CommitTransaction(TransactionOffsets /*offsets*/, TransactionDone done) {
     RefuseTransaction(std::move(done));
   }

@@ -6,12 +6,13 @@
 //   ...                                                 // before listener->Start()
 //   (*admin)->Stop();                                   // before the node and the listener end
 //
-// The quorate program and AdminClient can then describe this quorum's leader and the progress of its members, change
-// its voters and transfer its leadership, as they do with a whole cluster:
+// The quorate command and AdminClient can then manage this quorum as they manage a cluster's controller quorum. They
+// can describe the leader and the members' progress, change the voters and transfer the leadership:
 //
 //   quorate metadata-quorum --bootstrap-controller host-1:9093 describe --status
 //
-// Any member accepts requests. A member that isn't the leader forwards them to the leader, at most once.
+// Any member accepts requests. A member that isn't the leader forwards them to the leader. A request is never forwarded
+// twice.
 //
 // Link quorate::requests. Thread-safe.
 #ifndef QUORATE_QUORUM_ADMIN_H_
@@ -33,13 +34,13 @@ struct QuorumAdminOptions {
   // QuorumAdmin.
   QuorumNode* node = nullptr;
   RpcServer* listener = nullptr;
-  // Returns the endpoint of the leader's admin service. The hint holds the leader's endpoint for Raft traffic. Leave
-  // this null if the two endpoints are the same. Called from several threads.
+  // Returns the endpoint of the leader's admin service. The argument holds the leader's endpoint for Raft traffic.
+  // Leave this function null if the two endpoints are the same. It is called from several threads.
   std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};
   std::unique_ptr<RpcClient> rpc = {};  // null means NewGrpcRpcClient(), which has no TLS
-  // Returns false to refuse the call with CLUSTER_AUTHORIZATION_FAILED. A follower forwards an allowed call under its
-  // own principal, so allow the members too. Called from several threads; it must not block. If it is null, every call
-  // is allowed.
+  // Returns false to refuse the call with CLUSTER_AUTHORIZATION_FAILED. The function must also allow the quorum's
+  // members, because a follower forwards a call under the follower's own principal. It is called from several threads
+  // and must not block. If it is null, every call is allowed.
   std::function<bool(const RpcRequest& call)> authorize = {};
 };
 
@@ -47,7 +48,7 @@ class QuorumAdmin {
  public:
   // Fails with kInvalidArgument if a required option is missing.
   static absl::StatusOr<std::unique_ptr<QuorumAdmin>> Create(QuorumAdminOptions options);
-  virtual ~QuorumAdmin() = default;  // = Stop()
+  virtual ~QuorumAdmin() = default;  // calls Stop()
 
   // Refuses new requests. Once Stop has returned, the service no longer touches the node. Idempotent. Don't call it
   // from a callback.

@@ -1,6 +1,6 @@
 // File: quorate/quorum_member.h
 //
-// Opens a QuorumNode for production in one call, together with its data directory and its port.
+// One call opens a QuorumNode for production, together with its data directory and its listening port.
 //
 //   quorate::QuorumMemberOptions options;
 //   options.storage.path = "/var/lib/counter";
@@ -11,7 +11,7 @@
 //   quorate::ProposeAndWait(*(*member)->node(), {.records = {"+1"}});            // quorate/blocking.h
 //   (*member)->Shutdown(absl::Seconds(5));
 //
-// An application that needs other stores, transports or executors assembles the parts itself
+// An application that needs a different storage, transport or executor must build the QuorumNode itself
 // (docs/manual/embedding-a-quorum.md).
 //
 // Link quorate::service, or only quorate::member for OpenTcp. Thread-safe.
@@ -36,21 +36,22 @@ namespace quorate {
 
 struct QuorumMemberOptions {
   FileStorageOptions storage = {};
-  // The identity with which to format an unformatted directory. Use it only for experiments, because a member that lost
-  // its disk must not return under its old identity. If it is unset, Open refuses such a directory with kNotFormatted.
+  // If the directory is unformatted, Open formats it with this identity. If this field is unset, Open fails with
+  // kNotFormatted instead. Use it only for experiments, because a member that lost its disk must not return under its
+  // old identity.
   std::optional<DirectoryIdentity> format_if_empty = {};
   // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. Without
   // `listener.serve_tcp`, they use only gRPC.
   GrpcListenerOptions listener = {};
-  // Open reads cluster_id and self from the directory, and also initial_voters if that is empty here.
+  // Open fills in cluster_id and self from the directory. It also fills in initial_voters if you leave that list empty.
   QuorumOptions quorum = {};
-  StateMachine* state_machine = nullptr;  // outlives the member
-  // Called before the port opens, to add other services to it: a ProposalService, a QuorumAdmin, the application's own
-  // RPC methods. Stop everything that uses the node before you stop the member.
+  StateMachine* state_machine = nullptr;  // must outlive the member
+  // Called before the port opens, so that the application can add services to the port. Examples are a ProposalService,
+  // a QuorumAdmin and the application's own RPC methods. Stop everything that uses the node before you stop the member.
   std::function<absl::Status(QuorumNode* node, GrpcListener* listener)> attach = {};
   absl::AnyInvocable<void(absl::Status)> on_fault = {};  // QuorumDependencies::on_fault
-  std::shared_ptr<LogSink> log_sink = {};                // for all parts that have no sink of their own
-  // Like `attach`, but only for RPC methods. OpenTcp accepts this callback, but not `attach`.
+  std::shared_ptr<LogSink> log_sink = {};                // used by every component whose options set no log sink
+  // Like `attach`, but can add only RPC methods. With OpenTcp, use this callback instead of `attach`.
   std::function<absl::Status(QuorumNode* node, RpcServer* server)> attach_rpc = {};
   // TLS for the port and for connections to other members. Set client_auth, or every client is User:ANONYMOUS.
   std::optional<TlsOptions> tls = {};
@@ -63,7 +64,7 @@ class QuorumMember {
   static absl::StatusOr<std::unique_ptr<QuorumMember>> Open(QuorumMemberOptions options);
   // Like Open, but without gRPC: the port serves no ProposalService, and members of an earlier release can't take part.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> OpenTcp(QuorumMemberOptions options);
-  virtual ~QuorumMember() = default;  // = Shutdown(0)
+  virtual ~QuorumMember() = default;  // calls Shutdown with a deadline of zero
 
   [[nodiscard]] virtual QuorumNode* node() = 0;
   [[nodiscard]] virtual uint16_t port() const = 0;  // the bound port

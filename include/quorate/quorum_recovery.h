@@ -1,17 +1,18 @@
 // File: quorate/quorum_recovery.h
 //
-// Brings a quorum back after a majority of its voters has lost their disks. This can lose committed records, so it is
-// never automatic. Stop all survivors first (docs/manual/operations.md, "A lost majority").
+// Recovers a quorum after a majority of its voters have lost their disks. Recovery can lose committed records, so it is
+// never automatic. Stop all surviving members first (docs/manual/operations.md, "A lost majority").
 //
 //   auto stored = InspectQuorumDirectory({.path = "/var/lib/counter"});   // on each survivor; compare log_end
 //   auto epoch = FormNewQuorum({.path = "/var/lib/counter"});             // on the one with the highest
 //   auto kept = RejoinQuorum({.path = "/var/lib/counter"}, *epoch);       // on each of the others
 //
-// The new quorum has one voter, and grows through AddVoter or auto_join. A member that has records of the old quorum
-// halts when it hears from the new quorum. It keeps its files, and can join only after RejoinQuorum.
+// The new quorum has one voter, and grows through AddVoter or auto_join. A member that still has the old quorum's log
+// halts when the new quorum contacts it. That member keeps its files, and can join only after RejoinQuorum.
 //
-// Link quorate::quorum. The functions block, and need executors with real threads. Each fails with kInUse while the
-// directory's node runs. Each repairs a torn log, as a starting node does.
+// Link quorate::quorum. The functions block, and need executors with real threads. Each function fails with kInUse
+// while a node is running on the directory. Each also repairs a torn write at the end of the log, as a starting node
+// does.
 #ifndef QUORATE_QUORUM_RECOVERY_H_
 #define QUORATE_QUORUM_RECOVERY_H_
 
@@ -42,9 +43,9 @@ absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);
 // it on one directory only.
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage);
 
-// Empties this replica's log, so that it copies the log of the quorum that FormNewQuorum began in `epoch`. Returns the
-// subdirectory that keeps the old log and snapshots. Start the member with bootstrap_servers; it joins as an observer.
-// After a crash, call it again.
+// Empties this replica's log, so that the replica can copy the new quorum's log. `epoch` is the result of
+// FormNewQuorum. Returns the subdirectory that keeps the old log and snapshots. Afterwards, start the member with
+// bootstrap_servers, and it joins as an observer. If the process crashes during the call, repeat the call.
 absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch);
 
 }  // namespace quorate

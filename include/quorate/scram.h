@@ -1,7 +1,8 @@
 // File: quorate/scram.h
 //
-// The users that log in with SCRAM (RFC 5802, KIP-554). The metadata keeps keys derived from their passwords, never a
-// password. AdminClient manages the users of a running cluster; FormatScramUsers creates a new cluster's first users.
+// The users that log in with SCRAM (RFC 5802, KIP-554). The cluster metadata stores only keys that are derived from the
+// passwords, never the passwords themselves. AdminClient manages the users of a running cluster. FormatScramUsers
+// creates the first users of a new cluster.
 //
 //   auto admin = quorate::ParseScramUser("SCRAM-SHA-512=[name=admin,password=secret]", quorate::SystemRandom());
 //   absl::Status stored = quorate::FormatScramUsers(files, options.metadata_dir(), {*admin});
@@ -35,11 +36,11 @@ constexpr absl::string_view ScramMechanismName(ScramMechanism mechanism) {
   if (!IsKnown(mechanism)) return "UNKNOWN";
   return mechanism == ScramMechanism::kSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
 }
-// The size of the mechanism's hash, and so of its keys and of a salted password.
+// Returns the size of the mechanism's hash. The keys and the salted password have the same size.
 constexpr size_t ScramKeyBytes(ScramMechanism mechanism) { return mechanism == ScramMechanism::kSha256 ? 32 : 64; }
 
-// Keep a credential secret: it lets an attacker guess the password offline and pose as the server. The strings hold raw
-// bytes.
+// Keep a credential secret. An attacker who has it can guess the password offline, and can pose as the server. The
+// strings hold raw bytes.
 struct ScramCredential {
   std::string salt = {};
   std::string stored_key = {};
@@ -61,10 +62,10 @@ absl::StatusOr<ScramUser> MakeScramUser(std::string name, ScramMechanism mechani
 // Like MakeScramUser, but parses a value of `storage format --add-scram`. An error never quotes the password.
 absl::StatusOr<ScramUser> ParseScramUser(absl::string_view text, Random* random);
 
-// Stores a new cluster's first users in a node's metadata directory, which it creates if need be. Call it before
-// FormatDirectory. The first active controller copies the users from its directory into the metadata log, so give all
-// controllers the same users. Until a node has caught up with the log, it checks logins against the users in its
-// directory. The call blocks.
+// Stores a new cluster's first users in a node's metadata directory, and creates the directory if it is missing. Call
+// this function before FormatDirectory. The first active controller copies the users from its directory into the
+// metadata log. Any controller may be the first, so give all controllers the same users. Until a node has caught up
+// with the log, it checks logins against the users in its directory. The call blocks.
 absl::Status FormatScramUsers(FileSystem* files, const std::string& path, const std::vector<ScramUser>& users);
 
 }  // namespace quorate

@@ -42,7 +42,7 @@ struct SaslOptions {
   friend bool operator==(const SaslOptions&, const SaslOptions&) = default;
 };
 
-// The security of outgoing connections. With either field set, a client never falls back to a plain connection.
+// The security settings for outgoing connections. If either field is set, a client never falls back to PLAINTEXT.
 struct ClientSecurity {
   std::optional<TlsOptions> tls = {};
   std::optional<SaslOptions> sasl = {};
@@ -54,20 +54,21 @@ struct ClientSecurity {
 // ignores all other keys. An error names the invalid key.
 absl::StatusOr<ClientSecurity> ParseClientSecurity(const std::map<std::string, std::string>& properties);
 
-// Reads the key stores and files that `options` names. Returns the same keys and certificates as unencrypted PEM texts,
-// for a client library that can't read JKS.
+// Reads the key stores and files that `options` refers to. Returns the same keys and certificates as unencrypted PEM
+// text. This helps with client libraries that can't read JKS.
 absl::StatusOr<TlsOptions> WithPemTexts(const TlsOptions& options);
 
 // The logins that a listener accepts. SCRAM users aren't listed here; they are in the cluster's metadata.
 struct SaslServerOptions {
-  std::vector<SaslMechanism> mechanisms = {};                           // sasl.enabled.mechanisms
-  std::map<std::string, std::string, std::less<>> plain_accounts = {};  // passwords by user: user_NAME in JAAS
+  std::vector<SaslMechanism> mechanisms = {};  // sasl.enabled.mechanisms
+  // Maps user names to passwords for PLAIN, like the user_NAME entries of a JAAS configuration.
+  std::map<std::string, std::string, std::less<>> plain_accounts = {};
   // connections.max.reauth.ms: a client must log in again within this time. A mechanism without an entry has no limit.
   std::map<SaslMechanism, absl::Duration> session_lifetimes = {};
 };
 
-// The security settings for one listener name. They apply to this node's listener, and to its connections to other
-// nodes' listeners of that name.
+// The security settings for one listener name. They apply to this node's listener of that name. They also apply when
+// this node connects to another node's listener of the same name.
 struct ListenerSecurity {
   std::optional<TlsOptions> tls = {};          // for SSL and SASL_SSL
   std::optional<SaslServerOptions> sasl = {};  // for SASL_PLAINTEXT and SASL_SSL
@@ -80,7 +81,8 @@ struct ListenerSecurity {
 };
 
 struct NodeSecurity {
-  // The key is the listener's name, in upper case. A broker also has an entry for the controllers' listener.
+  // The key is the listener's name, in upper case. A broker also needs an entry for the controller listener, because it
+  // connects to that listener.
   std::map<std::string, ListenerSecurity, std::less<>> listeners = {};
   AuthorizerOptions authorizer = {};
   // TLS for NodeOptions::http_listener. In server.properties, quorate.http.listener then begins with "https://".
@@ -96,12 +98,13 @@ struct NodeSecurity {
 // ---- SCRAM (RFC 5802) ------------------------------------------------------------------------------------
 // Below, `mechanism` must be a SCRAM mechanism. With kPlain, the keys come out empty and match no password.
 
-// A random text of 25 letters and digits, for a salt or a password. Empty if the system has no randomness.
+// Returns 25 random letters and digits, for a salt or a password. Returns an empty string if the system's random number
+// generator fails.
 std::string RandomSecret();
 // Runs PBKDF2, which takes milliseconds. As in Kafka, the password's UTF-8 bytes aren't normalised.
 std::string SaltPassword(SaslMechanism mechanism, absl::string_view password, absl::string_view salt,
                          int32_t iterations);
-// Derives the two keys from the result of SaltPassword.
+// Derives the stored key and the server key from the result of SaltPassword.
 ScramCredential MakeScramCredential(SaslMechanism mechanism, absl::string_view salted_password, std::string salt,
                                     int32_t iterations);
 

@@ -1,7 +1,7 @@
 // File: quorate/test_cluster.h
 //
-// A real Kafka-compatible cluster inside a test: one or more nodes in this process, on loopback and free ports, started
-// within milliseconds. Give its address to any Kafka client:
+// Runs a real Kafka-compatible cluster inside a test. The nodes run in this process, listen on free loopback ports, and
+// start within milliseconds. Give the cluster's address to any Kafka client:
 //
 //   auto cluster = quorate::TestCluster::Create({.nodes = 3});
 //   if (!cluster.ok()) …
@@ -46,12 +46,13 @@ struct TestClusterOptions {
   std::function<void(NodeOptions&)> configure = {};
   std::shared_ptr<LogSink> log_sink = {};            // shared by all nodes; null means no logging
   absl::Duration start_timeout = absl::Seconds(30);  // the time limit of each call that waits
-  uint16_t first_port = 0;  // node 1's port for clients; the others take the next ones. 0 means free ports
+  // The port on which node 1 serves clients. The other nodes use the following ports. 0 picks free ports.
+  uint16_t first_port = 0;
   // The nodes keep their data in this directory and sync it, so that a later cluster with the same number of nodes can
   // reuse it. With an empty string, the cluster uses a temporary directory.
   std::string directory = {};
-  // The security protocol of all listeners. Unless it is PLAINTEXT, the cluster enforces ACLs. It then creates
-  // certificates and the super user "admin", and keeps them in `directory`. See client_security() and
+  // The security protocol of all listeners. With any protocol but PLAINTEXT, the cluster enforces ACLs. It also creates
+  // certificates and the super user "admin", and stores them in `directory`. See client_security() and
   // client_properties_file().
   SecurityProtocol security_protocol = SecurityProtocol::kPlaintext;
 };
@@ -83,10 +84,10 @@ enum class KafkaApi : int16_t {
 // Set either `error` or `lose_response`.
 struct RequestFailure {
   KafkaApi api = KafkaApi::kProduce;
-  int16_t error = 0;           // see quorate/kafka_errors.h. The request has no effect, and all its partitions fail
+  int16_t error = 0;           // from quorate/kafka_errors.h; the request has no effect, and all its partitions fail
   bool lose_response = false;  // the request takes effect, and then its connection breaks
   int count = 1;               // the number of requests to fail
-  int node = 0;                // the node that receives them; 0 means any
+  int node = 0;                // only requests to this node fail; 0 means any node
 };
 
 class TestCluster {
@@ -95,7 +96,7 @@ class TestCluster {
   static absl::StatusOr<std::unique_ptr<TestCluster>> Create(TestClusterOptions options);
   virtual ~TestCluster() = default;
 
-  // "127.0.0.1:34567,127.0.0.1:34569", for clients. It never changes.
+  // Returns the brokers' addresses, such as "127.0.0.1:34567,127.0.0.1:34569". The addresses never change.
   [[nodiscard]] virtual const std::string& bootstrap_servers() const = 0;
   // Null while the node is down, and for an unknown id.
   [[nodiscard]] virtual Node* node(int id) = 0;
@@ -103,14 +104,15 @@ class TestCluster {
   // Returns when all running nodes know the topic and the leaders of its partitions.
   virtual absl::Status CreateTopic(NewTopic topic) = 0;
 
-  // Simulates a crash of the node's process: connections break and no leadership is handed over. Written data stays.
-  // Its ports close first, so the other nodes notice at once. No-op while the node is down.
+  // Simulates a crash of the node's process. Connections break, and the node hands over no leadership. Data that it has
+  // written is kept. The node's ports close first, so the other nodes notice at once. No-op while the node is down.
   virtual void Kill(int id) = 0;
-  // Restarts the node with its old ports and data. Returns when the running nodes are unfenced, or at once if they
-  // aren't a majority yet. So after all nodes were killed, you can start them one after the other.
+  // Restarts the node with its old ports and data. Returns when the running nodes are unfenced. If the running nodes
+  // aren't a majority yet, it returns at once, so that you can restart a killed cluster one node at a time.
   virtual absl::Status Start(int id) = 0;
 
-  // The methods below have defaults only so that older subclasses compile. start_timeout limits each of their waits.
+  // The methods below have default implementations only so that subclasses written for older releases still compile.
+  // Each wait in these methods lasts at most start_timeout.
 
   // The credentials of "admin", for an AdminClient.
   [[nodiscard]] virtual ClientSecurity client_security() const { return {}; }
@@ -124,12 +126,13 @@ class TestCluster {
 
   // Shuts the node down gracefully: it hands its leaderships over first. No-op while the node is down.
   virtual absl::Status Stop(int /*id*/) { return Unimplemented(); }
-  // Kills the node and deletes its data. After Start it copies its replicas and becomes a voter again. Refused unless a
-  // majority of the nodes keep their disks. A cluster of one node is the exception: it restarts empty.
+  // Kills the node and deletes its data. After Start, the node copies its replicas from the other nodes and becomes a
+  // voter again. The call is refused unless a majority of the nodes keep their disks. A cluster of one node is the
+  // exception, and restarts empty.
   virtual absl::Status WipeDisk(int /*id*/) { return Unimplemented(); }
-  // Cuts a running node off from the other nodes and from clients, until Reconnect or until it stops. Its ports stay
-  // open, but connections break at their next request, so the other nodes notice only after their failure-detection
-  // timeout.
+  // Cuts a running node off from the other nodes and from clients, until you call Reconnect or the node stops. The
+  // node's ports stay open, but each connection breaks at its next request. The other nodes therefore notice only after
+  // their failure-detection timeout.
   virtual absl::Status Isolate(int /*id*/) { return Unimplemented(); }
   virtual absl::Status Reconnect(int /*id*/) { return Unimplemented(); }
 
@@ -139,14 +142,16 @@ class TestCluster {
   // The number of requests that are still to fail.
   [[nodiscard]] virtual int PendingFailures() { return 0; }
   virtual void ClearFailures() {}
-  // Delays a running node's responses, except to ApiVersions, until this method is called again or the node stops.
+  // Delays a running node's responses until this method is called again or the node stops. ApiVersions responses aren't
+  // delayed.
   virtual absl::Status DelayResponses(int /*id*/, absl::Duration /*delay*/) { return Unimplemented(); }
 
-  // Returns when the node leads the partition. If the node has no replica, the preferred leader's replica is reassigned
-  // to it.
+  // Makes node `id` the partition's leader, and waits until it leads. If the node has no replica of the partition, the
+  // call first reassigns the preferred leader's replica to the node.
   virtual absl::Status MoveLeader(const TopicPartition& /*partition*/, int /*id*/) { return Unimplemented(); }
-  // Makes the node the coordinator, by moving the leader of the id's partition in the internal topic. All other ids
-  // that map to that partition move, too.
+  // Makes node `id` the coordinator of a group or a transactional id. The call moves the leader of the matching
+  // partition of __consumer_offsets or __transaction_state. All other groups or transactional ids in that partition
+  // move, too.
   virtual absl::Status MoveGroupCoordinator(const std::string& /*group_id*/, int /*id*/) { return Unimplemented(); }
   virtual absl::Status MoveTransactionCoordinator(const std::string& /*transactional_id*/, int /*id*/) {
     return Unimplemented();

@@ -9,8 +9,8 @@
 //   tls.trust_store_file = "ca.crt";
 //   tls.client_auth = quorate::TlsClientAuth::kRequired;
 //
-// Files are read again when they change, and new connections use the new contents. The functions are thread-safe. Link
-// the library quorate::net for them, unless a function's comment names another.
+// The key and certificate files are read again when they change, and new connections use the new contents. The
+// functions are thread-safe. They are in the library quorate::net, unless a function's comment names another library.
 #ifndef QUORATE_TLS_H_
 #define QUORATE_TLS_H_
 
@@ -30,12 +30,12 @@ class TlsContext;
 
 namespace quorate {
 
-// Whether a listener asks clients for a certificate. A client without one is User:ANONYMOUS.
+// Whether a listener asks clients for a certificate. A client without a certificate has the principal User:ANONYMOUS.
 enum class TlsClientAuth : uint8_t { kNone, kRequested, kRequired };
 
 struct TlsOptions {
   // ---- This side's key and certificate chain. A listener needs them. Set one of the three forms. ----
-  // ssl.keystore.location, ssl.keystore.password: PEM, PKCS12 or JKS, told apart by content.
+  // ssl.keystore.location, ssl.keystore.password: a PEM, PKCS12 or JKS file. The format is detected from the content.
   std::string key_store_file = {};
   std::string key_store_password = {};
   // Two PEM files.
@@ -60,14 +60,15 @@ struct TlsOptions {
   // ssl.endpoint.identification.algorithm: a server's certificate must name the host that was dialled.
   bool verify_host_name = true;
   std::vector<std::string> protocols = {};  // ssl.enabled.protocols: "TLSv1.2", "TLSv1.3"; empty means both
-  // ssl.cipher.suites, by IANA's or OpenSSL's names; empty means AEAD suites.
+  // ssl.cipher.suites: IANA names or OpenSSL names. An empty list selects the AEAD suites.
   std::vector<std::string> cipher_suites = {};
-  // ssl.allow.dn.changes, ssl.allow.san.changes: a reloaded certificate may change the subject, or drop alternative
-  // names.
+  // ssl.allow.dn.changes, ssl.allow.san.changes: whether a reloaded certificate may have a different subject, and
+  // whether it may drop subject alternative names.
   bool allow_subject_changes = false;
   bool allow_name_changes = false;
 
-  // Leave it null. A Node sets it in its own copy, so that all connections of a listener share one loaded context.
+  // Leave this field null. A Node sets it in its own copy of the options, so that all connections of a listener share
+  // the loaded keys and certificates.
   std::shared_ptr<net::TlsContext> context = {};
 };
 
@@ -94,7 +95,7 @@ struct CertificateRequest {
 
 // A self-signed authority.
 absl::StatusOr<TlsCertificate> MakeCertificateAuthority(const CertificateRequest& request);
-// A certificate for both servers and clients.
+// Returns a certificate that `authority` has signed. Both servers and clients can use it.
 absl::StatusOr<TlsCertificate> IssueCertificate(const TlsCertificate& authority, const CertificateRequest& request);
 // Returns options that present `own` and trust `authority`. Pass an empty `own` for a client without a certificate.
 TlsOptions TlsOptionsOf(const TlsCertificate& own, const TlsCertificate& authority);
