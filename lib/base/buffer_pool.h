@@ -1,7 +1,7 @@
 // File: base/buffer_pool.h
 //
-// Keeps large buffers for reuse. The allocator returns a freed large buffer's pages to the system, so a fresh buffer
-// costs a page fault for every 4 KiB. A reused buffer still has its old contents.
+// Keeps large buffers for reuse. When a large buffer is freed, the allocator returns its pages to the system.
+// Allocating a new buffer therefore costs a page fault for every 4 KiB. A reused buffer still has its old contents.
 //
 // Thread-safe. Buffers may outlive their pool.
 #ifndef QUORATE_BASE_BUFFER_POOL_H_
@@ -22,17 +22,17 @@ namespace quorate {
 // Smaller buffers aren't kept, because the allocator reuses them well.
 inline constexpr size_t kPooledBytesMin = 32u << 10;
 
-// `Buffer` has reserve and capacity, as std::string does. A std::shared_ptr must own the pool.
+// `Buffer` must have the methods reserve() and capacity(), like std::string. A std::shared_ptr must own the pool.
 template <typename Buffer>
 class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
  public:
   // When idle buffers exceed `idle_bytes_max`, the pool frees the oldest ones.
   explicit BufferPool(size_t idle_bytes_max) : idle_bytes_max_(idle_bytes_max) {
-    idle_.reserve(idle_bytes_max / kPooledBytesMin);  // so that returning a buffer can't fail
+    idle_.reserve(idle_bytes_max / kPooledBytesMin);  // so that Keep never has to allocate
   }
 
-  // Returns a buffer for `bytes` bytes. Its capacity is at most an eighth larger, because the callers' memory limits
-  // don't count unused capacity.
+  // Returns a buffer whose capacity is at least `bytes`, and at most an eighth more. The excess is limited because the
+  // callers don't count unused capacity against their memory limits.
   std::shared_ptr<Buffer> Take(size_t bytes) {
     const bool is_pooled = bytes >= kPooledBytesMin && bytes <= idle_bytes_max_;
     if (!is_pooled) {
@@ -62,13 +62,13 @@ class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
 
   // Takes the newest idle buffer that fits, since it is the most likely to be in the processor's cache.
   std::unique_ptr<Buffer> TakeIdle(size_t bytes) {
-    std::unique_ptr<Buffer> unwanted;  // freed without the lock
+    std::unique_ptr<Buffer> unwanted;  // declared before `lock`, so that it is freed after the unlock
     const MutexLock lock(mutex_);
     const auto found = std::find_if(idle_.rbegin(), idle_.rend(), [bytes](const std::unique_ptr<Buffer>& idle) {
       return idle->capacity() >= bytes && idle->capacity() - bytes <= bytes / 8;
     });
     if (found != idle_.rend()) return Remove(std::next(found).base());
-    // No buffer fits, so free the oldest. When the requested sizes change, this makes space for the new sizes.
+    // No buffer fits. Free the oldest, so that buffers of sizes that are no longer requested don't fill the pool.
     if (idle_bytes_ > idle_bytes_max_ / 4) unwanted = Remove(idle_.begin());
     return nullptr;
   }
@@ -84,7 +84,7 @@ class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
     // Check the capacity again, because the buffer's user may have reallocated it.
     if (buffer->capacity() < kPooledBytesMin || buffer->capacity() > idle_bytes_max_) return;
     while (true) {
-      std::unique_ptr<Buffer> oldest;  // freed without the lock
+      std::unique_ptr<Buffer> oldest;  // declared before `lock`, so that it is freed after the unlock
       const MutexLock lock(mutex_);
       if (idle_bytes_ + buffer->capacity() <= idle_bytes_max_) {
         idle_bytes_ += buffer->capacity();

@@ -1,10 +1,10 @@
 // File: base/buffer_slice.h
 //
-// A buffer slice: shared, immutable bytes. Record batches pass from a socket to the journal, to followers and to
-// consumers as slices, without being copied. A slice is in memory, or is a range of a file that the kernel can send
-// directly.
+// A buffer slice is a range of shared, immutable bytes. The broker passes record batches around as slices, to avoid
+// copying them between sockets and its write-ahead log. The bytes are either in memory, or in a file from which the
+// kernel can send them directly.
 //
-// A slice does no locking, and is as thread-safe as its `owner`.
+// A slice does no locking. Threads may share a slice if they may share its `owner`.
 #ifndef QUORATE_BASE_BUFFER_SLICE_H_
 #define QUORATE_BASE_BUFFER_SLICE_H_
 

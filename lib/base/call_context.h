@@ -15,11 +15,12 @@
 
 namespace quorate {
 
-// Selects the topics that a client may use. Some requests don't name their topics: listings, fetch sessions and regular
-// expressions. Their handlers apply this filter to the topics that they find. Thread-safe.
+// Selects the topics that a client may use. Some requests don't name their topics, because they list all topics, use a
+// fetch session or give a regular expression. The handlers of those requests apply this filter to the topics that they
+// find. Thread-safe.
 struct TopicFilter {
   std::function<bool(absl::string_view topic)> allows = {};
-  uint64_t version = 0;  // changes with the ACLs
+  uint64_t version = 0;  // changes whenever the ACLs change
 };
 // A null filter allows every topic.
 inline bool Allows(const std::shared_ptr<const TopicFilter>& filter, absl::string_view topic) {
@@ -32,11 +33,15 @@ struct CallContext {
   std::string client_id;                     // as the client sent it; may be empty
   std::string client_address;                // "127.0.0.1:54321", for logs and for matching ACLs
   std::string principal = "User:ANONYMOUS";  // the user who made the request
-  bool forwarded = false;                    // another node forwarded it, so it must not be forwarded again
-  bool as_node = false;  // the caller is the node or its application, with all rights; no client can set this
+  bool forwarded = false;                    // another node forwarded the request, so it must not be forwarded again
+  // The request comes from the node itself or from the application that embeds it, and has all rights. A network client
+  // can't set this flag.
+  bool as_node = false;
   bool on_controller_listener = false;
-  bool waits_for_quota = false;  // the client doesn't know THROTTLING_QUOTA_EXCEEDED, so its request waits instead
-  std::shared_ptr<const TopicFilter> topic_filter = {};  // set by the API's access rule
+  // The client is too old to understand THROTTLING_QUOTA_EXCEEDED. A request that exceeds the quota waits instead of
+  // failing.
+  bool waits_for_quota = false;
+  std::shared_ptr<const TopicFilter> topic_filter = {};  // set when the request is authorized
 };
 
 }  // namespace quorate

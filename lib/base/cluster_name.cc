@@ -25,7 +25,7 @@ absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text) {
   if (ReadableText(text) != text || absl::StripAsciiWhitespace(text).empty()) {
     return Invalid(absl::StrCat("'", ReadableText(text), "' can't be a cluster's id: it must be readable text"));
   }
-  // FNV-1a with 128 bits.
+  // Hash the name with 128-bit FNV-1a, and format the hash as a UUID of version 8.
   constexpr absl::uint128 kPrime = absl::MakeUint128(0x0000000001000000, 0x000000000000013B);
   absl::uint128 hash = absl::MakeUint128(0x6C62272E07BB0142, 0x62B821756295C58D);
   for (const char c : text) hash = (hash ^ static_cast<uint8_t>(c)) * kPrime;

@@ -1,7 +1,7 @@
 // File: base/file_errors.h
 //
-// Tells the errors of a file system apart by their errno. The number is part of the message (quorate/file_system.h),
-// so it survives callers that wrap the message in one of their own.
+// Classifies file system errors by their errno. The errno is stored in the error's message (quorate/file_system.h), so
+// it is preserved when a caller wraps that message in a new error.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_FILE_ERRORS_H_
@@ -19,8 +19,8 @@
 
 namespace quorate {
 
-// Returns an error such as "pwritev /data/x: No space left on device (errno 28)". A missing file has absl's NotFound as
-// its code, so that callers can tell it from a disk that fails.
+// Returns an error such as "pwritev /data/x: No space left on device (errno 28)". For a missing file the status code is
+// NotFound, so that callers can distinguish that case from a disk failure.
 inline absl::Status ErrnoError(absl::string_view call, absl::string_view path, int error) {
   absl::Status status =
       MakeError(Reason::kStorage, Outcome::kUnknown,
@@ -31,7 +31,7 @@ inline absl::Status ErrnoError(absl::string_view call, absl::string_view path, i
   return not_found;
 }
 
-// Returns 0 if the error names no errno.
+// Returns the errno in the error's message. Without one, returns ENOENT for a NotFound status, and 0 otherwise.
 inline int ErrnoOf(const absl::Status& error) {
   constexpr absl::string_view kMark = "(errno ";
   absl::string_view text = error.message();

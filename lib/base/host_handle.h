@@ -1,15 +1,15 @@
 // File: base/host_handle.h
 //
-// The application's handle to an object that runs application callbacks. The object's destructor waits for those
-// callbacks. The application may release the handle anywhere, even inside a callback, where the destructor would
-// deadlock. The release may also overlap another thread's call into the object, because a callback may run before its
-// call returns.
+// HostHandle owns an object that runs the application's callbacks, and destroys that object safely. The object's
+// destructor waits for running callbacks, so it would deadlock if the application released the handle inside a
+// callback. A callback can also release the handle while the call that triggered it is still running on another thread.
+// The handle therefore counts the calls in flight, and waits for them before it destroys the object.
 //
 //   HostHandle<Engine> engine(std::make_unique<Engine>(…));
 //   engine->Run();   // counted until it returns
 //
-// `T::IsCalling()` returns whether the current thread is inside a callback. `T::Abandon()` notifies the object that the
-// application has released it inside a callback. The object is then destroyed on another thread.
+// `T::IsCalling()` must return whether the current thread is inside a callback. If the application releases the handle
+// inside a callback, the handle calls `T::Abandon()`, and then destroys the object on another thread.
 //
 // As thread-safe as T.
 #ifndef QUORATE_BASE_HOST_HANDLE_H_
@@ -26,8 +26,8 @@ namespace quorate {
 
 // ---- Destroy elsewhere ----------------------------------------------------------------------------------------------
 //
-// Destroys an object whose destructor would wait for the calling thread, as when an application drops the last
-// reference to a node in one of the node's own callbacks. A new thread destroys it, and the process waits for that
+// Destroys an object on a new thread, because its destructor would wait for the calling thread. This happens when an
+// application drops the last reference to a node inside one of that node's callbacks. The process waits for the new
 // thread before it exits.
 //
 // Thread-safe.
@@ -51,7 +51,7 @@ class HostHandle {
     std::unique_ptr<T> object;
     std::mutex mutex;
     std::condition_variable left;
-    int calls = 0;  // in flight; guarded by mutex
+    int calls = 0;  // the number of calls in flight; guarded by mutex
   };
 
   // Counts one call as in flight while this object lives.

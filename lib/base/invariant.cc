@@ -5,7 +5,7 @@
 namespace quorate {
 namespace {
 
-// Strips the build machine's source directory, which leaves a name such as "raft/leader.cc".
+// Shortens a source path to the part after "lib/", such as "raft/leader.cc".
 absl::string_view ShortName(absl::string_view file) {
   constexpr absl::string_view kRooms = "lib/";
   const size_t rooms = file.rfind(kRooms);

@@ -1,20 +1,22 @@
 // File: base/invariant.h
 //
-// QUORATE_INVARIANT states a condition that holds whatever users, networks and disks do. A broken invariant is a bug in
-// quorate. It stops the affected node, and never the process, which belongs to the application.
+// QUORATE_INVARIANT states a condition that must hold no matter what users, networks and disks do. A broken invariant
+// is a bug in quorate. It stops only the affected node, because the process belongs to the application that embeds
+// quorate.
 //
 //   QUORATE_INVARIANT(durable_end <= log_end, "durable_end=", durable_end.value(), " log_end=", log_end.value());
 //   if (!QUORATE_INVARIANT(found != calls.end(), "id=", id)) return;   // where going on would be undefined
 //
-// The arguments after the condition are evaluated only if it is false, and then go to absl::StrCat. The macro returns
-// the condition's value. Input is never an invariant: data from peers, files, options and the application is checked
-// and refused.
+// The arguments after the condition form the error message. They are evaluated only if the condition is false, and are
+// passed to absl::StrCat. The macro returns the condition's value. Don't use it to validate input. Invalid data from
+// peers, files, options or the application must be refused with an ordinary error.
 //
 // Invariants are always checked, so a condition may cost only a few instructions. A condition that walks a whole list
 // needs QUORATE_COSTLY_INVARIANT, which is skipped if NDEBUG is defined.
 //
-// To stop the node, the code that drives a state machine puts an InvariantScope around each event. If an invariant
-// broke, that code halts before it sends any output of the event. Strands have a scope already (base/strand.h).
+// The macro doesn't stop the node itself. The code that drives a state machine puts an InvariantScope around each
+// event. If an invariant broke, that code halts the node before it sends any output of the event. Tasks that run on a
+// Strand (base/strand.h) are already inside a scope.
 //
 //   InvariantScope invariants;
 //   partition.Step(event);
@@ -45,8 +47,8 @@ class InvariantScope {
   InvariantScope(const InvariantScope&) = delete;
   InvariantScope& operator=(const InvariantScope&) = delete;
 
-  // Returns the first invariant that broke in the innermost scope since the last call, as kHalted with file, line,
-  // condition and context. Returns OK if none broke, or if there is no scope.
+  // Returns the first invariant that broke in the innermost scope since the last call. The error is kHalted, and names
+  // the file, line, condition and context. Returns OK if no invariant broke, or if there is no scope.
   static absl::Status Take() {
     if (innermost_ == nullptr || innermost_->broken_.ok()) return absl::OkStatus();
     return std::exchange(innermost_->broken_, absl::OkStatus());

@@ -9,7 +9,7 @@
 namespace quorate {
 namespace {
 
-constexpr uint32_t kReplacement = 0xFFFD;  // for an unpaired surrogate
+constexpr uint32_t kReplacement = 0xFFFD;  // U+FFFD replaces an unpaired surrogate
 
 bool IsFirstOfPair(uint32_t unit) { return unit >= 0xD800 && unit < 0xDC00; }
 bool IsSecondOfPair(uint32_t unit) { return unit >= 0xDC00 && unit < 0xE000; }
@@ -27,7 +27,8 @@ bool TakeUnit(absl::string_view* text, uint32_t* unit) {
   return true;
 }
 
-// Decodes the text after a \u.
+// Consumes the digits that follow a \u, and appends the character as UTF-8. For a surrogate pair, it also consumes the
+// second escape.
 bool TakeCharacter(absl::string_view* text, std::string* out) {
   uint32_t unit = 0;
   if (!TakeUnit(text, &unit)) return false;

@@ -1,17 +1,17 @@
 // File: base/lasting.h
 //
-// Rate-limits the log lines of a persistent condition: one line when it begins, one when it ends, and one a minute in
-// between, with its duration and count. A line repeated five times a second for a night hides everything else, fills a
-// disk, and adds no information.
+// Rate-limits the log lines about a persistent condition. One line is logged when the condition begins, one per minute
+// while it lasts, and one when it ends. The later lines include the duration and a count. Without the limit, a repeated
+// line could hide all other lines and fill the disk.
 //
 //   LastingCondition no_leader_;
 //   no_leader_.Holds(clock->Now(), [&](absl::string_view lasts) { Log("event=no_leader epoch=7", lasts); });
 //   no_leader_.Ends(clock->Now(), [&](absl::string_view lasts) { Log("event=leader_found", lasts); });
 //
-// Call Holds whenever the condition is met, however often; the line is built only if it will be written. `times` is
-// added to the logged count, so pass 0 from a periodic check that only finds the condition unchanged. A flapping
-// condition counts as persistent: it is logged at most once a minute, and the end of an occurrence is logged only if
-// that occurrence was logged.
+// Call Holds each time that the condition is observed. The callback runs only if a line is due. `times` is added to the
+// logged count, so pass 0 from a periodic check that only finds the condition unchanged. A condition that keeps ending
+// and beginning again counts as persistent, and is logged at most once a minute. The end of an occurrence is logged
+// only if that occurrence was logged.
 //
 // The caller supplies the time and writes the line. Calls must come from one thread at a time.
 #ifndef QUORATE_BASE_LASTING_H_

@@ -10,8 +10,8 @@
 namespace quorate {
 namespace {
 
-// Prometheus refuses a whole scrape if one label isn't UTF-8. Values that are escaped or shortened get a checksum, so
-// that they stay distinct.
+// Makes a label value printable and limits its length, because Prometheus refuses a whole scrape if one label isn't
+// UTF-8. If the value had to change, a checksum of the original is appended, so that different values stay different.
 std::string LabelValue(const std::string& text) {
   constexpr size_t kLabelBytesMax = 255;
   std::string readable = ReadableText(absl::string_view(text).substr(0, kLabelBytesMax));

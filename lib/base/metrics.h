@@ -1,7 +1,7 @@
 // File: base/metrics.h
 //
-// Records metrics on hot paths, and collects them into the types of quorate/metrics.h. A module keeps its counters and
-// histograms as members, and gives them their names when it collects them:
+// Counters and histograms that are cheap enough for hot paths, and a builder that converts them to the types of
+// quorate/metrics.h. A module keeps its counters and histograms as members. They get their names only at collection:
 //
 //   EventCounter aborts_;
 //   aborts_.Add();
@@ -53,7 +53,8 @@ class LatencyHistogram {
   EventCounter sum_nanos_;
 };
 
-// Calls with the same name add samples to one family. Label values may be any bytes.
+// Collects samples into metric families. Calls with the same metric name add to the same family. A label value may
+// contain any bytes, because the builder escapes it.
 class MetricsBuilder {
  public:
   template <typename Number>

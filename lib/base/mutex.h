@@ -10,8 +10,8 @@
 //   const MutexLock lock(mutex_);
 //   while (writes_.empty()) not_empty_.Wait(mutex_);
 //
-// The analysis treats a lambda as a function that holds no lock. So write a wait as a loop, and call AssertHeld in a
-// lambda that runs under its caller's lock.
+// The analysis assumes that a lambda holds no lock. For that reason, write a wait as a loop instead of passing a
+// predicate. If a lambda runs under its caller's lock, call AssertHeld inside the lambda.
 //
 // Thread-safe.
 #ifndef QUORATE_BASE_MUTEX_H_
@@ -43,7 +43,7 @@ class QUORATE_THREAD_ANNOTATION(capability("mutex")) Mutex {
   void Lock() QUORATE_ACQUIRE() { mutex_.lock(); }
   void Unlock() QUORATE_RELEASE() { mutex_.unlock(); }
   [[nodiscard]] bool TryLock() QUORATE_THREAD_ANNOTATION(try_acquire_capability(true)) { return mutex_.try_lock(); }
-  // Informs the analysis only; it checks nothing at run time.
+  // Tells the analysis that the caller holds the mutex. Nothing is checked at run time.
   void AssertHeld() const QUORATE_THREAD_ANNOTATION(assert_capability(this)) {}
 
  private:
@@ -97,7 +97,7 @@ class CondVar {
   }
   // Returns false if the timeout has passed. It uses the machine's monotonic clock.
   bool WaitFor(Mutex& mutex, absl::Duration timeout) QUORATE_REQUIRES(mutex) {
-    // The standard library's deadline overflows for an infinite timeout.
+    // Cap the timeout, because an infinite timeout would overflow when the standard library computes the deadline.
     constexpr absl::Duration kLongest = absl::Hours(24 * 365 * 100);
     std::unique_lock<std::mutex> lock(mutex.mutex_, std::adopt_lock);
     const auto result = condition_.wait_for(lock, absl::ToChronoNanoseconds(timeout < kLongest ? timeout : kLongest));

@@ -1,6 +1,6 @@
 // File: base/null_argument.h
 //
-// The error of a public function that was given a null pointer.
+// Builds the error that a public function returns for a null pointer argument.
 #ifndef QUORATE_BASE_NULL_ARGUMENT_H_
 #define QUORATE_BASE_NULL_ARGUMENT_H_
 

@@ -48,9 +48,9 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length) {
                            SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
 }
 
-// Uses syncfs only where it is reliable: syncfs flushes the device's cache on ext4 and XFS, and reports write errors
-// from Linux 5.8 on. sync_file_range must work too. Without it, a failed write-out is reported only by an fsync of that
-// file.
+// Uses syncfs only where it is reliable. syncfs flushes the device's cache on ext4 and XFS, and reports write errors
+// from Linux 5.8 on. sync_file_range must be available too. Without that call, a failed write-back is reported only by
+// an fsync of the affected file.
 int SyncFileSystem(int directory) {
   const bool is_reliable = IsOnExt4OrXfs(directory) && IsLinuxAtLeast(5, 8) &&
                            (::sync_file_range(directory, 0, 0, 0) == 0 || !IsUnsupportedCall(errno));
@@ -66,7 +66,7 @@ int EnableDirectIo(int file) {
     errno = EOPNOTSUPP;
     return -1;
   }
-  // ext2 and ext3 report the same type as ext4 but lack fallocate, so try that call first.
+  // ext2 and ext3 report the same file system type as ext4. They lack fallocate, so a trial call rules them out.
   if (::fallocate(file, FALLOC_FL_KEEP_SIZE, 0, 1) != 0) return -1;
   const int flags = ::fcntl(file, F_GETFL);
   return flags < 0 ? -1 : ::fcntl(file, F_SETFL, flags | O_DIRECT);
@@ -86,7 +86,7 @@ void PreferHugePages(void* memory, size_t length) { ::madvise(memory, length, MA
 std::optional<AioContext> OpenAio() {
   aio_context_t context = 0;
   if (::syscall(SYS_io_setup, kAioWritesMax, &context) != 0) return std::nullopt;
-  // A sandbox may allow io_setup and still forbid the other calls, so try them without a write.
+  // A sandbox may allow io_setup and still forbid io_submit or io_getevents. Test both calls with zero requests.
   timespec no_wait{};
   if (::syscall(SYS_io_submit, context, 0L, nullptr) == 0 &&
       ::syscall(SYS_io_getevents, context, 0L, 0L, nullptr, &no_wait) == 0) {
@@ -143,8 +143,9 @@ std::optional<Wakeup> OpenWakeup() {
 
 bool HasSendFile() { return true; }
 
-// sendfile has no MSG_NOSIGNAL, and the calling thread may be the application's. SIGPIPE is blocked for the call, and
-// the signal that the call raised is consumed. A signal that was pending before belongs to the application and stays.
+// sendfile can raise SIGPIPE, because it has no MSG_NOSIGNAL flag. The calling thread may belong to the application,
+// and may not block that signal. This function therefore blocks SIGPIPE during the call, and consumes the signal if the
+// call raised it. A SIGPIPE that was already pending belongs to the application, and is left pending.
 ssize_t SendFile(int socket, int file, off_t position, size_t length) {
   sigset_t pipe;
   sigset_t before;

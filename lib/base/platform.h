@@ -1,7 +1,7 @@
 // File: base/platform.h
 //
-// The system calls that only Linux has, each with a POSIX fallback. The fallbacks are compiled on other systems, and on
-// Linux with -DQUORATE_POSIX_FALLBACKS=ON, so that they can be tested. They are slower, and equally durable.
+// Wraps the system calls that only Linux has, and gives each a POSIX fallback. Other systems use the fallbacks. To test
+// the fallbacks on Linux, build with -DQUORATE_POSIX_FALLBACKS=ON. They are slower, but just as durable.
 //
 // Functions that return -1 set errno. Thread-safe.
 #ifndef QUORATE_BASE_PLATFORM_H_
@@ -15,10 +15,10 @@
 
 namespace quorate::platform {
 
-// sync_file_range. The fallback fails with ENOSYS, which only leaves more work for the next sync.
+// Calls sync_file_range. The fallback fails with ENOSYS. That is harmless, because the next sync writes the data.
 int StartWriteOut(int file, uint64_t offset, uint64_t length);
-// syncfs, on file systems and kernels where it flushes the device and reports write errors. Elsewhere it fails with
-// ENOSYS, and the caller syncs each file.
+// Calls syncfs, but only on file systems and kernels where syncfs flushes the device and reports write errors.
+// Elsewhere the function fails with ENOSYS, and the caller must sync each file.
 int SyncFileSystem(int directory);
 
 // Sets O_DIRECT, on ext4 and XFS from Linux 5.8 on. Elsewhere it fails with EOPNOTSUPP. Other file systems are excluded
@@ -27,7 +27,7 @@ int EnableDirectIo(int file);
 int DisableDirectIo(int file);
 // fallocate. Fallback: ENOSYS.
 int Allocate(int file, uint64_t offset, uint64_t length);
-// Asks for huge pages, so that a large write reaches the device in few pieces. Fallback: does nothing.
+// Asks for huge pages, so that the kernel splits a large write into fewer I/O segments. Fallback: does nothing.
 void PreferHugePages(void* memory, size_t length);
 
 // Linux AIO, which starts many writes with one system call. Fallback: OpenAio fails with ENOSYS.
@@ -64,7 +64,8 @@ bool HasSendFile();
 ssize_t SendFile(int socket, int file, off_t position, size_t length);
 // MSG_MORE. Fallback: 0.
 int MoreToSendFlag();
-// Whether the peer has acknowledged everything that was written. Fallback: false, so the caller waits for its deadline.
+// Whether the TCP peer has acknowledged all bytes written to the socket. The fallback always returns false, so a caller
+// that polls this function waits until its deadline.
 bool HasSentAll(int socket);
 
 }  // namespace quorate::platform

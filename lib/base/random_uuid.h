@@ -11,8 +11,8 @@
 
 namespace quorate {
 
-// Returns a version 4 UUID, which is never one of the reserved ids. Its top bit is clear, so its text never begins with
-// '-', which a command line would take for an option.
+// Returns a version 4 UUID, which is never one of the reserved ids. The top bit is clear, so that the UUID's base64
+// text never begins with '-'. A command-line parser would mistake such a text for an option.
 inline Uuid RandomUuid(Random* random) {
   const uint64_t high = (random->Next() & 0x7FFF'FFFF'FFFF'0FFF) | 0x4000;
   const uint64_t low = (random->Next() & 0x3FFF'FFFF'FFFF'FFFF) | 0x8000'0000'0000'0000;

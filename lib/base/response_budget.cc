@@ -6,7 +6,7 @@
 namespace quorate {
 namespace {
 
-// A full budget still grants this much, so that healthy consumers keep a useful rate.
+// A response may have this many bytes even if the budget is used up, so that healthy consumers keep making progress.
 constexpr uint64_t kResponseGrantMin = 64u << 10;
 
 }  // namespace
@@ -37,8 +37,8 @@ void ResponseBudget::Charge::MoveTo(std::shared_ptr<ResponseBudget> budget) {
   Set(bytes);
 }
 
-// Only three quarters of the budget are shared out. The rest covers grants of kResponseGrantMin, and each response's
-// first batch, which is sent whatever its size.
+// Grants are computed from only three quarters of the budget. The last quarter is a reserve for two kinds of excess.
+// Every response gets at least kResponseGrantMin, and its first batch is sent however large that batch is.
 uint64_t ResponseBudget::Grant(uint64_t held) const {
   const uint64_t grantable = bytes_max_ / 4 * 3;
   const uint64_t others = used() - held;

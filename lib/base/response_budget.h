@@ -1,10 +1,10 @@
 // File: base/response_budget.h
 //
-// Bounds the memory and the open files that responses hold, from the moment their records are read until the socket has
-// taken the last byte. The budget reacts to rising usage in three steps:
+// Limits the memory and the open files that responses hold. A response counts from the moment its records are read
+// until its last byte is written to the socket. The budget reacts to rising usage in three steps:
 //
 // 1. A response is granted a part of the free budget, so responses shrink as the budget fills.
-// 2. Above half of the limit, fetches that have records respond at once, and stalled connections are closed.
+// 2. Above half of the limit, a fetch responds as soon as it has any records, and stalled connections are closed.
 // 3. Above the limit, the connections that have made no progress for the longest time are closed at once.
 //
 // A request never waits for the budget, so clients that stop reading can't starve the others.
@@ -30,7 +30,7 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
   class Holder {
    public:
     virtual ~Holder() = default;
-    // The budget calls this with its lock held, so it must take no lock.
+    // The budget calls this method while it holds its own lock, so the method must not take any lock.
     [[nodiscard]] virtual Instant last_progress() const = 0;
     // Releases all of the holder's bytes before it returns, and closes the connection.
     virtual void Evict() = 0;
@@ -57,7 +57,8 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
 
   ResponseBudget(uint64_t bytes_max, int files_max) : bytes_max_(bytes_max), files_max_(files_max) {}
 
-  // Returns the size to which a response may grow, which is never zero. `held` is the response's charge so far.
+  // Returns the size to which a response may grow, which is never zero. `held` is the number of bytes that the response
+  // already counts against the budget.
   [[nodiscard]] uint64_t Grant(uint64_t held) const;
   [[nodiscard]] bool IsUnderPressure() const { return used() > bytes_max_ / 2; }
   [[nodiscard]] uint64_t used() const { return used_.load(std::memory_order_relaxed); }

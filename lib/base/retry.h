@@ -2,10 +2,10 @@
 //
 // Decides which errors allow a retry. All code that retries calls uses this rule, and so does IsRetriable.
 //
-// A retry needs two things. First, it must be safe: the call is idempotent, or the error says "not applied". Second, it
-// must be able to help. Each error maps to one RetryCondition (the tables below), and each caller lists the conditions
-// under which it retries. For example, a caller that finds the leader itself lists kOtherNode, and a dry run omits
-// kPendingOperation because it doesn't wait.
+// A retry must be safe, which means that the call is idempotent or the error says "not applied". A retry must also have
+// a chance to succeed. The functions below map each error to a RetryCondition, and each caller lists the conditions
+// under which it retries. For example, a caller that can look for the leader lists kOtherNode. A dry run doesn't wait
+// for other operations, so it omits kPendingOperation.
 //
 //   if (MayTryAgain(error, call.idempotent, {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) …
 //
@@ -24,13 +24,13 @@
 
 namespace quorate {
 
-// The change that is needed before the same call can succeed.
+// Says what must change before a failed call can succeed.
 enum class RetryCondition : uint8_t {
   kNone,              // the call itself must change
   kOtherNode,         // another node must be tried, or the same one after an election
-  kNeverThisNode,     // another node must be tried; this one won't accept it in this epoch
+  kNeverThisNode,     // another node must be tried; this node won't accept the call in this epoch
   kQueueSpace,        // a full queue must drain
-  kPendingOperation,  // an operation in flight must end first, and does so by itself
+  kPendingOperation,  // an operation in flight must end first; waiting is enough
   kLongerTimeout,     // the call needs a longer timeout
   kFreshMetadata,     // the node that received the call needs fresher metadata
   kOperator,          // an operator must act: start a node, free disk space
@@ -108,8 +108,8 @@ constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
   }
 }
 
-// Whether the caller couldn't connect to the node. A leader also returns kUnreachable if it can't reach a controller
-// that it is asked to add. That error has a Kafka error code, which tells the two cases apart.
+// Whether the caller couldn't connect to the node. kUnreachable alone doesn't prove that, because a leader also returns
+// it if it can't reach a controller that it is asked to add. Only the leader's error carries a Kafka error code.
 inline bool WasNotReached(const absl::Status& error) {
   return ReasonOf(error) == Reason::kUnreachable && KafkaErrorOf(error) == 0;
 }

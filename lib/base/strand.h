@@ -2,21 +2,22 @@
 //
 // A strand: tasks that never run at the same time, without a thread of their own.
 //
-// The thread that submits a task runs it in place if the strand is idle. Otherwise it queues the task for the current
-// runner, and returns. Waking a sleeping thread costs about 40 µs, a sixth of an fsync. So the transport thread that
-// reads a message also handles it and writes the response, and the thread that did an fsync sends the acknowledgement.
-// A mutex around the state would do that too, but would block every other submitter; here none waits.
+// If the strand is idle, the thread that submits a task runs the task itself, and is called the runner. Otherwise the
+// thread queues the task for the current runner, and returns. This avoids waking a sleeping thread, which costs about
+// 40 µs, a sixth of an fsync. For example, the transport thread that reads a message also handles it and writes the
+// response. A mutex around the state would avoid the wake-up too, but would block all other submitting threads.
 //
-// When the queue runs empty the `flush` hook runs once, still inside the strand. It handles the output of several
-// events together (one write, one message), which produces batching under load.
+// The runner works in rounds. A round runs the tasks that were queued when it began, and then calls the `flush` hook,
+// still inside the strand. The hook combines the output of those tasks into one write or one message, which produces
+// batching under load.
 //
-// The runner works in rounds; a round runs the tasks that were queued when it began. Other threads' tasks must not
-// occupy a caller's thread for ever, so the strand moves to the fallback executor `relief` after kRoundsMax rounds. If
-// a thread is waiting in RunAndWait, that thread takes the strand over instead: the fallback executor may be busy for a
-// long time, and may even be running the waiting caller.
+// The runner must not be kept busy for ever by other threads' tasks. After kRoundsMax rounds, it therefore hands the
+// strand to the fallback executor `relief`. If a thread is waiting in RunAndWait, that thread takes the strand over
+// instead. The fallback executor may be busy for a long time, and its thread may even be the one that is waiting.
 //
-// A strand's owner may be released while the strand still runs its last task. On the fallback executor, the reference
-// from `owner` keeps the owner alive. A caller of Run must hold its own reference until the call returns.
+// The object that owns the strand may be released while the strand still runs its last task. While the fallback
+// executor runs the strand, it holds the reference that the `owner` callback returns. A caller of Run must hold its own
+// reference to the owner until Run returns.
 //
 // Thread-safe. Tasks must not block.
 #ifndef QUORATE_BASE_STRAND_H_
@@ -81,8 +82,8 @@ class Strand {
   std::mutex mutex_;
   std::vector<Task> queue_;          // guarded by mutex_
   bool running_ = false;             // guarded by mutex_; if true, queue_ will be checked again
-  bool parked_ = false;              // guarded by mutex_; the strand awaits a new runner, which clears this flag
-  std::condition_variable changed_;  // signals parked_, or that an awaited task has run
+  bool parked_ = false;              // guarded by mutex_; the strand waits for a new runner, which clears this flag
+  std::condition_variable changed_;  // notified when parked_ is set, and when a task of RunAndWait has run
   std::vector<Task> round_;          // the tasks of the current round; a member, to reuse its memory
   std::atomic<std::thread::id> runner_{};
 };

@@ -1,14 +1,14 @@
 // File: base/threads.h
 //
-// The only way to start a thread in this library. Signals belong to the application, so the library's threads block
-// them. The kernel then delivers each signal to an application thread, no matter when the application sets up its
-// handlers. A thread's own faults (a bad address, an illegal instruction) aren't blocked, so that the application's
-// crash handlers run on the faulting thread's stack.
+// All threads of this library must be started through this file. Signals belong to the application, so the library's
+// threads block them. The kernel then delivers each signal to an application thread, no matter when the application
+// sets up its handlers. Signals for a thread's own faults, such as SIGSEGV and SIGILL, stay unblocked. The
+// application's crash handlers then run on the stack of the faulting thread.
 //
 //   thread_ = StartThread("quorate-dial", [this] { Run(); });
 //
-// Hold a SignalsBlocked while you call a library that starts its own threads, because a thread inherits its creator's
-// signal mask.
+// Keep a SignalsBlocked object alive while you call a library that starts its own threads. Those threads inherit the
+// calling thread's signal mask.
 //
 // Thread-safe.
 #ifndef QUORATE_BASE_THREADS_H_

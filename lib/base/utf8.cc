@@ -7,7 +7,7 @@
 namespace quorate {
 namespace {
 
-// The smallest code point of each encoded length. An overlong encoding isn't valid UTF-8.
+// The smallest code point that needs N bytes, indexed by N. A smaller code point in N bytes is invalid UTF-8.
 constexpr uint32_t kFirstOfLength[] = {0, 0, 0x80, 0x800, 0x10000};
 constexpr uint32_t kCodesEnd = 0x110000;
 
@@ -21,7 +21,7 @@ size_t LengthByFirstByte(uint8_t first) {
 
 bool IsHalfOfPair(uint32_t code) { return code >= 0xD800 && code < 0xE000; }
 
-// Whether this is a control character: 0 to 0x1f, 0x7f, or U+0080 to U+009f, which terminals also interpret.
+// Whether this is a control character: U+0000 to U+001F, or U+007F to U+009F. Terminals interpret both ranges.
 bool IsControl(absl::string_view character) {
   const auto first = static_cast<uint8_t>(character[0]);
   if (character.size() == 1) return first < 0x20 || first == 0x7F;

@@ -14,7 +14,7 @@
 
 namespace quorate {
 
-// The length of the character that `text` begins with; 0 if that isn't valid UTF-8.
+// Returns the length in bytes of the first character of `text`, or 0 if that character isn't valid UTF-8.
 size_t Utf8CharacterBytes(absl::string_view text);
 bool IsUtf8(absl::string_view text);
 
@@ -22,7 +22,7 @@ bool IsUtf8(absl::string_view text);
 void AppendUtf8(uint32_t code, std::string* out);
 std::string Utf8FromLatin1(absl::string_view text);
 
-// Escapes text for a message: printable characters stay; control characters and invalid bytes become escapes like \x0a.
+// Escapes text for use in a message. Control characters and invalid bytes become escapes such as \x0a.
 std::string ReadableText(absl::string_view text);
 // Like ReadableText, but quoted, for use as one value of a log line.
 std::string QuotedText(absl::string_view text);

@@ -21,7 +21,7 @@ absl::string_view WithoutMapping(absl::string_view host) {
   return absl::StartsWithIgnoreCase(host, kMapped) ? host.substr(kMapped.size()) : host;
 }
 
-// A character that no resolver accepts, or that delimits addresses in text.
+// Whether `c` can't occur in a host name, because resolvers reject it or because it separates addresses in a list.
 bool IsStrange(char c) {
   return !absl::ascii_isgraph(static_cast<unsigned char>(c)) || c == '/' || c == '@' || c == ',';
 }

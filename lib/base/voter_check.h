@@ -7,9 +7,10 @@
 // addresses look right on the machine where they were typed: "0.0.0.0" and "localhost" connect every caller to its own
 // machine. They work only as long as all voters run on one machine.
 //
-// The Find functions return a finding: an error message without its subject, or an empty string if nothing is wrong.
-// The caller puts the input's name in front ("voter 3 " + …). Stored values and values from peers are only checked
-// against limits.h, because they were validated when they first entered the cluster.
+// The Find functions return a finding, or an empty string if nothing is wrong. A finding is an error message without
+// its subject. The caller puts the input's name in front ("voter 3 " + …). Values from disk or from peers don't need
+// these checks, because they were validated when they first entered the cluster. They are checked only against
+// limits.h.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_VOTER_CHECK_H_
@@ -37,9 +38,10 @@ std::string FindAddressFault(const Endpoint& endpoint);
 std::string FindVoterFault(const Voter& voter);
 // Checks a voter set: its size, duplicate ids, and each voter. Returns all findings.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
-// Finds a voter with a local address in a set where another voter has a remote one: "has voter 1 at localhost, …".
-// Other nodes may be unable to reach that voter. `reader` is the node that uses the set, and its own entry is exempt;
-// with kNoNode, no entry is. This only warrants a warning, since the other address may be a name of the same machine.
+// Finds a voter with a loopback or wildcard address, if another voter in the set has a remote address. Other nodes may
+// be unable to reach the first voter. An example finding is "has voter 1 at localhost, …". `reader` is the node that
+// uses the set, and its own entry isn't reported. Pass kNoNode to check all entries. A finding warrants only a warning,
+// because the remote address may be another name of the same machine.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 // Like FindLocalAddress, but finds only wildcard addresses. These warrant an error.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
@@ -48,9 +50,9 @@ std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNo
 //
 // Whether two endpoints are the same address. All code that connects to a peer, or chooses one, uses this rule.
 //
-// Only host and port count. The listener name comes from several sources, and some don't know it: a voter set that an
-// operator wrote as `1@host:9093` has none, while the node itself advertises `CONTROLLER://host:9093`. A node that
-// treated these as two addresses would drop its connection and reconnect to the same place at every change of leader.
+// Only the host and the port are compared, because the listener name isn't always known. An operator may write a voter
+// as `1@host:9093`, while that node advertises `CONTROLLER://host:9093`. If these counted as two addresses, a peer
+// would drop its connection and reconnect to the same place at every change of leader.
 
 [[nodiscard]] inline bool SameAddress(const Endpoint& a, const Endpoint& b) {
   return a.port == b.port && a.host == b.host;
