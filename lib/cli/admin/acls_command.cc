@@ -1,4 +1,4 @@
-// quorate acls: kafka-acls.sh. Lists, adds and removes ACLs.
+// The command `quorate acls`, which corresponds to kafka-acls.sh. It lists, adds and removes ACLs.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <map>
@@ -131,7 +131,8 @@ absl::StatusOr<std::vector<AclOperation>> NamedOperations(const AclsArgs& args, 
   return operations;
 }
 
-// Returns the bindings that the arguments name, by pattern. Without principals, each pattern's set is empty.
+// Returns the bindings that the arguments describe, grouped by resource pattern. If the arguments name no principal,
+// each pattern maps to an empty set.
 absl::StatusOr<AclsByPattern> WantedAcls(const AclsArgs& args) {
   AclsByPattern wanted;
   for (const AclPattern& pattern : PatternsOf(args)) {
@@ -188,8 +189,8 @@ std::string AclsMisuse(const AclsArgs& args) {
     return absl::StrCat("A '--resource-pattern-type' value of '", AclName(args.pattern_type),
                         "' is not valid when adding acls");
   }
-  // Require a principal here. Without one, Kafka's tool removes all ACLs of the resource, whatever operations are
-  // named.
+  // Require a principal for these options. If the principal is missing, Kafka's tool ignores the named operations and
+  // removes all ACLs of the resource.
   if (!has_principal && (args.add || has_role || !args.operations.empty())) {
     return "You must specify one of: --allow-principal, --deny-principal";
   }
@@ -222,7 +223,7 @@ void PrintAclsAsJson(std::ostream& out, const std::set<AclBinding>& acls) {
       << '\n';
 }
 
-// `principal` selects the ACLs to print; null prints all.
+// Prints the ACLs of `principal`, or all ACLs if `principal` is null.
 void PrintAcls(std::ostream& out, const std::set<AclBinding>& acls, const std::string* principal) {
   AclsByPattern grouped;
   for (const AclBinding& acl : acls) {
