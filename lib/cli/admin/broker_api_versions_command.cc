@@ -1,5 +1,5 @@
-// quorate broker-api-versions: kafka-broker-api-versions.sh. Lists each broker's APIs and versions. Since it queries
-// every broker, it also shows whether they serve clients.
+// quorate broker-api-versions: kafka-broker-api-versions.sh. Lists each broker's APIs and versions. The command queries
+// every broker, so its output also shows which brokers are serving clients.
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -23,7 +23,7 @@ struct VersionsArgs {
   OutputFormat format = OutputFormat::kHuman;
 };
 
-// "Produce(0): 0 to 13 [usable: 13]"
+// Formats an API's versions, for example "Produce(0): 0 to 13 [usable: 13]"
 std::string RangeText(const ApiVersionRange& api) {
   const std::string name = absl::StrCat(api.name.empty() ? "UNKNOWN" : api.name, "(", api.key, "): ");
   if (api.newest < api.oldest) return absl::StrCat(name, "UNSUPPORTED");

@@ -32,7 +32,7 @@ struct BrokersArgs {
 struct Work {
   int leads = 0;
   int follows = 0;
-  int behind = 0;  // its replicas that aren't in sync
+  int behind = 0;  // the number of the broker's replicas that are outside the ISR
 };
 
 std::string StateOf(const BrokerDescription& broker) {
@@ -41,7 +41,8 @@ std::string StateOf(const BrokerDescription& broker) {
 }
 
 // Returns the cordoned brokers, which get no new replicas. Each broker must be asked for its own configuration. The
-// timeout is short and errors are ignored, so that a hanging or refusing broker can't delay or fail the listing.
+// timeout is short and errors are ignored. A broker that hangs or refuses the request therefore can't block the
+// listing.
 std::set<NodeId> FindCordoned(const Context& context, AdminClientOptions options, const ClusterDescription& cluster) {
   options.timeout = std::min(options.timeout, absl::Seconds(2));
   const auto admin = context.make_admin(std::move(options));

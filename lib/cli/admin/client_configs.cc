@@ -32,7 +32,7 @@ std::vector<absl::string_view> QuotaKeysOf(const ClientQuotaEntity& entity) {
   return {kProducerByteRate, kConsumerByteRate, kRequestPercentage, kControllerMutationRate};
 }
 
-// Unlike ParseAddedConfigs, this keeps brackets inside a value, because they may be part of a password.
+// Unlike ParseAddedConfigs, this function keeps the brackets in a value, because they may be part of a password.
 absl::StatusOr<std::vector<ConfigChange>> ParseClientConfigs(absl::string_view text) {
   std::vector<ConfigChange> changes;
   while (!text.empty()) {
@@ -149,7 +149,7 @@ absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& cont
   for (const ConfigChange& config : configs.value_or(std::vector<ConfigChange>())) {
     status.Update(AddClientConfigChange(entity, config, &changes));
   }
-  // Replace the error, because it may quote part of the password.
+  // The original error may quote part of a password, so return a generic message instead.
   if (!status.ok() && absl::StrContains(absl::AsciiStrToLower(*text), "password")) {
     return Bad(absl::StrCat("the settings can't be read; a credential must have the form ", kCredentialForm));
   }

@@ -1,4 +1,5 @@
-// The part of `quorate configs` for users, clients and ips: their quotas, and the users' SCRAM credentials.
+// Implements `quorate configs` for users, client ids and IP addresses. It handles their quotas, and the SCRAM
+// credentials of users.
 #ifndef QUORATE_CLI_ADMIN_CLIENT_CONFIGS_H_
 #define QUORATE_CLI_ADMIN_CLIENT_CONFIGS_H_
 
@@ -21,14 +22,15 @@ struct ClientConfigChanges {
   std::vector<ScramUserChange> credentials = {};
 };
 
-// `add`, `add_file` and `remove` are the values of --add-config, --add-config-file and --delete-config. No error quotes
-// a password.
+// `add`, `add_file` and `remove` are the values of --add-config, --add-config-file and --delete-config. Error messages
+// never contain a password.
 absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& context, const ClientQuotaEntity& entity,
                                                              const std::string& add, const std::string& add_file,
                                                              const std::string& remove);
 absl::Status AlterClientConfigs(AdminClient& admin, const ClientQuotaEntity& entity,
                                 const ClientConfigChanges& changes);
-// Prints the quotas and credentials of `entity`. Its user, client id or IP address may be QuotaName::Any().
+// Prints the quotas and credentials of `entity`. To match all users, client ids or IP addresses, set that part of
+// `entity` to QuotaName::Any().
 absl::Status DescribeClientConfigs(AdminClient& admin, const ClientQuotaEntity& entity, OutputFormat format,
                                    std::ostream& out);
 

@@ -29,11 +29,12 @@ struct ConfigsArgs {
   std::optional<std::string> name, topic, broker;
   bool entity_default = false, broker_defaults = false;
   std::string add, add_file, remove;
-  // Users, clients and ips, in the order of the arguments. An entry without a name selects all entities of its type.
+  // The selected users, client ids and IP addresses as (entity type, name), in the order of the arguments. An entry
+  // without a name selects all entities of its type.
   std::vector<std::pair<std::string, QuotaName>> clients;
 };
 
-// The entity options as they were typed. --entity-type may come twice, for a user and a client.
+// The entity options as they were typed. --entity-type may appear twice: once for a user and once for a client id.
 struct EntityOptions {
   std::vector<std::string> types, names;
   std::optional<std::string> user, client, ip;
@@ -86,7 +87,7 @@ int FailConfigs(const Context& context, const absl::Status& status) {
   return kExitFailure;
 }
 
-// Describes a conflict between the arguments; empty if there is none.
+// Returns an error message if the arguments conflict, or else an empty string.
 std::string Misuse(const ConfigsArgs& args) {
   if (args.describe == args.alter) return "Command must include exactly one action: --describe or --alter";
   const int types = (args.type ? 1 : 0) + (args.topic ? 1 : 0) + (args.broker ? 1 : 0) +
@@ -156,7 +157,8 @@ int Describe(const ConfigsArgs& args, AdminClient& admin, const Context& context
     } else if (KafkaErrorOf(resource.status) != kafka_errors::kUnknownTopicOrPartition) {
       failures.push_back(OfRead(resource.status));
     } else if (ResourceOf(args).has_value()) {
-      // Kafka's tool prints this as a result, not an error. With JSON output it must stay out of stdout.
+      // Kafka's tool prints this message to stdout and succeeds. With JSON output it goes to stderr, so that stdout
+      // stays valid JSON.
       (args.format == OutputFormat::kJson ? *context.err : *context.out)
           << "The topic '" << ShownText(resource.resource.name) << "' doesn't exist and doesn't have dynamic config.\n";
       if (args.format != OutputFormat::kJson) return kExitOk;

@@ -49,7 +49,7 @@ std::vector<absl::string_view> SplitOutsideBrackets(absl::string_view text) {
   return parts;
 }
 
-// Whether the value was set for the resource itself.
+// Whether the value was set on the resource itself, rather than inherited from a default.
 bool IsOwn(const ConfigResource& resource, const ConfigDescription& config) {
   if (resource.type == ConfigResource::Type::kTopic) return config.source == ConfigSource::kTopic;
   return config.source == (resource.name.empty() ? ConfigSource::kAllBrokers : ConfigSource::kBroker);

@@ -15,16 +15,17 @@
 
 namespace quorate::cli {
 
-// --add-config: "retention.ms=1000,cleanup.policy=[compact,delete]". A value with commas is in square brackets.
+// Parses the value of --add-config, such as "retention.ms=1000,cleanup.policy=[compact,delete]". A value with commas is
+// in square brackets.
 absl::StatusOr<std::vector<ConfigChange>> ParseAddedConfigs(absl::string_view text);
 // Parses one KEY=VALUE into a change that sets the key. An error message begins with `where`.
 absl::StatusOr<ConfigChange> ParseConfig(absl::string_view pair, absl::string_view where);
-// --add-config-file: one KEY=VALUE per line.
+// Parses the file of --add-config-file, which has one KEY=VALUE per line.
 absl::StatusOr<std::vector<ConfigChange>> ParseConfigFile(absl::string_view text, absl::string_view path);
-// --delete-config: keys with commas between them.
+// Parses the value of --delete-config, a comma-separated list of keys.
 std::vector<ConfigChange> ParseDeletedConfigs(absl::string_view text);
 
-// Returns "topic orders" or "broker 1"; an empty string for the defaults of all brokers.
+// Returns "topic orders" or "broker 1". Returns an empty string if the resource is the cluster-wide broker default.
 std::string ShownResource(const ConfigResource& resource);
 
 // With `all`, also prints the values that a resource inherits.

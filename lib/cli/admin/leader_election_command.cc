@@ -33,7 +33,7 @@ struct ElectionArgs {
   bool all = false;
 };
 
-// Returns nullopt for all partitions.
+// Returns the partitions that the arguments select, or nullopt if they select all partitions.
 absl::StatusOr<std::optional<std::vector<PartitionName>>> Partitions(const ElectionArgs& args, const Context& context) {
   const auto bad = [](absl::string_view why) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why); };
   if (args.all + !args.topic.empty() + !args.file.empty() != 1) {

@@ -30,7 +30,7 @@ struct LogDirsArgs {
   std::string topics, brokers;
 };
 
-// Returns nullopt for all brokers.
+// Parses --broker-list. Returns nullopt if `text` is empty, which selects all brokers.
 absl::StatusOr<std::optional<std::vector<NodeId>>> Brokers(const std::string& text) {
   if (text.empty()) return std::optional<std::vector<NodeId>>();
   std::vector<NodeId> ids;
@@ -44,7 +44,7 @@ absl::StatusOr<std::optional<std::vector<NodeId>>> Brokers(const std::string& te
   return std::optional<std::vector<NodeId>>(std::move(ids));
 }
 
-// Uses the format of Kafka's tool, and adds the size of the disk.
+// Uses the format of Kafka's tool, and adds the disk's total and usable bytes.
 Json DirectoryAsJson(const LogDirDescription& directory, const std::vector<std::string>& topics) {
   Json partitions = Json::array();
   for (const ReplicaOnDisk& replica : directory.replicas) {

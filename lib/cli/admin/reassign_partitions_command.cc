@@ -49,7 +49,8 @@ bool NamesTopic(const Json& entry) {
   return entry.is_object() && entry.contains("topic") && entry["topic"].is_string();
 }
 
-// Reads a JSON file of version 1, and returns the list under `key`. An empty list is an error.
+// Reads a JSON file and returns the list under `key`. The file's "version", if present, must be 1. An empty list is an
+// error.
 absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path, const char* key) {
   const absl::StatusOr<std::string> text = ReadFile(context.files, path, kReassignmentFileBytesMax);
   if (!text.ok()) return text.status();
@@ -85,7 +86,8 @@ absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, 
     const PartitionName name{entry["topic"].get<std::string>(), entry["partition"].get<int32_t>()};
     if (!assignments.emplace(name, std::move(replicas)).second) return bad("whose partition is listed twice");
   }
-  // Kafka's tool writes log_dirs into its rollback files. Those files must stay usable, so only warn.
+  // Kafka's tool writes log_dirs into its rollback files. Those files must stay usable, so a named directory causes
+  // only a warning.
   if (names_directory)
     Warn(context, absl::StrCat("the log_dirs of ", path, " are ignored: each broker chooses its own"));
   return assignments;
@@ -126,7 +128,7 @@ absl::Status PrintReassignments(AdminClient& admin, std::ostream& out) {
   return absl::OkStatus();
 }
 
-// Makes the listed brokers the only ones that accept replicas.
+// Makes the brokers in --broker-list the only ones that accept new replicas.
 absl::Status ApplyBrokerList(const ReassignArgs& args, Layout* layout) {
   for (Layout::Broker& broker : layout->brokers) {
     broker.accepts = false;

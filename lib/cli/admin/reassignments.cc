@@ -61,7 +61,7 @@ absl::Status ReadBrokers(AdminClient& admin, ClusterPlacement* placement) {
   return absl::OkStatus();
 }
 
-// Ignores errors for topics that have been deleted in the meantime.
+// Applies the config changes. Ignores errors for topics that have been deleted in the meantime.
 absl::Status ChangeThrottles(AdminClient& admin, const std::vector<ResourceChange>& changes) {
   for (size_t begin = 0; begin < changes.size(); begin += kItemsPerRequest) {
     const absl::StatusOr<std::vector<ResourceResult>> results = admin.AlterConfigs(RequestFrom(changes, begin), false);
@@ -74,7 +74,8 @@ absl::Status ChangeThrottles(AdminClient& admin, const std::vector<ResourceChang
   return absl::OkStatus();
 }
 
-// If the list is too long, "*" replaces it. That is safe, because a throttle slows only replicas outside the ISR.
+// Returns the change that throttles `replicas`. If the list is too long for a config value, "*" throttles all replicas
+// instead. That is safe, because a throttle slows only replicas outside the ISR.
 ConfigChange ThrottledReplicas(const char* key, const std::set<std::string>& replicas) {
   const std::string list = absl::StrJoin(replicas, ",");
   return {key, ConfigChange::Operation::kSet, list.size() > limits::kConfigValueBytesMax ? "*" : list};
@@ -107,7 +108,8 @@ bool HasCordon(const ResourceDescription& broker) {
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin) {
   ClusterPlacement placement;
   if (absl::Status read = ReadBrokers(admin, &placement); !read.ok()) return OfRead(read);
-  // Read the reassignments before the topics. If one completes between the two calls, both still show the same target.
+  // Read the reassignments before the topics. If a reassignment completes between the two calls, the topic's new
+  // replicas match the target that was already read.
   absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return OfRead(ongoing.status());
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
@@ -131,7 +133,8 @@ absl::Status SetThrottles(AdminClient& admin, const ClusterPlacement& placement,
                           int64_t rate) {
   ReplicaAssignments all = targets;
   for (const auto& [name, one] : placement.ongoing) all.emplace(name, one.replicas);
-  std::map<std::string, std::pair<std::set<std::string>, std::set<std::string>>> topics;  // leaders and followers
+  // Maps each topic to its throttled replicas on the leader side and on the follower side.
+  std::map<std::string, std::pair<std::set<std::string>, std::set<std::string>>> topics;
   std::set<NodeId> brokers;
   for (const auto& [name, target] : all) {
     const auto present = placement.present.find(name);

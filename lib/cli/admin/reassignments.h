@@ -30,19 +30,20 @@ absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin);
 // Whether the broker is cordoned, which means that it gets no new replicas.
 bool HasCordon(const ResourceDescription& broker);
 
-// Throttles the reassignments to `targets`, and those in progress, to `rate` bytes per second on each broker.
+// Limits replication to `rate` bytes per second on each broker. The limit covers the reassignments in `targets` and
+// those already in progress.
 absl::Status SetThrottles(AdminClient& admin, const ClusterPlacement& placement, const ReplicaAssignments& targets,
                           int64_t rate);
-// Clears the rates of all brokers, and the throttled replicas of `topics`.
+// Deletes the throttle rates from all brokers, and the lists of throttled replicas from `topics`.
 absl::Status ClearThrottles(AdminClient& admin, const ClusterPlacement& placement, const std::set<std::string>& topics);
 
-// The error names the partitions that the cluster refused. The change has been applied to all other partitions.
+// If the cluster refuses some partitions, the error names them. The change is still applied to all other partitions.
 absl::Status StartReassignments(AdminClient& admin, const ReplicaAssignments& targets, bool allow_factor_change);
 absl::Status CancelReassignments(AdminClient& admin, const std::vector<PartitionName>& partitions);
 
-// "mail-0"
+// Returns, for example, "mail-0".
 std::string TopicAndIndex(const PartitionName& partition);
-// "mail-0, mail-1 and 70 more"
+// Joins the items with commas, and shortens a long list: "mail-0, mail-1 and 70 more".
 std::string ListSome(const std::vector<std::string>& items);
 
 }  // namespace quorate::cli

@@ -24,7 +24,8 @@ constexpr absl::Duration kMovePollInterval = absl::Milliseconds(250);
 constexpr absl::Duration kMoveOutageMax = absl::Minutes(10);
 constexpr absl::string_view kResumeHint = "Moves that have started go on; run the same command again to resume";
 
-// Shows progress. On a terminal it redraws a bar; elsewhere it prints a line per change, at most one per kLineInterval.
+// Shows the progress of the moves. On a terminal it redraws a progress bar. Otherwise it prints a line when the
+// progress changes, at most once per kLineInterval.
 class MoveProgress {
  public:
   MoveProgress(const Context& context, size_t total) : context_(context), total_(total) {}
@@ -61,12 +62,12 @@ class MoveProgress {
 
 struct MoveGoal {
   std::function<absl::Status(Layout*)> plan;
-  // Whether a reassignment in progress serves this goal.
+  // Whether a reassignment that is already in progress belongs to this goal. If so, the command waits for it too.
   std::function<bool(const ReassignmentDescription&)> includes;
 };
 
-// Clears the throttles of all topics, because an interrupted run may have left some on topics that have finished
-// moving.
+// Clears the throttles of all topics, not just those in `targets`. An interrupted command may have left throttles on
+// topics that have since finished moving.
 absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacement& placement, AdminClient& admin,
                           const Context& context) {
   const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
@@ -85,14 +86,14 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
   return ClearThrottles(admin, placement, throttled);
 }
 
-// Runs one command's moves.
+// Plans the replica moves of one command, starts them, and waits for them to finish.
 class ReplicaMover {
  public:
   ReplicaMover(MoveGoal goal, const MoveOptions& options, OutputFormat format, AdminClient& admin,
                const Context& context)
       : goal_(std::move(goal)), options_(options), format_(format), admin_(admin), context_(context) {}
 
-  // Changes nothing in the cluster.
+  // Computes the moves, without changing anything in the cluster.
   absl::Status Plan() {
     absl::StatusOr<ClusterPlacement> read = ReadPlacement(admin_);
     if (!read.ok()) return read.status();
@@ -161,7 +162,8 @@ class ReplicaMover {
   }
 
   absl::Status Wait() {
-    constexpr int kMismatchesMax = 8;  // two nodes' responses may differ for a moment
+    // Check several times before failing, because two nodes may briefly disagree about a partition's replicas.
+    constexpr int kMismatchesMax = 8;
     MoveProgress progress(context_, targets_.size());
     Instant last_response = context_.clock->Now();
     size_t done = 0;
@@ -307,7 +309,8 @@ int Decommission(const MoveArgs& args, AdminClient& admin, const Context& contex
   if (status.ok()) status = CheckDecommission(broker, mover.placement());
   if (status.ok() && !args.options.dry_run) {
     status = SetCordon(admin, broker, true);
-    if (status.ok()) status = mover.Plan();  // plan again, to include partitions created just before the cordon
+    // The broker is now cordoned, so it gets no new replicas. Plan again, to cover any that it got just before.
+    if (status.ok()) status = mover.Plan();
   }
   if (!status.ok()) return Fail(context, status);
   const int exit_code = mover.Run();
@@ -406,7 +409,8 @@ std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>&
     }
   }
   if (stranded.empty()) return "";
-  // Decommission alone doesn't help if the stopped broker has a partition's only replica: CheckDecommission refuses it.
+  // CheckDecommission refuses a stopped broker that has a partition's only replica. In that case the user must first
+  // restart the broker or delete the topic.
   const std::string remedy = only_there.empty() ? std::string("To replace them, run")
                                                 : absl::StrCat("It has the only replica of ", ListSome(only_there),
                                                                ": start it again, or delete these topics. Then run");

@@ -2,8 +2,8 @@
 // topics --alter --replication-factor.
 //
 // The commands keep no state. They start all moves at once, so the cluster completes the moves even if the command is
-// interrupted. A command that is run again plans as if the moves in progress had finished, and waits for those moves
-// too.
+// interrupted. If the user repeats a command, it plans as if the moves in progress had finished. It then waits for
+// those moves too.
 #ifndef QUORATE_CLI_ADMIN_REPLICA_MOVES_H_
 #define QUORATE_CLI_ADMIN_REPLICA_MOVES_H_
 
@@ -34,7 +34,8 @@ void AddRebalanceCommand(CLI::App* cluster, Context* context);
 int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t factor, const MoveOptions& options,
                             OutputFormat format, AdminClient& admin, const Context& context);
 
-// Returns the warning to print if `broker` is unregistered while it holds replicas of `topics`; empty if it holds none.
+// Returns a warning about the replicas of `topics` that remain on `broker` after the broker is unregistered. Returns an
+// empty string if there are none.
 std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>& topics);
 
 }  // namespace quorate::cli

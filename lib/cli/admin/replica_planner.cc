@@ -91,7 +91,7 @@ class CountedLayout {
 
   std::vector<Layout::Partition>& partitions_;
   std::vector<NodeId> accepting_;  // sorted
-  std::vector<size_t> topics_;     // each partition's topic index
+  std::vector<size_t> topics_;     // for each partition, a number that identifies its topic
   absl::flat_hash_map<NodeId, int> racks_;
   absl::flat_hash_map<NodeId, int> loads_;
   absl::flat_hash_map<std::pair<size_t, NodeId>, int> topic_loads_;
@@ -124,8 +124,8 @@ bool SpreadOverRacks(CountedLayout& counted, size_t p) {
   return true;
 }
 
-// One pass of moves from the fullest brokers to the emptiest. It scans a broker's replicas once for each other broker
-// and each of kTopicSurpluses.
+// Moves replicas from the most loaded brokers to the least loaded, in a single pass. For each pair of brokers, the pass
+// scans the source's replicas once per entry of kTopicSurpluses.
 class BalancingPass {
  public:
   explicit BalancingPass(CountedLayout* counted) : counted_(*counted) {
@@ -151,8 +151,8 @@ class BalancingPass {
   }
 
  private:
-  // A topic's surplus is its replica count on the source broker minus that on the destination. FindMovable tries these
-  // minimum surpluses in order, so that it moves the least evenly spread topics first.
+  // A topic's surplus is the number of replicas that it has on the source broker, minus the number on the destination.
+  // FindMovable tries these minimum surpluses in order, so that it moves the least evenly spread topics first.
   static constexpr std::array<int, 3> kTopicSurpluses = {2, 1, INT32_MIN};
 
   std::optional<size_t> FindMovable(NodeId from, NodeId to) {
@@ -176,8 +176,8 @@ class BalancingPass {
   std::map<std::pair<NodeId, NodeId>, std::array<size_t, kTopicSurpluses.size()>> cursors_;
 };
 
-// Balances preferred leaders by reordering replica lists, which copies no data. Each swap lowers the sum of the squared
-// leader counts, so the loop ends.
+// Balances preferred leaders by reordering replica lists, which copies no data. The loop terminates, because each swap
+// lowers the sum of the squares of the brokers' leader counts.
 void BalancePreferredLeaders(const CountedLayout& counted, std::vector<Layout::Partition>& partitions) {
   absl::flat_hash_map<NodeId, int> leads;
   for (const NodeId broker : counted.accepting()) leads[broker] = 0;

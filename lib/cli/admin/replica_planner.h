@@ -1,7 +1,7 @@
 // Decides where replicas go. Each function changes the layout as little as its goal allows, and doesn't change a layout
 // that already meets the goal. A partition's replicas are always spread over as many racks as possible.
 //
-// Planning does no I/O, and is deterministic. The time is linear in partitions times brokers, apart from sorting.
+// Planning does no I/O, and is deterministic. Apart from sorting, it takes O(partitions * brokers) time.
 #ifndef QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
 #define QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
 
@@ -20,11 +20,12 @@ struct Layout {
   struct Broker {
     NodeId id = kNoNode;
     std::string rack = {};  // all brokers without a rack count as one rack
-    bool accepts = true;    // accepts new replicas: it runs, and isn't cordoned
+    bool accepts = true;    // may get new replicas: the broker is running and isn't cordoned (cordoned.log.dirs)
   };
   struct Partition {
     PartitionName name = {};
-    std::vector<NodeId> replicas = {};  // during a reassignment, the target; may include unregistered brokers
+    // The replicas, which may include unregistered brokers. During a reassignment, this is the target replica list.
+    std::vector<NodeId> replicas = {};
     std::vector<NodeId> isr = {};
   };
   std::vector<Broker> brokers;
@@ -33,16 +34,18 @@ struct Layout {
 
 // If a function below fails, it may leave the layout partly changed.
 
-// Moves each replica off the `leaving` brokers. Its new place is the least loaded broker in the rack that has the
+// Moves each replica off the `leaving` brokers. The replica goes to the least loaded broker in the rack that has the
 // fewest of the partition's replicas.
 absl::Status PlanEvacuation(const std::set<NodeId>& leaving, Layout* layout);
 
-// Adds or drops replicas until each partition of `topics` has `factor`. New replicas are placed as in PlanEvacuation.
-// Out-of-sync replicas are dropped first, then replicas that share a rack, and the preferred leader last.
+// Adds or drops replicas until each partition of `topics` has `factor` replicas. New replicas are placed as in
+// PlanEvacuation. Out-of-sync replicas are dropped first, then replicas that share a rack, and the preferred leader
+// last.
 absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t factor, Layout* layout);
 
-// Spreads each partition over the racks, then evens out the numbers of replicas and of preferred leaders among the
-// brokers that accept replicas. The replicas to move are taken from the topics that are spread least evenly.
+// First spreads each partition's replicas over the racks. Then evens out the numbers of replicas and of preferred
+// leaders among the brokers that accept replicas. The replicas to move are taken from the topics that are spread least
+// evenly.
 void PlanRebalance(Layout* layout);
 
 }  // namespace quorate::cli

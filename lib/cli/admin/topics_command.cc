@@ -41,14 +41,14 @@ bool IsAsAsked(const NewTopic& requested, const TopicDescription& there) {
   }
   const bool has_configs = std::all_of(requested.configs.begin(), requested.configs.end(), [&](const auto& config) {
     const auto found = there.configs.find(config.first);
-    return found == there.configs.end() || found->second == config.second;  // a key at its default isn't listed
+    return found == there.configs.end() || found->second == config.second;  // `there` omits keys with default values
   });
   return has_configs && (requested.partitions < 0 || requested.partitions == count) &&
          (requested.replication_factor < 0 || requested.replication_factor == there.replication_factor);
 }
 
-// Creates a topic within the connection's time limit, and reports the true outcome. A first attempt may have created
-// the topic although its response was lost. If the topic then exists and matches the request, that counts as success.
+// Creates a topic within the connection's timeout. If the outcome of the first attempt is unknown, this function tries
+// once more. If the topic then already exists and matches the request, the first attempt counts as successful.
 absl::StatusOr<TopicResult> CreateTopic(const NewTopic& topic, const ConnectionArgs& connection, AdminClient& admin,
                                         const Context& context) {
   const Instant deadline = context.clock->Now() + absl::Milliseconds(connection.timeout_ms);
@@ -92,7 +92,7 @@ struct TopicsArgs {
   bool exclude_internal = false;
   PartitionFilter filter;
   MoveOptions moves;
-  bool as_kafka_tool = false;  // started as kafka-topics.sh
+  bool as_kafka_tool = false;  // whether the program was invoked under the name kafka-topics.sh
 };
 
 // Kafka's tool prints failures to standard output, and scripts look for them there.
@@ -117,7 +117,7 @@ int FailMissing(const TopicsArgs& args, const Context& context, const std::strin
   return kExitFailure;
 }
 
-// Describes a conflict between the arguments; empty if there is none.
+// Returns an error message if the arguments conflict, or else an empty string.
 std::string Misuse(const TopicsArgs& args) {
   if (args.create + args.list + args.describe + args.alter + args.remove != 1) {
     return "Command must include exactly one action: --list, --describe, --create, --alter or --delete";
@@ -177,7 +177,7 @@ int Create(const TopicsArgs& args, AdminClient& admin, const Context& context) {
     topic.configs[config->key] = config->value;
   }
   if (HasCollisionCharacter(args.topic)) {
-    // Kafka's tool prints this warning to stdout. With JSON output it must stay out of stdout.
+    // Kafka's tool prints this warning to stdout. With JSON output it goes to stderr, so that stdout stays valid JSON.
     (args.format == OutputFormat::kJson ? *context.err : *context.out)
         << "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could "
            "collide. To avoid issues it is best to use either, but not both.\n";
@@ -207,7 +207,8 @@ absl::StatusOr<TopicSelection> Select(const TopicsArgs& args, AdminClient& admin
   const std::vector<std::string> pieces = SplitTopicList(args.topic);
   TopicSelection selection;
   if (!pieces.empty() && OnlyTopicNames(pieces) && !args.list) {
-    selection.names = pieces;  // the command's own request reports missing topics
+    // Skip ListTopics, because the caller's next request reports any missing topics.
+    selection.names = pieces;
     std::sort(selection.names.begin(), selection.names.end());
     selection.names.erase(std::unique(selection.names.begin(), selection.names.end()), selection.names.end());
   } else {
@@ -250,9 +251,9 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   return kExitOk;
 }
 
-// Lists the reassignments in progress. A reassignment always waits for a replica outside the ISR, so the request is
-// skipped if all ISRs are full. It is also skipped for a node of an earlier release, which can be recognized by the
-// missing ELR (eligible leader replicas) field.
+// Lists the reassignments in progress. A reassignment lasts only while some replica is outside the ISR, so the request
+// is skipped if all ISRs are full. The request is also skipped if the node runs an earlier release. Such a node omits
+// the ELR (eligible leader replicas) field.
 OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topics, AdminClient& admin) {
   const bool may_move = std::ranges::any_of(topics, [](const TopicDescription& topic) {
     return !topic.stale && std::ranges::any_of(topic.partitions, [](const PartitionDescription& partition) {

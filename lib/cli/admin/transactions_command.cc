@@ -140,8 +140,8 @@ absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admi
   return partitions;
 }
 
-// A partition's open transaction is hanging if it is older than the maximum transaction timeout, and its coordinator
-// doesn't list the partition in the transaction.
+// Finds hanging transactions. A transaction hangs if it is still open in a partition, but its coordinator doesn't list
+// that partition. In addition, the producer's last write must be older than the maximum transaction timeout.
 TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs& args) {
   const absl::StatusOr<std::vector<TopicPartition>> partitions = PartitionsToSearch(admin, args);
   if (!partitions.ok()) return partitions.status();
@@ -153,7 +153,8 @@ TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs&
   for (const TransactionListing& listing : *listings) ids.push_back(listing.transactional_id);
   const auto known = ids.empty() ? std::vector<TransactionDescription>() : admin.DescribeTransactions(ids);
   if (!known.ok()) return known.status();
-  std::map<int64_t, std::vector<TopicPartition>> coordinated;  // by producer id
+  // Maps each producer id to the partitions that the coordinator lists in that producer's transaction.
+  std::map<int64_t, std::vector<TopicPartition>> coordinated;
   for (const TransactionDescription& transaction : *known) {
     if (!transaction.status.ok()) return transaction.status;
     coordinated[transaction.producer_id] = transaction.partitions;

@@ -43,7 +43,8 @@ std::string TakeUnicode(absl::string_view* text) {
   return utf16.size() == 2 ? "" : DecodeText(utf16);
 }
 
-// Takes the text up to one of `ends`, or all of it, and replaces its escapes. `text` keeps the rest.
+// Removes characters from the front of `text`, up to the first unescaped character that is in `ends`. Returns the
+// removed characters with their escapes decoded.
 std::string TakeUnescaped(absl::string_view ends, absl::string_view* text) {
   std::string taken;
   while (!text->empty() && ends.find(text->front()) == absl::string_view::npos) {
@@ -71,7 +72,8 @@ std::vector<ClientProperty> ParseClientProperties(absl::string_view text, const 
   std::vector<ClientProperty> properties;
   std::string line;
   int number = 0, first = 0;
-  const std::string closed = absl::StrCat(text, "\n");  // so that a backslash at the very end continues nothing
+  // The extra newline completes the last line, even if that line ends with a backslash.
+  const std::string closed = absl::StrCat(text, "\n");
   for (absl::string_view part : absl::StrSplit(closed, '\n')) {
     ++number;
     part = SkipBlanks(absl::StripSuffix(part, "\r"));
@@ -87,7 +89,7 @@ std::vector<ClientProperty> ParseClientProperties(absl::string_view text, const 
     property.key = TakeUnescaped("=: \t\f", &rest);
     rest = SkipBlanks(rest);
     if (!rest.empty() && (rest.front() == '=' || rest.front() == ':')) rest = SkipBlanks(rest.substr(1));
-    // Java keeps trailing blanks, but they are never intended; a user who wants one writes \t.
+    // Unlike Java, strip trailing whitespace, because it is almost always a mistake. An escaped tab (\t) is kept.
     rest = absl::StripTrailingAsciiWhitespace(rest);
     property.value = TakeUnescaped("", &rest);
     property.where = absl::StrCat(file, ", line ", first);

@@ -17,10 +17,11 @@ namespace quorate::cli {
 struct ClientProperty {
   std::string key = {};
   std::string value = {};
-  std::string where = {};  // "client.properties, line 3", or the option
+  std::string where = {};  // the origin: "client.properties, line 3", or the name of a command-line option
 };
 
-// Parses Java's properties format: comments, `=`, `:` or spaces after the key, escapes, and continuation lines.
+// Parses Java's properties format, including comments, escapes and continuation lines. A key is separated from its
+// value by `=`, `:` or spaces.
 std::vector<ClientProperty> ParseClientProperties(absl::string_view text, const std::string& file);
 absl::StatusOr<std::vector<ClientProperty>> ReadClientProperties(FileSystem* files, const std::string& path);
 

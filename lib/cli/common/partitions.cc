@@ -31,7 +31,7 @@ bool IsNumber(const Json& entry, const char* key, int64_t min, int64_t max) {
 
 std::string ShownJson(const Json& value) { return value.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
-// Finds the first error in a JSON text. This is a SAX handler because the library's parser callback would take
+// Finds the first error in a JSON text. It uses the SAX interface, because nlohmann's simpler parser callback takes
 // quadratic time on a list of objects.
 class JsonChecker final : public nlohmann::json_sax<Json> {
  public:
@@ -60,7 +60,7 @@ class JsonChecker final : public nlohmann::json_sax<Json> {
 
  private:
   bool Enter() {
-    constexpr size_t kDepthMax = 64;  // bounds the recursion in copying and printing JSON
+    constexpr size_t kDepthMax = 64;  // limits the stack depth, because JSON is copied and printed recursively
     keys_.emplace_back();
     return keys_.size() <= kDepthMax || Refuse(absl::StrCat("it is nested more than ", kDepthMax, " levels deep"));
   }

@@ -1,7 +1,7 @@
 // File: cli/common/partitions.h
 //
 // Parses the partitions that a command selects: `--topic-partitions mail:0,log.*:2-5,other`, `--partitions 0,3`, or the
-// JSON files of Kafka's tools. Some commands also need an offset for each partition in the file:
+// JSON files of Kafka's tools. Some commands also need an offset for each partition in the JSON file:
 //
 //   {"partitions": [{"topic": "mail", "partition": 0, "offset": 7}], "version": 1}
 // The functions keep no state and have no side effects.
@@ -32,7 +32,7 @@ struct PartitionEntry {
 absl::StatusOr<std::vector<PartitionEntry>> ParsePartitionFile(const std::string& text, const std::string& path,
                                                                bool offsets);
 
-// Selects partitions by topic and index: the topic must match `topics`, and the index must be in [first, end).
+// Selects the partitions whose topic matches `topics` and whose index is in [first, end).
 struct PartitionRange {
   std::string topics = {};  // a name or a regular expression; empty means any topic
   int32_t first = 0;

@@ -14,7 +14,7 @@ namespace {
 constexpr absl::string_view kUtf8Mark = "\xef\xbb\xbf";
 constexpr absl::string_view kLittleMark = "\xff\xfe";
 constexpr absl::string_view kBigMark = "\xfe\xff";
-constexpr uint32_t kReplacement = 0xfffd;  // for an unpaired surrogate
+constexpr uint32_t kReplacement = 0xfffd;  // U+FFFD, which replaces an unpaired UTF-16 surrogate
 constexpr size_t kChunkBytes = 64 << 10;
 
 void AppendUtf8(uint32_t character, std::string* text) {
@@ -59,7 +59,7 @@ void TextDecoder::Add(absl::string_view bytes, std::string* text) {
       encoding_ = Encoding::kBytes;
     } else if (rest == kLittleMark.substr(0, rest.size()) || rest == kBigMark.substr(0, rest.size()) ||
                rest == kUtf8Mark.substr(0, rest.size())) {
-      return;  // may be the start of a byte order mark
+      return;  // wait for more bytes, because these may be the start of a byte order mark
     } else {
       encoding_ = Encoding::kBytes;
     }
@@ -109,7 +109,7 @@ std::optional<std::string> LineReader::Cut() {
 absl::StatusOr<LineReader::Line> LineReader::Next(absl::Duration timeout) {
   while (true) {
     if (std::optional<std::string> line = Cut()) return Line{State::kLine, *std::move(line)};
-    // Drop the returned lines only before a read, so that one erase covers many lines.
+    // Erase the lines that were already returned. Doing this only before a read lets one erase cover many lines.
     text_.erase(0, begin_);
     searched_ -= std::exchange(begin_, 0);
     if (ended_) {

@@ -1,7 +1,7 @@
 // File: cli/common/text_input.h
 //
-// Reads text with Windows line ends, with a byte order mark, or in the UTF-16 that PowerShell writes into files and
-// pipes. Bytes in any other encoding are passed on unchanged.
+// Reads text that may come from Windows. It may have CRLF line ends or a byte order mark, or be in UTF-16, which
+// PowerShell writes to files and pipes. Bytes in any other encoding are passed on unchanged.
 //
 //   LineReader lines(context.read_input);
 //   while (true) {
@@ -23,7 +23,8 @@
 
 namespace quorate::cli {
 
-// Strips a byte order mark. If the mark says UTF-16, converts the text to UTF-8. The input may be split anywhere.
+// Strips a byte order mark. If the mark says UTF-16, converts the text to UTF-8. The input may arrive in chunks that
+// split a character.
 class TextDecoder {
  public:
   void Add(absl::string_view bytes, std::string* text);
@@ -36,7 +37,7 @@ class TextDecoder {
 
   Encoding encoding_ = Encoding::kUnknown;
   std::string waiting_;          // bytes that can't be decoded until more arrive
-  uint32_t high_surrogate_ = 0;  // the first half of a character; 0 if there is none
+  uint32_t high_surrogate_ = 0;  // the first half of an incomplete UTF-16 surrogate pair, or 0
 };
 
 // Decodes a whole file with a TextDecoder.
@@ -68,7 +69,7 @@ class LineReader {
   TextDecoder decoder_;
   std::string text_;  // decoded input; the part from `begin_` on hasn't been returned yet
   size_t begin_ = 0;
-  size_t searched_ = 0;  // no line end lies before this index
+  size_t searched_ = 0;  // the search for the next line end resumes at this index of `text_`
   bool ended_ = false;
 };
 

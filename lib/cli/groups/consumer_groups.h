@@ -1,7 +1,7 @@
 // File: cli/groups/consumer_groups.h
 //
-// The parts of `quorate consumer-groups`: its parsed flags, and one function for each action. An action's function
-// returns the exit code.
+// Declares the parsed flags of `quorate consumer-groups`, and the functions that its source files share. ResetOffsets
+// and DeleteOffsets return the exit code.
 #ifndef QUORATE_CLI_GROUPS_CONSUMER_GROUPS_H_
 #define QUORATE_CLI_GROUPS_CONSUMER_GROUPS_H_
 
@@ -31,7 +31,7 @@ struct GroupsArgs {
   // The options of --list and --describe.
   bool members = false, offsets = false, verbose = false;
   bool state = false;
-  std::string states;  // --list --state stable,empty
+  std::string states;  // the value of --state with --list, such as "stable,empty"
   // The scope of --delete-offsets and --reset-offsets.
   std::vector<std::string> topics;
   bool all_topics = false;
@@ -42,10 +42,10 @@ struct GroupsArgs {
   bool execute = false, dry_run = false, export_csv = false;
 };
 
-// Describes a conflict between the arguments; empty if there is none.
+// Returns an error message if the arguments conflict, or else an empty string.
 std::string GroupsMisuse(const GroupsArgs& args);
 
-// The groups that the arguments select: those named, or all.
+// Returns the groups named by --group, or all consumer groups for --all-groups.
 absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, AdminClient& admin);
 
 // Resolves "mail" to all its partitions, and "mail:0,2" to partitions 0 and 2. The error names a missing topic or
@@ -78,7 +78,7 @@ struct GroupPosition {
 };
 
 enum class Bars { kNone, kAscii, kBlocks };
-// Draws a bar for `value`, scaled so that `most` fills `width`. Any nonzero value is visible.
+// Draws a bar for `value`, scaled so that `most` fills `width`. Even the smallest positive value gets a visible bar.
 std::string Bar(int64_t value, int64_t most, int width, Bars bars);
 
 void PrintPositions(std::ostream& out, const std::string& group, const std::vector<GroupPosition>& positions,

@@ -50,7 +50,7 @@ absl::StatusOr<std::set<std::string>> ParseStates(const std::string& text) {
   return states;
 }
 
-// Leaves out the groups of other programs, such as Kafka Connect.
+// Lists the consumer groups. Groups of other protocol types, such as Kafka Connect's, are left out.
 absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin) {
   absl::StatusOr<std::vector<GroupListing>> groups = admin.ListGroups();
   if (!groups.ok()) return OfRead(groups.status());
@@ -60,8 +60,8 @@ absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin)
   return groups;
 }
 
-// A group listing misses the groups in leaderless partitions of __consumer_offsets, so the command warns about those
-// partitions. Returns 0 if the user isn't allowed to describe that topic.
+// Counts the partitions of __consumer_offsets that have no leader. The groups in those partitions are missing from a
+// listing, so the caller prints a warning. Returns 0 if the user isn't allowed to describe the topic.
 int CountLeaderlessOffsetsPartitions(AdminClient& admin) {
   const auto topics = admin.DescribeTopics(std::vector<std::string>{"__consumer_offsets"});
   if (!topics.ok()) return 0;
@@ -122,7 +122,8 @@ absl::StatusOr<std::vector<GroupPosition>> PositionsOf(const GroupDescription& g
   const auto ends = admin.ListOffsets(partitions, PartitionOffset::kLatest);
   if (!ends.ok()) return OfRead(ends.status());
   for (const PartitionOffset& end : *ends) {
-    if (end.status.ok()) positions[end.partition].end = end.offset;  // else its topic was deleted, or has no leader
+    // The lookup fails if the topic was deleted or the partition has no leader.
+    if (end.status.ok()) positions[end.partition].end = end.offset;
   }
   std::vector<GroupPosition> list;
   for (auto& [partition, position] : positions) list.push_back(std::move(position));

@@ -19,7 +19,7 @@ using Json = nlohmann::ordered_json;
 constexpr size_t kColumnWidth = 15;
 constexpr int kBarWidth = 10;
 
-// The text's width on a terminal, where UTF-8 continuation bytes take no column.
+// Returns the text's width on a terminal, counting one column per UTF-8 character.
 size_t WidthOf(const std::string& text) {
   return static_cast<size_t>(
       std::count_if(text.begin(), text.end(), [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }));
@@ -28,7 +28,7 @@ size_t WidthOf(const std::string& text) {
 std::string OrDash(const std::string& text) { return text.empty() ? "-" : text; }
 std::string OrDash(const std::optional<int64_t>& number) { return number ? absl::StrCat(*number) : "-"; }
 
-// "a:0,1 b:2", as Kafka's tool writes a member's assignment.
+// Formats a member's assignment as Kafka's tool does, for example "a:0,1 b:2".
 std::string AssignmentText(const std::vector<TopicPartition>& partitions) {
   std::map<std::string, std::vector<int32_t>> topics;
   for (const auto& [topic, partition] : partitions) topics[topic].push_back(partition);
@@ -37,7 +37,7 @@ std::string AssignmentText(const std::vector<TopicPartition>& partitions) {
   }));
 }
 
-// "localhost:9092 (1)"
+// Formats the coordinator's address and node id, for example "localhost:9092 (1)".
 std::string CoordinatorText(const GroupDescription& group) {
   return absl::StrCat(group.coordinator_endpoint.Address(), " (", group.coordinator.value(), ")");
 }
@@ -55,7 +55,7 @@ void PrintColumns(std::ostream& out, std::vector<std::vector<std::string>> rows)
     widths.resize(std::max(widths.size(), row.size()), kColumnWidth);
     for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], WidthOf(row[i]));
   }
-  // Kafka's table has a fixed width for this column.
+  // Kafka's table has a fixed width for the PARTITION column.
   for (size_t i = 0; !rows.empty() && i < rows.front().size(); ++i) {
     if (rows.front()[i] == "PARTITION") widths[i] = 10;
   }

@@ -118,7 +118,7 @@ absl::StatusOr<absl::Duration> ParseIsoDuration(const std::string& text, const s
 absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std::string& path,
                                              const std::optional<std::string>& group) {
   GroupOffsets groups;
-  std::map<std::pair<std::string, TopicPartition>, int64_t> lines;  // where each partition was named
+  std::map<std::pair<std::string, TopicPartition>, int64_t> lines;  // line number of each (group, partition)
   const std::string decoded = DecodeText(text);
   bool is_first = true;
   int64_t next_number = 1;
@@ -170,7 +170,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// Converts `found` to a map, or returns its first error. A partition without an offset takes it from `otherwise`.
+// Converts `found` to a map, or returns its first error. If a partition has no offset, the entry in `otherwise` is
+// used, unless `otherwise` is null.
 absl::StatusOr<Offsets> Known(const absl::StatusOr<std::vector<PartitionOffset>>& found, const Offsets* otherwise) {
   if (!found.ok()) return OfRead(found.status());
   Offsets offsets;
@@ -181,7 +182,7 @@ absl::StatusOr<Offsets> Known(const absl::StatusOr<std::vector<PartitionOffset>>
   return offsets;
 }
 
-// The requested offsets of one group's `partitions`, before they are clamped to the logs' ranges.
+// Returns the offsets that the user requested for one group's `partitions`. An offset may still lie outside its log.
 absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, AdminClient& admin,
                                const std::vector<TopicPartition>& partitions, const Offsets& committed,
                                const Offsets& earliest, const Offsets& latest) {
@@ -220,7 +221,8 @@ absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, A
   return Known(admin.ListOffsets(partitions, millis), &latest);
 }
 
-// The offsets to commit for the group, clamped to the logs' ranges as Kafka's tool does.
+// Returns the offsets to commit for the group. As in Kafka's tool, each is clamped between the partition's earliest and
+// latest offsets.
 absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, AdminClient& admin,
                              const std::string& group, const GroupOffsets& file) {
   const absl::StatusOr<Offsets> committed = Known(admin.ListGroupOffsets(group), nullptr);

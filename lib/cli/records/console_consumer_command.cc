@@ -35,9 +35,9 @@ namespace quorate::cli {
 
 namespace {
 
-// The records to read. Without a group, the consumer commits nothing and contacts no coordinator. It reads the selected
-// partitions from `offset`. Partitions that are created later are read from their beginning. With a group, it reads the
-// assigned partitions and commits its offsets.
+// Describes which records to read. Without a group, the consumer commits nothing and contacts no coordinator. It reads
+// the selected partitions from `offset`. Partitions that are created later are read from their beginning. With a group,
+// it reads the assigned partitions and commits its offsets.
 struct RecordSelection {
   std::string topic = {};
   std::string include = {};  // instead of `topic`: comma-separated names and regular expressions
@@ -75,12 +75,13 @@ class RecordSource {
   const Context& context_;
   KafkaClient* const client_;
   const RecordSelection selection_;
-  RdOwned<rd_kafka_queue_t> queue_;  // shared by all partitions; null with a group
+  RdOwned<rd_kafka_queue_t> queue_;  // receives the records of all partitions; null if a group is used
   std::map<std::string, Topic> topics_;
   Instant next_check_;
 };
 
-constexpr absl::Duration kRefreshTimeout = absl::Seconds(1);  // short, because a refresh blocks records and signals
+// The timeout for a metadata refresh is short, because the command handles no records or signals during a refresh.
+constexpr absl::Duration kRefreshTimeout = absl::Seconds(1);
 constexpr absl::Duration kMissingTopicInterval = absl::Milliseconds(200);  // between checks for a missing topic
 constexpr absl::Duration kNewPartitionsInterval = absl::Seconds(30);       // between checks for new partitions
 
@@ -102,7 +103,8 @@ RecordSource::~RecordSource() {
 }
 
 absl::Status RecordSource::Subscribe() {
-  // This request only serves to report an unreachable cluster early. A group member waits for missing topics by itself.
+  // Request metadata only to detect an unreachable cluster early. A missing topic is no error, because librdkafka waits
+  // for it after subscribing.
   const auto topics = client_->Topics({{selection_.topic}}, selection_.timeout);
   if (!topics.ok()) return topics.status();
   const RdOwned<rd_kafka_topic_partition_list_t> wanted(rd_kafka_topic_partition_list_new(1));
@@ -204,7 +206,7 @@ std::string Misuse(const ConsumerArgs& args) {
   return "";
 }
 
-// "earliest", "latest", or a number.
+// Returns the offset to start from. --offset may be "earliest", "latest", or a number.
 absl::StatusOr<int64_t> FirstOffset(const ConsumerArgs& args) {
   if (args.offset.empty()) return args.from_beginning ? RD_KAFKA_OFFSET_BEGINNING : RD_KAFKA_OFFSET_END;
   if (absl::EqualsIgnoreCase(args.offset, "earliest")) return RD_KAFKA_OFFSET_BEGINNING;
@@ -280,8 +282,8 @@ OutputRecord RecordOf(const rd_kafka_message_t& message) {
   return record;
 }
 
-// Copies the properties that decide what is read into `selection`. Passing them to librdkafka isn't enough, because
-// RecordSource itself chooses between subscribing to a group and reading partitions directly.
+// Updates `selection` from the properties that affect which records are read, such as group.id. Passing them to
+// librdkafka isn't enough, because RecordSource itself chooses between joining a group and reading partitions directly.
 absl::Status ApplyProperties(const ConsumerArgs& args, const std::vector<ClientProperty>& properties,
                              RecordSelection* selection) {
   if (const ClientProperty* group = FindProperty(properties, "group.id")) {
@@ -317,7 +319,7 @@ absl::Status ApplyProperties(const ConsumerArgs& args, const std::vector<ClientP
 }
 
 // Waits for a signal on its own thread. If the command doesn't finish soon after the signal, the watcher ends the
-// process, because the command may be blocked on a full pipe, or on a coordinator that doesn't respond.
+// process. The command may be stuck on a full pipe, or on a coordinator that doesn't respond.
 class StopWatcher {
  public:
   explicit StopWatcher(std::unique_ptr<Signals> signals) : signals_(std::move(signals)) {
@@ -327,7 +329,8 @@ class StopWatcher {
       while (event == Signals::Event::kTimeout) event = signals_->Wait(absl::InfiniteDuration());
       if (event == Signals::Event::kWoken) return;
       exit_code_ = 128 + signals_->last_signal();
-      // A terminal that closes sends SIGHUP several times.
+      // A second signal ends the process at once. SIGHUP is an exception, because a closing terminal sends it
+      // repeatedly.
       do {
         event = signals_->Wait(kGrace);
       } while (event == Signals::Event::kStop && signals_->last_signal() == SIGHUP);
@@ -351,7 +354,8 @@ class StopWatcher {
   std::unique_ptr<Executor> thread_ = ThreadExecutorFactory()->MakeSerial("quorate-signals");
 };
 
-// librdkafka retries these refusals forever, so the command gives up by itself, as the Java client does.
+// Whether the error means that the group can't be joined. librdkafka would retry forever, so the command itself gives
+// up, as the Java client does.
 bool IsFatalJoinError(rd_kafka_resp_err_t error) {
   return error == RD_KAFKA_RESP_ERR_INVALID_SESSION_TIMEOUT || error == RD_KAFKA_RESP_ERR_INVALID_GROUP_ID ||
          error == RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL || error == RD_KAFKA_RESP_ERR_GROUP_MAX_SIZE_REACHED;
@@ -454,7 +458,7 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   if (args.timeout_ms) selection.timeout = std::max(kKafkaPatience, absl::Milliseconds(*args.timeout_ms));
   if (absl::Status applied = ApplyProperties(args, *properties, &selection); !applied.ok())
     return Fail(context, applied);
-  // Kafka's defaults for this tool, which aren't librdkafka's.
+  // Use the defaults of Kafka's console consumer where they differ from librdkafka's.
   KafkaDefaults defaults = {{"client.id", "console-consumer"},
                             {"isolation.level", "read_uncommitted"},
                             {"auto.offset.reset", args.from_beginning ? "earliest" : "latest"}};
@@ -462,7 +466,8 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   if (!selection.includes_internal && !args.include.empty()) {
     defaults.emplace_back("topic.blacklist", "^__consumer_offsets$,^__transaction_state$,^__share_group_state$");
   }
-  std::optional<StopWatcher> stop;  // outlives the client, whose destruction may block
+  // Declared before the client, so that a signal can still end the process if the client's destructor blocks.
+  std::optional<StopWatcher> stop;
   auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, defaults);
   if (!client.ok()) return Fail(context, client.status());
   auto source = RecordSource::Open(context, client->get(), std::move(selection));

@@ -38,8 +38,8 @@ struct ProducerArgs {
   bool sync = false;
 };
 
-// The outcomes of the records. librdkafka's delivery callback fills them in, on the command's own thread while it
-// polls.
+// Collects the delivery results of the records. librdkafka calls OnDelivery on the command's own thread, whenever the
+// command polls.
 struct Deliveries {
   struct Span {
     int64_t first = -1, last = -1, records = 0;
@@ -87,7 +87,8 @@ absl::StatusOr<RecordReader> MakeReader(const ProducerArgs& args, const Context&
   return reader;
 }
 
-// Waits until the topic exists and has partitions, since the metadata request may auto-create it.
+// Waits until the topic exists and has partitions. The metadata request may auto-create the topic, which takes a
+// moment.
 absl::Status AwaitTopic(const ProducerArgs& args, const Context& context, KafkaClient* client) {
   const absl::StatusOr<std::vector<ClientProperty>> properties = PropertiesOf(context, args.kafka);
   if (!properties.ok()) return properties.status();
@@ -120,7 +121,7 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
     }
   }
   const auto data = [](const std::optional<std::string>& bytes) {
-    return bytes ? const_cast<char*>(bytes->data()) : nullptr;  // librdkafka copies it, and isn't const-correct
+    return bytes ? const_cast<char*>(bytes->data()) : nullptr;  // safe: librdkafka only copies the bytes
   };
   const auto size = [](const std::optional<std::string>& bytes) { return bytes ? bytes->size() : 0; };
   while (true) {

@@ -28,7 +28,7 @@ struct DeleteArgs {
 };
 
 std::string ErrorText(const absl::Status& status) {
-  // Scripts look for the words of Kafka's tool.
+  // Use the same message as Kafka's tool, because scripts match it.
   const bool is_unknown = KafkaErrorOf(status) == kafka_errors::kUnknownTopicOrPartition;
   return is_unknown ? "This server does not host this topic-partition." : std::string(status.message());
 }

@@ -58,7 +58,7 @@ absl::StatusOr<std::vector<PartitionRange>> RangesOf(const OffsetsArgs& args) {
   return ParseTopicPartitions(args.topic_partitions, "--topic-partitions");
 }
 
-// The existing partitions that the ranges select.
+// Returns the existing partitions that match any of `ranges`.
 absl::StatusOr<std::vector<TopicPartition>> Select(const std::vector<PartitionRange>& ranges, AdminClient& admin,
                                                    bool exclude_internal) {
   absl::StatusOr<TopicList> existing = admin.ListTopics();

@@ -28,7 +28,7 @@ constexpr int kBackoffMs = 20;
 // process's exit frees the client.
 std::atomic<bool> given_up = false;
 
-// Defaults for a client that lives for milliseconds.
+// Returns librdkafka settings that cut startup and retry delays, because a command may run for only milliseconds.
 const KafkaDefaults& ShortLife() {
   static const auto* const defaults = new KafkaDefaults{
       {"socket.nagle.disable", "true"},    {"reconnect.backoff.ms", "10"},
@@ -82,8 +82,9 @@ absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, con
   return settings;
 }
 
-// librdkafka sees only a closed connection if the port needs TLS or a login that the user hasn't configured. So this
-// function connects with an AdminClient, which can tell the cause. Returns OK if it finds no mismatch.
+// Checks whether the port needs TLS or a login that the user hasn't configured. In that case librdkafka sees only a
+// closed connection, so this function connects with an AdminClient, which can tell the cause. Returns OK if it finds no
+// mismatch.
 absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers, absl::Duration timeout) {
   std::array<char, 32> protocol{};
   size_t size = protocol.size();
@@ -153,7 +154,7 @@ void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role
                    absl::StrCat("A property of the ", role, ", over those of --command-config; once for each"))
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
-  // The names of these flags until Kafka 4.2.
+  // Also accept the names that these flags had before Kafka 4.2.
   command->add_option(absl::StrCat("--", role, ".config"), args->config_files, "The same as --command-config")
       ->type_name("FILE")
       ->allow_extra_args(false);
@@ -205,7 +206,7 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(const Context& 
     debug = debug || setting.key == "debug";
   }
   rd_kafka_conf_set_opaque(conf.get(), client.get());
-  // With librdkafka's debug setting, its log lines go out unfiltered.
+  // If the user set `debug`, keep librdkafka's default logger, which prints every line.
   if (!debug) rd_kafka_conf_set_log_cb(conf.get(), &KafkaClient::OnLog);
   if (prepare) prepare(conf.get());
   std::array<char, 512> why{};
@@ -226,7 +227,7 @@ KafkaClient::~KafkaClient() {
   rd_kafka_destroy_flags(client_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
 }
 
-// Runs on librdkafka's threads. It is the only way to learn why a connection fails while no thread polls.
+// Runs on librdkafka's threads. While no thread polls, only this log callback reveals why a connection fails.
 void KafkaClient::OnLog(const rd_kafka_t* client, int, const char* facility, const char* text) {
   if (absl::string_view(facility) != "FAIL") return;
   absl::string_view line = text;  // "localhost:1/bootstrap: Connect to ipv4#… failed: Connection refused (after 0ms …"
@@ -269,7 +270,7 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
     only.reset(rd_kafka_topic_new(client_, topic->c_str(), nullptr));
     if (only == nullptr) return RdError(rd_kafka_last_error(), absl::StrCat("topic '", *topic, "'"));
   }
-  // Wait in steps, so that the user learns the reason for the delay.
+  // Wait in steps of growing length, so that a warning can explain the delay after the first step.
   const Instant deadline = context_.clock->Now() + timeout;
   absl::Duration part = absl::Seconds(1);
   for (bool reported = false;; reported = true) {
@@ -287,8 +288,8 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
     if (refused_) return Unreachable();
     if (left > part) {
       const absl::Status trouble = Unreachable();
-      // Skip the protocol check if the port is closed, so that the warning isn't delayed. In later steps "Connection
-      // refused" may be stale, so the check always runs.
+      // If the first step finds the port closed, skip FindProtocolMismatch, which would only delay the warning. Later
+      // steps always call it, because their "Connection refused" may be left over from an earlier attempt.
       if (reported || !absl::StrContains(trouble.message(), "Connection refused")) {
         const absl::Status mismatch = FindProtocolMismatch(client_, servers_, std::min(left - part, part));
         if (!mismatch.ok()) return mismatch;

@@ -7,8 +7,8 @@
 //   auto client = KafkaClient::Create(context, args, RD_KAFKA_PRODUCER, {{"linger.ms", "0"}});
 //   auto topics = (*client)->Topics({{"email.send"}}, kKafkaPatience);
 //
-// librdkafka is tuned for programs that run for months: it backs off between attempts, and batches records. Here it
-// sends at once, so that a command that reads or writes one record ends within milliseconds.
+// librdkafka is tuned for programs that run for months: it backs off between attempts, and batches records. KafkaClient
+// configures it to send at once, so that a command that reads or writes one record ends within milliseconds.
 #ifndef QUORATE_CLI_RECORDS_KAFKA_CLIENT_H_
 #define QUORATE_CLI_RECORDS_KAFKA_CLIENT_H_
 
@@ -41,13 +41,14 @@ namespace quorate::cli {
 // Converts a duration to the milliseconds that librdkafka takes.
 inline int Millis(absl::Duration duration) { return static_cast<int>(absl::ToInt64Milliseconds(duration)); }
 
-inline constexpr absl::Duration kGlance = absl::Milliseconds(100);  // between checks for signals and responses
+// The interval between checks for signals and responses.
+inline constexpr absl::Duration kGlance = absl::Milliseconds(100);
 
 struct KafkaArgs {
   std::string bootstrap_server;
   std::vector<std::string> config_files;
   std::vector<std::string> properties;
-  std::vector<ClientProperty> flags;  // properties that have their own flag; highest precedence
+  std::vector<ClientProperty> flags;  // properties set by flags such as --batch-size; these override all others
 };
 
 // Adds --bootstrap-server, --command-config and --command-property. `role` is "producer" or "consumer", and forms the
@@ -58,11 +59,12 @@ void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role
 absl::StatusOr<std::vector<ClientProperty>> PropertiesOf(const Context& context, const KafkaArgs& args);
 // The effective property with this key, or null.
 const ClientProperty* FindProperty(const std::vector<ClientProperty>& properties, absl::string_view key);
-// Applies a timeout that only the Java client has, such as max.block.ms, if the user set it.
+// If the user set the property `key`, stores its value in `timeout`. This is for timeouts that librdkafka lacks, such
+// as the Java client's max.block.ms.
 absl::Status ApplyTimeout(const std::vector<ClientProperty>& properties, absl::string_view key,
                           absl::Duration* timeout);
 
-// A flag that stands for a property of Kafka's clients: --batch-size for batch.size.
+// Adds a flag that sets a Kafka client property. For example, --batch-size sets batch.size.
 CLI::Option* AddPropertyFlag(CLI::App* command, KafkaArgs* args, const std::string& flag, const std::string& property,
                              const std::string& type_name, const std::string& description);
 
@@ -84,16 +86,17 @@ using KafkaDefaults = std::vector<std::pair<std::string, std::string>>;
 
 struct KafkaTopic {
   int32_t partitions = 0;
-  rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;  // UNKNOWN_TOPIC_OR_PART: it doesn't exist
+  rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;  // UNKNOWN_TOPIC_OR_PART if the topic doesn't exist
 };
-using KafkaTopics = std::map<std::string, KafkaTopic>;  // by name
+using KafkaTopics = std::map<std::string, KafkaTopic>;  // keyed by topic name
 
 class KafkaClient {
  public:
   using Prepare = std::function<void(rd_kafka_conf_t*)>;
 
   // `defaults` use librdkafka's keys, and apply unless the user's properties override them. `prepare` may set
-  // librdkafka callbacks. Their opaque pointer is this KafkaClient, so they can reach `owner`. Nothing is sent yet.
+  // librdkafka callbacks. The callbacks get this KafkaClient as their opaque pointer, so they can reach `owner`. Create
+  // itself sends no request.
   static absl::StatusOr<std::unique_ptr<KafkaClient>> Create(const Context& context, const KafkaArgs& args,
                                                              rd_kafka_type_t type, const KafkaDefaults& defaults,
                                                              const Prepare& prepare = nullptr);

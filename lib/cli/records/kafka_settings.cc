@@ -30,8 +30,8 @@ const std::map<std::string, std::string>& Renamed() {
   return *renamed;
 }
 
-// Properties that aren't passed to librdkafka. Some only tune the Java client, some are overridden by Kafka's console
-// tools, and quorate's commands apply the rest themselves.
+// These properties aren't passed to librdkafka. Each one either tunes only the Java client, is overridden by Kafka's
+// console tools, or is applied by quorate's commands themselves.
 constexpr std::array<absl::string_view, 25> kOfJava = {
     "key.serializer",
     "value.serializer",
@@ -65,7 +65,8 @@ absl::Status BadProperty(const ClientProperty& property, absl::string_view why) 
                    absl::StrCat(property.where, ": ", property.key, " ", why));
 }
 
-// The keys whose values librdkafka can't take as they are. SecuritySettings translates them together.
+// Whether `key` is a Java security property that librdkafka can't use directly. SecuritySettings translates all such
+// properties together.
 bool IsJavaSecurityKey(absl::string_view key) {
   return absl::StartsWith(key, "ssl.keystore.") || absl::StartsWith(key, "ssl.truststore.") ||
          key == "sasl.jaas.config" || absl::StartsWith(key, "config.providers");
@@ -107,7 +108,7 @@ absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& pro
   if (key == "partitioner.ignore.keys" && absl::EqualsIgnoreCase(property.value, "true")) {
     return std::vector<KafkaSetting>{{"partitioner", "random", property.where}};
   }
-  // librdkafka 2.0 has only the classic protocol, and doesn't know the key.
+  // librdkafka 2.0 has only the classic protocol, and would reject group.protocol as unknown.
   if (key == "group.protocol" && absl::EqualsIgnoreCase(property.value, "classic")) return std::vector<KafkaSetting>{};
   if (std::find(kOfJava.begin(), kOfJava.end(), key) != kOfJava.end()) return std::vector<KafkaSetting>{};
   if (IsJavaSecurityKey(key)) return std::vector<KafkaSetting>{};
@@ -140,10 +141,11 @@ absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& pro
 absl::StatusOr<std::vector<KafkaSetting>> SecuritySettings(const std::vector<ClientProperty>& properties) {
   std::map<std::string, std::string> all;
   for (const auto& [key, value, where] : properties) {
-    // librdkafka reads its own ssl.* keys.
+    // Leave out the other ssl.* keys, which go to librdkafka directly.
     if (!absl::StartsWith(key, "ssl.") || key == "ssl.key.password" || IsJavaSecurityKey(key)) all[key] = value;
   }
-  // Only librdkafka supports GSSAPI and OAUTHBEARER, so hide SASL from ParseClientSecurity if either is used.
+  // librdkafka supports GSSAPI and OAUTHBEARER, but ParseClientSecurity doesn't. For these mechanisms, remove the SASL_
+  // prefix from the protocol that ParseClientSecurity sees.
   std::string& protocol = all.emplace("security.protocol", "PLAINTEXT").first->second;
   const std::string mechanism =
       absl::AsciiStrToUpper(all[all.contains("sasl.mechanism") ? "sasl.mechanism" : "sasl.mechanisms"]);

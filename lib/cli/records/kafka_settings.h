@@ -1,7 +1,8 @@
 // File: cli/records/kafka_settings.h
 //
-// Users' client properties are written for the Java client. The client here is librdkafka, which names some of them
-// differently and has no use for others. This file translates them, so that existing property files keep working:
+// Users' client properties are written for the Java client. The console commands use librdkafka, which has other names
+// for some properties and lacks others. This file translates the properties, so that existing property files keep
+// working:
 //
 //   ToLibrdkafka({"max.request.size", "2000000", …})  →  {{"message.max.bytes", "2000000"}}
 //
@@ -25,7 +26,8 @@ struct KafkaSetting {
   std::string where = {};
 };
 
-// Returns no settings for a property that concerns only Java. The error says what the value must be.
+// Translates one property. Returns no settings if only the Java client uses the property. For an invalid value, the
+// error says what is wrong.
 absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& property);
 
 // Translates the SASL login and the key stores, each of which depends on several properties. `properties` is ordered

@@ -61,16 +61,17 @@ std::string FloatText(absl::string_view bytes) {
   const Bits bits = static_cast<Bits>(BigEndian(bytes));
   Float number;
   std::memcpy(&number, &bits, sizeof(number));
-  // This gives the shortest text that parses back to the same number. Java writes the same, except for exponents.
+  // std::to_chars gives the shortest text that parses back to the same number. Java's output differs only in its use of
+  // exponents.
   std::array<char, 64> text;
   const auto end = std::to_chars(text.data(), text.data() + text.size(), number).ptr;
   const absl::string_view digits(text.data(), static_cast<size_t>(end - text.data()));
   return absl::StrCat(digits, digits.find_first_of(".en") == absl::string_view::npos ? ".0" : "");
 }
 
-// Formats `bytes` as the deserializer's type; nullopt if they aren't of that type.
+// Formats `bytes` as the deserializer's type. Returns nullopt if their size doesn't fit that type.
 std::optional<std::string> Text(Deserializer deserializer, absl::string_view bytes) {
-  constexpr std::array<size_t, 8> kSizes = {0, 2, 4, 8, 4, 8, 1, 0};  // 0 allows any size
+  constexpr std::array<size_t, 8> kSizes = {0, 2, 4, 8, 4, 8, 1, 0};  // bytes per Deserializer; 0 allows any size
   const size_t size = kSizes[static_cast<size_t>(deserializer)];
   if (size != 0 && bytes.size() != size) return std::nullopt;
   switch (deserializer) {
@@ -86,7 +87,7 @@ std::optional<std::string> Text(Deserializer deserializer, absl::string_view byt
       return FloatText<double, uint64_t>(bytes);
     case Deserializer::kBoolean:
       return bytes.front() == 0 ? "false" : "true";
-    case Deserializer::kUuid:  // written as text
+    case Deserializer::kUuid:  // Kafka serializes a UUID as text
     case Deserializer::kString:
       break;
   }
@@ -173,7 +174,7 @@ absl::Status AppendRecord(const RecordFormat& format, const OutputRecord& record
   }
   if (format.print_partition) add(absl::StrCat("Partition:", record.partition));
   if (format.print_offset) add(absl::StrCat("Offset:", record.offset));
-  if (format.print_epoch) add("Epoch:NOT_PRESENT");  // librdkafka 2.0 doesn't report it
+  if (format.print_epoch) add("Epoch:NOT_PRESENT");  // librdkafka 2.0 doesn't report the leader epoch
   if (format.print_headers) {
     std::string headers;
     for (const auto& [name, value] : record.headers) {

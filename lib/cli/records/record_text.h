@@ -38,7 +38,7 @@ struct OutputRecord {
   std::optional<absl::string_view> value = {};
 };
 
-// The Kafka deserializers whose output is printable.
+// The supported Kafka deserializers. Each one turns bytes into printable text.
 enum class Deserializer { kString, kShort, kInteger, kLong, kFloat, kDouble, kBoolean, kUuid };
 
 struct RecordFormat {
@@ -61,8 +61,8 @@ struct RecordFormat {
   absl::Status Set(const std::vector<ClientProperty>& properties);
 };
 
-// Appends the record's text to `out`. If its bytes don't fit the deserializer, appends nothing and returns an error
-// that names the record.
+// Appends the record's text to `out`. If a key, value or header has the wrong size for its deserializer, appends
+// nothing and returns an error that names the record.
 absl::Status AppendRecord(const RecordFormat& format, const OutputRecord& record, std::string* out);
 
 // Appends one line of JSON with all fields. Bytes that aren't UTF-8 go into keyBase64 and valueBase64.
@@ -70,7 +70,8 @@ absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& 
 
 // ---- Reading --------------------------------------------------------------------------------------------------------
 //
-// Parses an input line of console-producer: a value and, with parse.key and parse.headers, also a key and headers.
+// Parses an input line of console-producer. A line holds a value. With parse.key it also holds a key, and with
+// parse.headers it also holds headers.
 //
 //   h1:v1,h2:v2 <tab> key <tab> value
 //
@@ -91,7 +92,7 @@ struct InputRecord {
 struct RecordReader {
   bool parse_key = false;
   bool parse_headers = false;
-  bool ignore_error = false;  // a line without a separator becomes the value, instead of an error
+  bool ignore_error = false;  // if a line lacks a separator, treat the line as the value instead of failing
   std::string key_separator = "\t";
   std::string headers_delimiter = "\t";  // between the headers and what follows them
   std::string headers_separator = ",";

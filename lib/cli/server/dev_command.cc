@@ -29,8 +29,8 @@ struct DevArgs {
   bool verbose = false;
 };
 
-// Suppresses warnings during startup and shutdown. The nodes of one process start and stop one after the other, so each
-// briefly fails to reach the others.
+// Suppresses warnings during startup and shutdown. The nodes start and stop one at a time, so each node would warn that
+// it can't reach the others.
 class DevLog final : public LogSink {
  public:
   DevLog(std::shared_ptr<LogSink> sink, bool verbose) : sink_(std::move(sink)), verbose_(verbose) {}
@@ -93,7 +93,7 @@ int RunDev(const DevArgs& args, const Context& context) {
   if (args.secure) options.security_protocol = SecurityProtocol::kSaslSsl;
   options.configure = [&args](NodeOptions& node) {
     if (node.id == NodeId(1)) node.http_listener = absl::StrCat("127.0.0.1:", args.http_port);
-    node.controlled_shutdown = false;  // no node stays to take over
+    node.controlled_shutdown = false;  // all nodes stop together, so none could take over leadership
   };
   const absl::StatusOr<std::unique_ptr<TestCluster>> cluster = TestCluster::Create(std::move(options));
   if (!cluster.ok()) {
@@ -109,8 +109,8 @@ int RunDev(const DevArgs& args, const Context& context) {
   }
   log->set_running(false);
   (*signals)->LetTheNextOneKill();
-  // Shut down gracefully, so that the records move from the journal (the shared write-ahead log) into their partitions'
-  // segments. They are durable either way.
+  // A graceful shutdown moves the records from the journal (the shared write-ahead log) into their partitions'
+  // segments. The records are durable even without this step.
   for (int id = 1; id <= args.nodes && !args.directory.empty(); ++id) {
     (*cluster)->node(id)->Shutdown(absl::Seconds(10)).IgnoreError();
   }

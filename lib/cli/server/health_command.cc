@@ -58,8 +58,8 @@ int RunHealth(const HealthArgs& args, const Context& context) {
     absl::SleepFor(kHealthInterval);
     problems = CheckHealth(**admin);
     if (!problems.empty() || awaited != "voter_lost") continue;
-    // Check again after a delay: a voter with a new disk is removed and then re-added, and the cluster looks healthy in
-    // between.
+    // A voter with a new disk is removed from the quorum and then added again. The cluster looks healthy between those
+    // two steps, so check once more after a delay.
     absl::SleepFor(kReseatingTime);
     problems = CheckHealth(**admin);
   }

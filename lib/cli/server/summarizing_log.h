@@ -1,6 +1,7 @@
-// Keeps one event from flooding the log. An event is logged at most kBurst times in each period. Further lines are only
-// counted, and when the period ends the last of them is written with "repeated=N". Debug lines are never suppressed,
-// and neither are the audit lines of the component "admin".
+// Keeps repeated lines from flooding the log. Lines with the same level and "event=NAME" prefix are written at most
+// kBurst times per kPeriod. Further lines are suppressed and counted. When the period ends, the last suppressed line is
+// written with "repeated=N". Debug lines are never suppressed, and neither are the audit lines of the component
+// "admin".
 //
 // Thread-safe.
 #ifndef QUORATE_CLI_SERVER_SUMMARIZING_LOG_H_
@@ -46,7 +47,7 @@ class SummarizingLog final : public LogSink {
     sink_->Write(level, component, line);
   }
 
-  // Writes the summaries that are due. The owner calls it about once a second.
+  // Writes the "repeated=N" line of each event whose period has ended. The owner calls it about once a second.
   void Flush() { FlushUntil(clock_->Now()); }
 
  private:
@@ -70,7 +71,8 @@ class SummarizingLog final : public LogSink {
   const std::shared_ptr<LogSink> sink_;
   Clock* const clock_;
   std::mutex mutex_;
-  std::map<std::pair<LogLevel, std::string>, Event> events_;  // guarded by mutex_; bounded, as event names are fixed
+  // Guarded by `mutex_`. The map stays small, because the set of event names is fixed.
+  std::map<std::pair<LogLevel, std::string>, Event> events_;
 };
 
 }  // namespace quorate::cli

@@ -20,8 +20,8 @@ Systemd::Systemd(const Environment& environment) {
     const auto found = environment.find(name);
     return found == environment.end() ? std::string() : found->second;
   };
-  // Compare JOURNAL_STREAM with the device and inode of standard error. A service's child process inherits the
-  // variable, but its standard error may go elsewhere.
+  // A service's child process inherits JOURNAL_STREAM even if its standard error is redirected. So check that the
+  // variable matches the device and inode of standard error.
   struct stat stream {};
   logs_to_journal_ = ::fstat(STDERR_FILENO, &stream) == 0 &&
                      variable("JOURNAL_STREAM") == absl::StrCat(stream.st_dev, ":", stream.st_ino);
@@ -55,7 +55,7 @@ void Systemd::Stopping(absl::Duration limit) {
   Send(absl::StrCat("STOPPING=1\nSTATUS=handing over\nEXTEND_TIMEOUT_USEC=", absl::ToInt64Microseconds(limit)));
 }
 
-// Send errors are ignored, because systemd's own timeouts handle a lost datagram.
+// This function ignores errors, because systemd's own timeouts handle a lost datagram.
 void Systemd::Send(absl::string_view message) const {
   if (socket_ < 0) return;
   sockaddr_un to{};

@@ -1,4 +1,4 @@
-// Talks to systemd, if it started this process: sends sd_notify datagrams, and detects whether standard error goes to
+// Sends sd_notify datagrams to systemd, if systemd started this process. Also detects whether standard error goes to
 // the systemd journal. Without the variables that systemd sets, nothing is sent.
 //
 // Calls must come from one thread at a time.
@@ -27,7 +27,7 @@ class Systemd {
   void Stopping(absl::Duration limit);
   void PingWatchdog() { Send("WATCHDOG=1"); }
 
-  // How often to ping; infinite without a watchdog.
+  // How often the caller must call PingWatchdog. Infinite if the unit has no watchdog.
   [[nodiscard]] absl::Duration watchdog_interval() const { return watchdog_interval_; }
   [[nodiscard]] bool logs_to_journal() const { return logs_to_journal_; }
 

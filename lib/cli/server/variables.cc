@@ -18,7 +18,8 @@
 namespace quorate::cli {
 namespace {
 
-// Variables that set no configuration key: they are for the JVM or start scripts, or are read by name below.
+// These variables don't map to a configuration key. Some are for the JVM or for start scripts, and ReadKafkaVariables
+// handles the others separately.
 constexpr absl::string_view kNoKeys[] = {
     "KAFKA_CLUSTER_ID",       "KAFKA_DEBUG",  "KAFKA_HOME", "KAFKA_INITIAL_CONTROLLERS",
     "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_VERSION"};
@@ -66,7 +67,7 @@ std::string ListenersFor(const std::string& advertised) {
   for (std::string& listener : listeners) {
     const size_t name_end = listener.find("://");
     const size_t port = listener.rfind(':');
-    if (name_end == std::string::npos || port == name_end) continue;  // the parser reports it
+    if (name_end == std::string::npos || port == name_end) continue;  // the config parser reports a bad listener
     listener = absl::StrCat(listener.substr(0, name_end), "://0.0.0.0", listener.substr(port));
   }
   return absl::StrJoin(listeners, ",");
@@ -90,7 +91,7 @@ KafkaVariables ReadKafkaVariables(const Environment& environment) {
     if (!absl::ConsumePrefix(&rest, "KAFKA_") || IsForScripts(name) || IsFromKubernetes(name, value)) continue;
     variables.names.push_back(name);
     if (absl::ConsumePrefix(&rest, "CFG_")) {
-      variables.properties[KeyOfVariable(rest)] = value;  // Bitnami's form wins
+      variables.properties[KeyOfVariable(rest)] = value;  // Bitnami's KAFKA_CFG_X overrides KAFKA_X
     } else {
       variables.properties.emplace(KeyOfVariable(rest), value);
     }
@@ -137,7 +138,8 @@ std::string VariableOf(const std::string& key) {
   return absl::StrCat("KAFKA_", absl::StrReplaceAll(absl::AsciiStrToUpper(key), {{".", "_"}}));
 }
 
-// Drops the file's trailing line ends, as the images' scripts do.
+// Sets `key` to the file's content, unless `key` is already set. Trailing line ends are dropped, as the startup scripts
+// of Kafka's container images do.
 absl::Status SetFromFile(FileSystem* files, const std::string& key, const std::string& path,
                          ImageProperties* properties) {
   if (properties->contains(key)) return absl::OkStatus();
@@ -223,7 +225,8 @@ absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, ImageProper
   status.Update(TakeUsers("controller.user", "controller.password", properties, &users.controller));
   if (!status.ok()) return status;
   if (users.clients.size() + users.broker.size() + users.controller.size() > 0) {
-    TakeProperty("client.listener.name", properties);  // the clients' accounts are on all broker listeners
+    // Discard the listener name, because every broker listener accepts the clients' accounts.
+    TakeProperty("client.listener.name", properties);
     properties->emplace("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
   }
   return users;
@@ -237,8 +240,8 @@ void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
     if (listener.login.has_value() && listener.login->username.empty() && !own.empty()) {
       listener.login = SaslOptions{listener.login->mechanism, own.front().username, own.front().password};
     }
-    // A SCRAM user can log in on any listener that enables its mechanism. So, as in the image, a controller listener
-    // enables only the controllers' mechanism.
+    // A SCRAM user can log in on any listener that enables its mechanism. To keep clients out, a controller listener
+    // enables only the controllers' mechanism, as in Bitnami's image.
     if (is_controller && listener.login.has_value() && !users.clients.empty()) {
       listener.sasl->mechanisms = {listener.login->mechanism};
     }

@@ -1,5 +1,5 @@
 // Configures a node through environment variables, as the container images of Apache Kafka and of Bitnami do.
-// KAFKA_NODE_ID and KAFKA_CFG_NODE_ID both set node.id; in a name, "__" stands for '_' and "___" for '-'.
+// KAFKA_NODE_ID and KAFKA_CFG_NODE_ID both set node.id. In a variable's name, "__" stands for '_' and "___" for '-'.
 // The functions keep no state and have no side effects.
 #ifndef QUORATE_CLI_SERVER_VARIABLES_H_
 #define QUORATE_CLI_SERVER_VARIABLES_H_
@@ -28,7 +28,7 @@ struct KafkaVariables {
   std::vector<std::string> names = {};
   std::map<std::string, std::string> properties = {};
   std::string cluster_id = {};           // empty if not given
-  std::string initial_controllers = {};  // as for quorate storage format
+  std::string initial_controllers = {};  // in the syntax of `quorate storage format --initial-controllers`
   std::optional<LogLevel> log_level = {};
 };
 KafkaVariables ReadKafkaVariables(const Environment& environment);
@@ -37,7 +37,7 @@ KafkaVariables ReadKafkaVariables(const Environment& environment);
 // describe a cluster of one node.
 void AddImageDefaults(std::map<std::string, std::string>* properties);
 
-// The id with which the image formats a directory if CLUSTER_ID isn't set.
+// The cluster id that the container image uses to format a directory if CLUSTER_ID isn't set.
 inline constexpr char kImageClusterId[] = "5L6g3nShT-eMCtK--X86sw";
 
 // ---- Image security -------------------------------------------------------------------------------------------------
@@ -57,11 +57,11 @@ struct ImageUsers {
 // keeps its value.
 absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, std::map<std::string, std::string>* properties);
 
-// Gives the SASL listeners the accounts that they accept, and the credentials with which this node logs in to other
-// nodes. Accounts and credentials from the JAAS configuration take precedence.
+// Adds `users` to the accounts that the SASL listeners accept. Also sets the credentials with which this node logs in
+// to other nodes. Accounts and credentials from the JAAS configuration take precedence.
 void AddImageUsers(const ImageUsers& users, NodeOptions* options);
-// Returns the SCRAM credentials for formatting a new directory. Even a controller includes the brokers' users,
-// because the cluster's initial users come from the controller's directory.
+// Returns the SCRAM credentials for formatting a new directory. The result includes the brokers' users even on a
+// controller, because the cluster takes its initial users from the controller's directory.
 absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, Random* random);
 
 }  // namespace quorate::cli

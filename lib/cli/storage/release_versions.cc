@@ -35,11 +35,13 @@ struct Feature {
 constexpr Feature kFeatures[] = {{kMetadataVersionFeature, kMetadataVersionMin, kMetadataVersionMax},
                                  {kKraftVersion, 0, 1},
                                  {kQuorateVersionFeature, kQuorateVersionMin, kQuorateVersionMax}};
-// The behaviour that these features enable in Kafka is either always on in quorate, or absent.
+// Only Kafka has these feature flags. In quorate, the behaviour behind each flag is either always on or not
+// implemented.
 constexpr absl::string_view kOnlyKafkas[] = {"eligible.leader.replicas.version", "group.version", "share.version",
                                              "streams.version", "transaction.version"};
 
-// "3.9", "3.9.1" and "3.9-IV0" give the same level. If a release has several IV versions, its last one applies.
+// Returns the metadata.version level of a release, written as "3.9", "3.9.1" or "3.9-IV0". Without an -IV suffix, the
+// release's highest level is returned.
 absl::StatusOr<int16_t> LevelOf(absl::string_view release) {
   const std::vector<absl::string_view> parts = absl::StrSplit(release, '.');
   const std::string start = parts.size() < 2 ? "" : absl::StrCat(parts[0], ".", parts[1], "-");
@@ -70,7 +72,7 @@ std::string NamesOfFeatures() {
   });
 }
 
-// "metadata.version=25 (4.0-IV3)"
+// Formats a feature level, for example "metadata.version=25 (4.0-IV3)".
 std::string Shown(absl::string_view feature, int16_t level, absl::string_view release = kNewRelease) {
   return feature == kMetadataVersionFeature ? absl::StrCat(feature, "=", level, " (", release, ")")
                                             : absl::StrCat(feature, "=", level);

@@ -1,7 +1,7 @@
 // Maps a cluster's features to the releases and feature levels that Kafka's storage tool uses.
 //
-// quorate has only one metadata.version, whichever release is named. Existing scripts do name releases, so `format`
-// accepts any Kafka release, and prints the version that the cluster actually gets.
+// quorate supports only one metadata.version. Existing scripts pass --release-version to `storage format`, so that
+// command accepts any Kafka release. It prints the version that the cluster actually gets.
 #ifndef QUORATE_CLI_STORAGE_RELEASE_VERSIONS_H_
 #define QUORATE_CLI_STORAGE_RELEASE_VERSIONS_H_
 
@@ -14,7 +14,7 @@
 
 namespace quorate::cli {
 
-// Kafka's name of the level that a new cluster gets: "4.0-IV3".
+// Returns Kafka's name for the metadata.version of a new cluster, such as "4.0-IV3".
 absl::string_view MetadataVersionName();
 
 // storage version-mapping: prints the levels of all features at `release`, or at the newest release if it is empty.
@@ -23,7 +23,8 @@ int RunVersionMapping(const std::string& release, const Context& context);
 // storage feature-dependencies: prints the dependencies of each "feature=level".
 int RunFeatureDependencies(const std::vector<std::string>& features, const Context& context);
 
-// The versions requested from `storage format`. A version that has no effect in quorate causes a warning.
+// The values of --release-version and --feature for `storage format`. A version that has no effect in quorate causes a
+// warning.
 struct WantedVersions {
   std::string release;
   std::vector<std::string> features;

@@ -25,12 +25,12 @@ namespace quorate::cli {
 
 // ---- Storage recovery -----------------------------------------------------------------------------------------------
 //
-// quorate storage recover-quorum: after a majority is lost, shows the surviving nodes' logs, and forms a new quorum
-// from the most complete one (quorate/quorum_recovery.h).
+// `quorate storage recover-quorum` is for a cluster that has lost a majority of its voters. It shows the surviving
+// nodes' metadata logs, and forms a new quorum from the most complete log (quorate/quorum_recovery.h).
 
 struct RecoveryArgs {
   std::vector<std::string> configs = {};
-  std::vector<int32_t> other_brokers = {};  // survivors on other machines
+  std::vector<int32_t> other_brokers = {};  // ids of the surviving brokers on other machines
   bool execute = false;
   int32_t rejoin_epoch = 0;  // 0 if not given
 };
@@ -68,7 +68,8 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
     }
     survivors.push_back({*std::move(options), storage, *std::move(stored)});
   }
-  // Sort the best log first. A controller wins a tie, because its configuration already lets it vote.
+  // Put the node with the most complete log first. A controller wins a tie, because its configuration already lets it
+  // vote.
   std::stable_sort(survivors.begin(), survivors.end(), [](const Survivor& a, const Survivor& b) {
     return std::pair(a.stored.log_end, a.options.is_controller) > std::pair(b.stored.log_end, b.options.is_controller);
   });
@@ -207,8 +208,8 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
 
 namespace {
 
-// The arguments of import-partition, which copies a Kafka broker's partition into a local one, and of export-partition,
-// which does the reverse.
+// The arguments of import-partition and export-partition. The first copies a partition from a Kafka broker's directory
+// to this node, and the second copies in the other direction.
 struct ImportArgs {
   std::string directory;
   std::string config;
@@ -219,7 +220,8 @@ struct ImportArgs {
 constexpr uint64_t kMegabyte = 1'000'000;
 constexpr uint64_t kPercentPerLine = 5;
 
-// Progress goes to the error stream, since it isn't a result. It prints a line for every 5 percent.
+// Returns a callback that prints a progress line every 5 percent. The lines go to stderr, so that stdout holds only the
+// result.
 std::function<void(uint64_t, uint64_t)> ProgressOn(std::ostream* err) {
   return [err, reported = uint64_t{0}](uint64_t bytes, uint64_t all) mutable {
     const uint64_t percent = all == 0 ? 100 : bytes * 100 / all;

@@ -1,4 +1,5 @@
-// The implementation of AdminClient. Calls that send a single request are here; calls.h declares the larger ones.
+// The implementation of AdminClient. The simplest calls are implemented here. The others forward to the functions in
+// calls.h.
 #include "quorate/admin_client.h"
 
 #include <memory>
@@ -198,7 +199,8 @@ absl::StatusOr<std::unique_ptr<AdminClient>> AdminClient::Create(AdminClientOpti
 
 // ---- Forwards -------------------------------------------------------------------------------------------------------
 //
-// MaintenanceClient, InspectionClient and DescribeBrokerVersions are public subsets of AdminClient, and forward to it.
+// MaintenanceClient, InspectionClient and DescribeBrokerVersions each expose a part of AdminClient as public API. They
+// forward every call to an AdminClient.
 
 namespace {
 

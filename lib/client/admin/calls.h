@@ -1,12 +1,12 @@
 // File: client/admin/calls.h
 //
-// AdminClient's larger calls, by subject. quorate/admin_client.h documents them.
+// Declares the functions that implement most of AdminClient's calls, grouped by source file. quorate/admin_client.h
+// documents them.
 //
-// Topic changes and leader elections use Kafka's APIs, or gRPC if the server is an earlier quorate release
-// (Server::needs_rpc). Some of Kafka's messages lack something that AdminClient promises (a read barrier, a timeout, a
-// field, a dry run). For those calls, the client uses a method of admin.proto if the server is quorate, and Kafka's API
-// if it is Apache Kafka.
-// Calls may come from any thread. The functions block.
+// Topic changes and leader elections use Kafka's APIs. They fall back to gRPC if the server runs an earlier quorate
+// release (Server::needs_rpc). Some other calls need a feature that Kafka's messages lack, such as a linearizable read,
+// a timeout, a field or a dry run. Those calls use a method of admin.proto with a quorate server, and Kafka's API with
+// Apache Kafka. Calls may come from any thread. The functions block.
 #ifndef QUORATE_CLIENT_ADMIN_CALLS_H_
 #define QUORATE_CLIENT_ADMIN_CALLS_H_
 
@@ -33,7 +33,7 @@ inline std::vector<NodeId> ToNodeIds(const std::vector<int32_t>& numbers) {
   return ids;
 }
 
-// The partitions' indexes by topic, as Kafka's requests nest them.
+// Groups the partition indexes by topic, which is the layout of Kafka's requests.
 inline std::map<std::string, std::vector<int32_t>> ByTopic(const std::vector<TopicPartition>& partitions) {
   std::map<std::string, std::vector<int32_t>> topics;
   for (const TopicPartition& partition : partitions) topics[partition.topic].push_back(partition.partition);

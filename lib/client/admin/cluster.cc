@@ -34,8 +34,8 @@ constexpr ApiKey kBetweenNodes[] = {ApiKey::kVote,
                                     ApiKey::kAssignReplicasToDirs,
                                     ApiKey::kUpdateRaftVoter};
 
-// Compares a broker's API versions with this client's. It leaves out quorate's own APIs, which Kafka clients don't
-// know.
+// Compares a broker's API versions with this client's. The result omits the APIs that only quorate has, which Kafka
+// clients don't know.
 std::vector<ApiVersionRange> CompareVersions(const std::vector<wire::ApiVersionsResponse::ApiVersion>& offered) {
   std::map<int16_t, ApiVersionRange> ranges;
   for (const wire::Api& api : wire::Apis()) {
@@ -90,7 +90,8 @@ Results<wire::MetadataResponse::Broker> ListBrokersOnce(ClusterClient& cluster) 
   return std::move(metadata->brokers);
 }
 
-// Each broker gets its own deadline, so that a hanging broker doesn't use up the time of the others.
+// Returns the Server to send a broker's requests to. Each broker gets its own deadline, so that a hanging broker
+// doesn't use up the time of the others.
 Server ServerOf(const wire::MetadataResponse::Broker& broker, const ClusterClient& cluster) {
   return {.endpoint = {"", broker.host, static_cast<uint16_t>(broker.port)},
           .id = NodeId(broker.node_id),
@@ -104,8 +105,8 @@ absl::StatusOr<ClusterDescription> DescribeKafkaCluster(ClusterClient& cluster, 
   if (!id.ok()) return id.status();
   ClusterDescription description;
   description.cluster_id = *id;
-  // A controller's port names the active controller, but lists no brokers. A broker names a random broker as the
-  // controller, so DescribeQuorum below finds the real one.
+  // A controller's response identifies the active controller, but lists no brokers. A broker's response has a random
+  // broker's id in `controller_id`, so in that case DescribeKafkaQuorum below finds the real controller.
   if (!server.is_broker) {
     description.controller = NodeId(response->controller_id);
     return description;

@@ -22,8 +22,8 @@ std::string BrokerOf(const ConfigResource& resource) {
   return resource.type == ConfigResource::Type::kBroker ? resource.name : "";
 }
 
-// Finds a resource's part of a response. Tries the index `likely` first, and then searches, because Apache Kafka may
-// respond in any order.
+// Finds the entry for `resource` in a response. Tries the index `likely` first. Apache Kafka may order the entries
+// differently from the request, so a search follows if that entry doesn't match.
 template <typename Part>
 const Part* FindPart(const std::vector<Part>& parts, const ConfigResource& resource, size_t likely) {
   const auto matches = [&](const Part& part) {
@@ -65,7 +65,8 @@ Results<ResourceDescription> DescribeAtKafka(ClusterClient& cluster, const Serve
   return descriptions;
 }
 
-// Describes the elements of `all` at `indexes`. It sends several requests, so that no response becomes too large.
+// Fills in the elements of `all` at `indexes`. The resources are split over several requests, so that no response
+// becomes too large.
 absl::Status DescribeSome(ClusterClient& cluster, const Route& route, const std::vector<size_t>& indexes,
                           std::vector<ResourceDescription>* all) {
   for (size_t begin = 0; begin < indexes.size(); begin += requests::kResourcesPerDescription) {
@@ -124,14 +125,16 @@ Results<ResourceResult> AlterAt(ClusterClient& cluster, const Server& server,
   return results;
 }
 
-// Only the broker itself can check a change to a listener's TLS keys, because the certificate files are on its disk.
+// Whether a listener's TLS settings change. Only the broker itself can check such a change, because the certificate
+// files are on its disk.
 bool HasListenerTlsKey(const ResourceChange& resource) {
   return std::any_of(resource.changes.begin(), resource.changes.end(), [](const ConfigChange& change) {
     return absl::StartsWith(change.key, "listener.name.") && absl::StrContains(change.key, ".ssl.");
   });
 }
 
-// Sends each broker's changes to that broker, because Apache Kafka accepts them nowhere else.
+// Sends one request per resource. A change to a broker's configuration goes to that broker, because Apache Kafka
+// accepts it nowhere else.
 Results<ResourceResult> AlterEachAtKafka(ClusterClient& cluster, const Server& bootstrap,
                                          const std::vector<ResourceChange>& changes, bool validate_only) {
   const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);

@@ -53,7 +53,7 @@ GroupDescription DescriptionOf(const wire::ConsumerGroupDescribeResponse::Descri
 GroupDescription DescriptionOf(const wire::DescribeGroupsResponse::DescribedGroup& from) {
   GroupDescription group{
       .group = from.group_id, .status = StatusOf(from), .state = from.group_state, .assignor = from.protocol_data};
-  // Versions before 6 report a missing group only by its state.
+  // Before version 6, DescribeGroups reports a missing group with the state "Dead" and no error.
   if (from.error_code == wire::kGroupIdNotFound || (from.error_code == wire::kNone && from.group_state == "Dead")) {
     group.status = KafkaStatus(wire::kGroupIdNotFound);
     group.state = "Dead";
@@ -68,7 +68,8 @@ GroupDescription DescriptionOf(const wire::DescribeGroupsResponse::DescribedGrou
   return group;
 }
 
-// ConsumerGroupDescribe finds only groups on the consumer protocol, so the remaining names go to DescribeGroups.
+// Tries ConsumerGroupDescribe first, which finds only groups that use the consumer protocol (KIP-848). The other groups
+// are then requested with DescribeGroups.
 absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, const Server& coordinator,
                                                     const std::vector<std::string>& names, GroupsByName* found) {
   GroupStatuses statuses;
@@ -104,8 +105,8 @@ absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, cons
   return statuses;
 }
 
-// Gives each offset its partition's status. A retriable coordinator error affects all partitions, so it fails the whole
-// attempt.
+// Copies each partition's status from the response into `offsets`. A retriable coordinator error affects all
+// partitions, so it is returned as the error of the whole call, which is then retried.
 template <typename Topics>
 Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, const Topics& topics) {
   std::map<TopicPartition, absl::Status> statuses;

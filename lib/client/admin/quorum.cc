@@ -38,7 +38,8 @@ absl::Status NotInKafka(absl::string_view feature) {
   return MakeKafkaError(wire::kUnsupportedVersion, absl::StrCat("Apache Kafka has no ", feature));
 }
 
-// Calls `method` on a quorate server. If the server is Apache Kafka, runs `at_kafka` instead.
+// Sends a quorum change to the active controller. If the server is quorate, calls the RPC `method`. If the server is
+// Apache Kafka, runs `at_kafka` instead.
 absl::Status ChangeQuorum(ClusterClient& cluster, const char* method, const std::string& request,
                           const QuorumChangeOptions& options, Effect effect,
                           absl::FunctionRef<absl::Status(const Server&)> at_kafka) {
@@ -127,7 +128,7 @@ absl::Status TransferLeadership(ClusterClient& cluster, std::optional<NodeId> to
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      "leadership can't be transferred as a dry run; leave dry_run out");
   }
-  // A transfer without a target isn't idempotent: a retry would move the leadership again.
+  // A transfer without a target isn't idempotent, because a retry would move the leadership again.
   return ChangeQuorum(cluster, requests::kTransferLeadership, requests::EncodeTransferLeadership({to}), options,
                       to.has_value() ? Effect::kIdempotent : Effect::kOnce,
                       [](const Server&) { return NotInKafka("leadership transfer"); });

@@ -21,7 +21,8 @@ Results<ReassignmentResult> AlterReassignments(ClusterClient& cluster,
     auto& partition = request.topics[place->second].partitions.emplace_back();
     partition.partition_index = name.partition;
     if (!target.has_value()) {
-      effect = Effect::kOnce;  // a retry would fail if the first attempt has already cancelled the reassignment
+      // A missing target cancels the reassignment. That isn't idempotent, because cancelling a second time fails.
+      effect = Effect::kOnce;
       continue;
     }
     partition.replicas.emplace();

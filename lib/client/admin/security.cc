@@ -70,7 +70,8 @@ Results<absl::Status> AlterScramUsers(ClusterClient& cluster, const std::vector<
     }
     if (password->empty()) return MakeKafkaError(wire::kUnacceptableCredential, "Password must not be empty");
     const std::string salt = RandomSecret();
-    // Derive no key from invalid parameters: the server refuses them, and a huge iteration count would take hours.
+    // Skip the key derivation if the parameters are invalid. The server refuses them anyway, and a huge iteration count
+    // would take hours.
     const bool is_valid = IsKnown(mechanism) && iterations >= kScramIterationsMin && iterations <= kScramIterationsMax;
     request.upsertions.push_back(
         {name, static_cast<int8_t>(mechanism), iterations, salt,
