@@ -16,7 +16,8 @@
 
 namespace quorate::client {
 
-// The identity under which a producer writes to a partition (KIP-98). The id is -1 if the producer isn't idempotent.
+// The producer id, epoch and sequence number that go into a batch's header (KIP-98). The id is -1 if the producer isn't
+// idempotent.
 struct ProducerStamp {
   int64_t id = -1;
   int16_t epoch = -1;
@@ -25,13 +26,14 @@ struct ProducerStamp {
 };
 
 // A batch of one partition's records. It encodes each record on arrival, and compresses the records once, before the
-// first attempt. A broker in this process modifies the buffer in place and keeps it, so each retry gets a copy.
+// first attempt. Each retry sends a copy of the buffer, because a broker in this process modifies the buffer in place
+// and keeps it.
 class OutgoingBatch {
  public:
   OutgoingBatch(wire::Compression compression, Instant deadline)
       : compression_(compression), deadline_(deadline), builder_({.compression = compression}) {}
 
-  // `bytes`: the record's charge against the producer's memory limit.
+  // `bytes` is the amount that the record counts toward the producer's memory limit.
   void Add(const wire::NewRecord& record, size_t bytes, Producer::Done&& done) {
     builder_.Add(record);
     done_.push_back(std::move(done));
@@ -60,7 +62,7 @@ class OutgoingBatch {
   std::vector<Producer::Done>& callbacks() { return done_; }
 
   int attempts = 0;
-  Backoff backoff{absl::Milliseconds(5), absl::Milliseconds(100)};  // up to Kafka's retry.backoff.ms
+  Backoff backoff{absl::Milliseconds(5), absl::Milliseconds(100)};  // the maximum is Kafka's default retry.backoff.ms
   bool may_be_stored = false;                                       // the leader may already have the batch
 
  private:
@@ -68,10 +70,10 @@ class OutgoingBatch {
   const Instant deadline_;
   wire::BatchBuilder builder_;
   std::vector<Producer::Done> done_;
-  std::vector<size_t> sizes_;             // each record's charge against the budget
+  std::vector<size_t> sizes_;             // the bytes that each record counts toward the memory limit
   std::shared_ptr<std::string> encoded_;  // null before the first attempt
-  size_t size_ = 0;                       // 0 before the first attempt
-  wire::BatchHeader header_;              // the header as the last attempt sent it
+  size_t size_ = 0;                       // the uncompressed size; 0 before the first attempt
+  wire::BatchHeader header_;              // the header that the last attempt sent
 };
 
 std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
@@ -91,7 +93,7 @@ std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
     header_.base_sequence = stamp.sequence;
     header_.crc = wire::CrcOf(header_, absl::string_view(*encoded_).substr(wire::kBatchHeaderBytes));
   }
-  // Rewrite the whole header, because a broker may have changed more than offset and epoch.
+  // Rewrite the whole header, because a broker may have changed fields other than the base offset and leader epoch.
   wire::WriteBatchHeader(header_, encoded_->data());
   return encoded_;
 }
@@ -124,8 +126,8 @@ struct BatchSender::Partition {
   int32_t index = 0;
   std::deque<BatchPtr> waiting;  // the last batch accepts records while it has space
   BatchPtr in_flight;
-  uint64_t turn = 0;           // changes with each batch, so that a late response is recognized
-  ProducerStamp stamp;         // the next record's stamp; the id is assigned before the first batch
+  uint64_t turn = 0;           // numbers the batch in flight; a response with an older number is ignored
+  ProducerStamp stamp;         // the producer id, epoch and sequence number for the next batch
   size_t batch_bytes_max = 0;  // halved when the topic refuses a batch as too large
 };
 
@@ -178,7 +180,8 @@ BatchSender::Turn BatchSender::Append(const PartitionPtr& partition, const wire:
   std::deque<BatchPtr>& waiting = partition->waiting;
   if (waiting.empty() || waiting.back()->size() + bytes > partition->batch_bytes_max) {
     auto next = std::make_shared<OutgoingBatch>(static_cast<wire::Compression>(options_.compression), deadline());
-    // Reserve only once two full batches wait, which shows sustained load. Doing so earlier doubles a burst's memory.
+    // Reserve space only under sustained load, when two full batches are already waiting. Reserving earlier would
+    // double the memory that a short burst uses.
     if (waiting.size() >= 2) next->ReserveLike(*waiting.back());
     waiting.push_back(std::move(next));
   }
@@ -187,7 +190,7 @@ BatchSender::Turn BatchSender::Append(const PartitionPtr& partition, const wire:
 }
 
 BatchSender::Turn BatchSender::StartNextLocked(const PartitionPtr& partition) {
-  ++partition->turn;  // even if no batch waits, so that a late response to the previous batch is ignored
+  ++partition->turn;  // ignore late responses to the previous batch, even if no other batch is waiting
   if (partition->waiting.empty()) return {};
   partition->in_flight = std::move(partition->waiting.front());
   partition->waiting.pop_front();
@@ -320,7 +323,7 @@ void BatchSender::SetTransactionalProducer(int64_t id, int16_t epoch) {
 
 void BatchSender::BumpEpochLocked(Partition* partition) {
   ProducerStamp& stamp = partition->stamp;
-  if (stamp.id < 0 || stamp.transactional) return;  // a transaction aborts instead of bumping the epoch here
+  if (stamp.id < 0 || stamp.transactional) return;  // a transactional producer aborts its transaction instead
   if (stamp.epoch < INT16_MAX) {
     stamp = {stamp.id, static_cast<int16_t>(stamp.epoch + 1), 0};
   } else {
@@ -349,7 +352,7 @@ void BatchSender::OnResponse(const Turn& turn, const absl::StatusOr<wire::Produc
 
 void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
                           const wire::ProduceResponse::PartitionProduceResponse& result) {
-  // An error response that has an offset means that the batch was appended, so the next leader may have it.
+  // If an error response includes an offset, the leader did append the batch. The next leader may have the batch too.
   batch->may_be_stored |= result.base_offset >= 0;
   if (IsProducerStateMismatch(result.error_code) && options_.idempotence && options_.transactional_id.empty()) {
     batch->may_be_stored = false;
@@ -398,7 +401,7 @@ void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& resul
     std::vector<Producer::Done>& done = batch->callbacks();
     callbacks_->PushAll(done.size(), [&](size_t i) -> Delivery {
       if (!result.ok()) return {std::move(done[i]), result.status(), &budget_, batch->charge(i)};
-      // If the response has no offset, neither do the records.
+      // If the response has no base offset, every record's callback gets kNoOffset.
       const Offset offset = *result < Offset(0) ? kNoOffset : *result + static_cast<int64_t>(i);
       return {std::move(done[i]), RecordPosition{partition.index, offset}, &budget_, batch->charge(i)};
     });
@@ -414,7 +417,8 @@ void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& resul
   SendOnWorker(next);
 }
 
-// Starts a timer that fails overdue batches. A response misses the batch's deadline only if the disk hangs.
+// Starts a timer that fails overdue batches. The timer is needed only if the disk hangs. Otherwise a response arrives
+// by the batch's deadline.
 void BatchSender::WatchLocked(Instant deadline) {
   if (deadline >= watched_) return;
   watched_ = deadline;
@@ -429,7 +433,7 @@ void BatchSender::ExpireLateBatches(Instant watched) {
   std::vector<Turn> late;
   {
     const MutexLock lock(mutex_);
-    if (watched != watched_) return;  // a timer for an earlier deadline has replaced this one
+    if (watched != watched_) return;  // this timer is obsolete; WatchLocked has since set a timer that fires earlier
     watched_ = Instant::Infinite();
     Instant earliest = Instant::Infinite();
     for (const PartitionPtr& partition : partitions_) {

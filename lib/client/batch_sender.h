@@ -8,11 +8,12 @@
 // outcome is unknown, or the leader expects another sequence or epoch, the producer bumps its epoch for that partition
 // and restarts the sequence at 0 (KIP-360).
 //
-// The thread that appends a record to an idle partition compresses and sends that batch. The node's worker thread
-// compresses the following batches, because responses arrive on the journal's thread, which must stay free.
+// If a partition has no batch in flight, the thread that appends a record also compresses and sends the batch. The
+// node's worker thread compresses and sends the following batches. The thread that delivers the responses can't do that
+// work, because it also writes the journal (the broker's write-ahead log).
 //
-// Thread-safe. The bytes of a batch in flight belong to the thread that has its Turn, and the lock guards the rest. The
-// lock is never held while the application is called or a request is sent.
+// Thread-safe. Only the thread that holds a batch's Turn (the permission to send it) may touch that batch's bytes. The
+// lock guards everything else. The lock is never held while the application is called or a request is sent.
 #ifndef QUORATE_CLIENT_BATCH_SENDER_H_
 #define QUORATE_CLIENT_BATCH_SENDER_H_
 
@@ -34,7 +35,7 @@
 
 namespace quorate::client {
 
-// Counts a producer's buffered bytes. A record counts until its callback starts. Thread-safe.
+// Tracks how many bytes a producer has buffered. A record's bytes are released when its callback starts. Thread-safe.
 class BufferBudget {
  public:
   explicit BufferBudget(size_t max) : max_(max) {}
@@ -42,8 +43,8 @@ class BufferBudget {
   [[nodiscard]] bool Fits(size_t bytes) const { return used_.load() + bytes <= max_; }
   void Charge(size_t bytes) { used_.fetch_add(bytes); }
   void Release(size_t bytes);
-  // Returns after `timeout`, or earlier once `bytes` fit and an eighth of the buffer is free. Waking the sender for
-  // each record would cost a context switch per record.
+  // Returns after `timeout`, or earlier once `bytes` fit and an eighth of the buffer is free. Without the second
+  // condition, every released record would wake the caller and cost a context switch.
   void AwaitSpace(size_t bytes, absl::Duration timeout);
 
  private:
@@ -58,7 +59,7 @@ class BufferBudget {
 struct Delivery {
   Producer::Done done;
   absl::StatusOr<RecordPosition> result;
-  BufferBudget* budget = nullptr;  // stays valid, because the producer drains its callbacks before destroying it
+  BufferBudget* budget = nullptr;  // the producer runs all callbacks before it destroys the budget
   size_t bytes = 0;
   void operator()() && {
     // Release the bytes first, so that the callback has buffer space to send another record.

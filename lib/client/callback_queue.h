@@ -1,8 +1,8 @@
 // File: client/callback_queue.h
 //
-// A queue of application callbacks that are due. They run one after the other, on the thread for application code. A
-// producer or consumer that is being destroyed calls Drain, which runs the queued callbacks at once, while the objects
-// that they refer to still exist.
+// A queue of application callbacks that are ready to run. They run one at a time, on the thread that the node uses for
+// application code. A producer or consumer that is being destroyed calls Drain. Drain runs the queued callbacks
+// immediately, before the objects that they refer to are destroyed.
 //
 //   struct Callback { void operator()() &&; };   // movable; runs the application's function
 //   auto callbacks = std::make_shared<CallbackQueue<Callback>>(node);
@@ -43,7 +43,8 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
     const MutexLock lock(mutex_);
     for (size_t i = 0; i < count; ++i) due_.push_back(make(i));
   }
-  // Call without a lock held: once the node has stopped, the callbacks run inside this call.
+  // Arranges for the queued callbacks to run. The caller must hold no lock, because the callbacks run inside this call
+  // if the node has stopped.
   void Schedule() {
     {
       const MutexLock lock(mutex_);

@@ -26,14 +26,15 @@ namespace {
 
 constexpr size_t kWaitingCallsMax = 1024;
 // A dying process may accept and reset connections for a while. So after a connection breaks, the client reconnects at
-// short intervals until kFastAttemptsAfterLoss has passed, and then with the normal backoff. It stops once an attempt
-// succeeds, the peer refuses the connection, or kAttemptsAfterLoss has passed.
+// short intervals until kFastAttemptsAfterLoss has passed, and then with the normal backoff. The client stops trying
+// once an attempt succeeds, the peer refuses the connection, or kAttemptsAfterLoss has passed.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // Every broker from Kafka 2.4 on supports this version.
 constexpr int16_t kApiVersionsVersion = 3;
-// The first response is small. This limit keeps a TLS alert from being mistaken for a frame's length.
+// The first response is small. A TLS server responds to plaintext with an alert, whose first bytes look like a huge
+// frame length. This limit rejects such a length.
 constexpr size_t kFirstResponseBytesMax = 1u << 20;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
@@ -92,7 +93,8 @@ class ConnectionImpl final : public ClientConnection,
   void AwaitSetupResponseLocked();
   void ConnectLocked();
   void BackOffLocked();
-  // Sends the call. On an error it moves the call to `back`, which the caller must fail after releasing the lock.
+  // Sends the request. On an error it moves `pending` into `*back`. The caller must then release the lock, and pass the
+  // error to the callback in `*back`.
   absl::Status SendLocked(Pending pending, Pending* back);
   void WatchLocked(Instant deadline);
   static void Fail(Calls calls, const absl::Status& why);
@@ -100,7 +102,7 @@ class ConnectionImpl final : public ClientConnection,
   net::IoThread* const thread_;
   const ClientConnectionOptions options_;
 
-  std::mutex mutex_;  // guards what follows
+  std::mutex mutex_;  // guards all fields below
   State state_ = State::kIdle;
   bool stopped_ = false;
   std::shared_ptr<net::Dial> dial_;
@@ -110,13 +112,13 @@ class ConnectionImpl final : public ClientConnection,
   Calls in_flight_;                  // sent calls, in the order of their responses
   int32_t last_correlation_id_ = 0;
   Backoff backoff_;
-  std::unique_ptr<ClientLogin> login_;  // set during a login; calls wait until the login ends
+  std::unique_ptr<ClientLogin> login_;  // non-null during a login; new calls wait until the login ends
   Instant login_due_ = Instant::Infinite();
-  absl::Status login_failure_;  // the reason why stream_ is closing
+  absl::Status login_failure_;  // set if stream_ is closing because the login failed
   Instant stands_since_;
-  bool lost_ = false;  // an established connection broke, and the cause isn't known yet
+  bool lost_ = false;  // an established connection broke, and it isn't known yet whether the peer is down
   Instant lost_at_;
-  bool gone_ = false;  // the last attempt was refused
+  bool gone_ = false;  // the peer refused the last connection attempt
   Instant next_attempt_;
   Executor::TimerId attempt_timer_ = Executor::kNoTimer;
   Instant response_due_ = Instant::Infinite();  // the deadline for an ApiVersions or login response
@@ -415,7 +417,8 @@ void ConnectionImpl::OnClosed(absl::Status why) {
 
 // ---- Deadlines -----------------------------------------------------------------------------------------------
 
-// One timer serves all calls, so under load it is reset once per timeout instead of once per call.
+// All calls share one timer, which is set for the earliest deadline. Under load, this resets the timer once per timeout
+// period instead of once per call.
 void ConnectionImpl::WatchLocked(Instant deadline) {
   if (stopped_ || deadline >= check_at_) return;
   thread_->Cancel(check_timer_);
@@ -462,7 +465,7 @@ void ConnectionImpl::Stop() {
   if (dial_ != nullptr) dial_->Cancel();
   if (stream_ != nullptr) stream_->Close(absl::CancelledError("this node is stopping"));
   closed_.wait(lock, [this] { return dial_ == nullptr && stream_ == nullptr; });
-  // Once a newly posted task has run, the I/O thread has finished any callback that was running.
+  // A callback may still be running on the I/O thread. Post a task behind that callback, and wait for the task.
   bool through = false;
   thread_->Post([this, &through] {
     const std::lock_guard<std::mutex> inner(mutex_);

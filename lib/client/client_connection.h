@@ -1,10 +1,11 @@
 // File: client/client_connection.h
 //
 // An outgoing connection to another broker. It connects at the first call, negotiates API versions, logs in, and then
-// pipelines calls. Responses arrive in the order of the calls. It logs in again before its SASL session expires.
+// pipelines calls. Responses arrive in the order of the calls. The connection logs in again before its SASL session
+// expires.
 //
-// A broken connection fails all its calls and reconnects at once. If the reconnect is refused, the broker no longer
-// listens, and `on_gone` runs. Later attempts use a growing backoff, and each call waits for a connection until its
+// A broken connection fails all its calls and reconnects at once. If the reconnect is refused, the broker is considered
+// down, and `on_gone` runs. Later attempts use a growing backoff, and each call waits for a connection until its
 // deadline. A call that times out closes the connection, because all later responses are queued behind its response.
 //
 // Thread-safe. The calling thread writes the request. `done` runs exactly once, mostly on the I/O thread, never with a
@@ -56,7 +57,7 @@ struct ClientConnectionOptions {
 struct ClientCall {
   const wire::Api* api = nullptr;
   int16_t oldest = 0;          // the peer must support this version or a newer one
-  int16_t newest = INT16_MAX;  // set it if newer versions give the request another meaning
+  int16_t newest = INT16_MAX;  // the highest version to use; lower it if later versions change the meaning
   absl::Duration timeout;
   // Encodes the whole frame, in the version that the header names. Runs once, unless the call fails first.
   absl::AnyInvocable<std::vector<BufferSlice>(const wire::RequestHeader&) &&> encode;
@@ -79,10 +80,11 @@ class ClientConnection {
   static std::shared_ptr<ClientConnection> Make(net::IoThread* thread, ClientConnectionOptions options);
   virtual ~ClientConnection() = default;  // call Stop first
   virtual void Call(ClientCall call) = 0;
-  // Connects after the delay, unless already connected. Even an idle connection is useful, because it breaks when the
-  // broker dies. If the broker is known to be gone and still refuses connections, `on_gone` runs again.
+  // Connects after the delay, unless already connected. Even an idle connection is useful, because it detects the
+  // broker's death. If `on_gone` has already run and the broker still refuses connections, `on_gone` runs again.
   virtual void Connect(absl::Duration after) = 0;
-  // Connects at once, as if a connection had just broken: `on_gone` runs if the attempt is refused.
+  // Checks whether the broker is up by connecting to it, unless already connected. `on_gone` runs if the broker refuses
+  // the connection.
   virtual void Look() = 0;
   // Fails all current and later calls. Returns when no callback runs any more. Don't call it on the I/O thread.
   virtual void Stop() = 0;

@@ -14,7 +14,7 @@ namespace quorate::client {
 namespace {
 
 constexpr int16_t kSaslHandshakeVersion = 1;
-// This can't collide with a call's correlation id, which is always positive.
+// Login requests use correlation id 0, because the connection numbers ordinary requests from 1.
 constexpr int32_t kLoginCorrelationId = 0;
 constexpr absl::Duration kSessionLifetimeMax = absl::Hours(24 * 365);
 

@@ -22,7 +22,7 @@ namespace quorate::client {
 
 class ClientLogin {
  public:
-  // `version` is the server's newest version of SaslAuthenticate.
+  // `version` is the newest version of SaslAuthenticate that the server supports.
   ClientLogin(std::shared_ptr<const security::SaslLogin> login, std::string client_id, int16_t version);
 
   // Returns the first request.
@@ -35,7 +35,7 @@ class ClientLogin {
   [[nodiscard]] absl::Duration session_lifetime() const { return session_lifetime_; }
 
  private:
-  // Both return the server's token.
+  // These two functions parse a response body and return the server's SASL token.
   absl::StatusOr<std::string> ReadHandshake(absl::string_view body) const;
   absl::StatusOr<std::string> ReadAuthenticate(absl::string_view body);
 

@@ -21,12 +21,12 @@ namespace {
 constexpr absl::Duration kConnectTimeoutMax = absl::Seconds(4);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
 constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // retry.backoff.ms
-constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // even if a server suggests a longer one
-// After an error, the client retries only if at least this much time is left, or a quarter of the timeout if that is
-// less. A later retry would only time out.
+constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps the backoff that a server suggests
+// After an error, the client retries only if at least this much time is left. A later retry would only time out. For a
+// short timeout, the threshold drops to a quarter of the timeout.
 constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
-// An election takes less than this. A partition that stays leaderless for longer counts as offline, so that it doesn't
-// hold up the other partitions.
+// A leader election takes less time than this. If a partition stays leaderless for longer, the client treats it as
+// offline and returns the other partitions' results.
 constexpr absl::Duration kLeaderWaitMax = absl::Seconds(5);
 constexpr size_t kKeysPerBatchMax = 5000;
 constexpr int8_t kControllerEndpoints = 2;  // EndpointType of DescribeCluster
@@ -41,7 +41,7 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
     return condition == kOtherNode || condition == kPendingOperation || code == wire::kNotController;
   }
   if (MayTryAgain(error, effect != Effect::kOnce, {kOtherNode, kNeverThisNode, kQueueSpace})) return true;
-  // A dry run reports the obstacle instead of waiting for it to clear.
+  // A read or a validate-only request reports any other error at once, even a temporary one.
   if (effect == Effect::kNone) return false;
   if (MayTryAgain(error, effect == Effect::kIdempotent, {kPendingOperation})) return true;
   // An idempotent change is retried after a timeout, because it may need more time than a single attempt allows.
@@ -63,7 +63,8 @@ absl::Status ExplainRefusal(const Endpoint& server, const absl::Status& error) {
   return absl::StrContains(error.message(), server.Address()) ? refusal : WithContext(server.Address(), refusal);
 }
 
-// Combines the servers' errors, the most informative first: a node's own refusal ranks above a node that is down.
+// Combines the servers' errors into one. Errors from servers that responded come first, because they say more than
+// "unreachable".
 absl::Status GiveUp(const std::vector<absl::Status>& errors, const Deadline& deadline, bool retried) {
   std::vector<absl::Status> heard;
   for (const absl::Status& error : errors) {
@@ -204,14 +205,15 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
   Statuses<Key> statuses;
   std::set<Key> pending(keys.begin(), keys.end());
   const auto send_batch = [&](Server server, const std::vector<Key>& batch) {
-    // A broker that hangs mustn't use up the time of the others.
+    // Give each broker at most a third of the timeout, so that a hung broker leaves time for the other brokers.
     if (effect != Effect::kOnce) server.deadline = std::min(deadline.at, SystemClock()->Now() + deadline.timeout / 3);
     absl::StatusOr<Statuses<Key>> outcomes = send(server, batch);
     for (const Key& key : batch) {
       const absl::Status status = !outcomes.ok()            ? outcomes.status()
                                   : outcomes->contains(key) ? outcomes->at(key)
                                                             : MismatchedResponse();
-      // The metadata lists the partition, so UNKNOWN_TOPIC_OR_PARTITION means that its leader lags. Retry it.
+      // Retry after UNKNOWN_TOPIC_OR_PARTITION too. The bootstrap server knows the partition, so the leader just hasn't
+      // learned of it yet.
       const bool is_new = KafkaErrorOf(status) == wire::kUnknownTopicOrPartition;
       if (status.ok() || !(is_new || MayRepeat(status, effect))) pending.erase(key);
       statuses[key] = status;

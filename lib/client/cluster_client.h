@@ -32,7 +32,7 @@ namespace quorate::client {
 enum class Effect : uint8_t {
   kNone,        // read-only
   kOnce,        // a change; retried only if it was certainly not applied
-  kIdempotent,  // a change that succeeds if it is already in effect
+  kIdempotent,  // a change that is safe to apply twice
 };
 
 // The key types of FindCoordinator.
@@ -51,7 +51,8 @@ struct Route {
     return {.kind = Kind::kCoordinator, .key_type = type, .key = std::move(key)};
   }
 
-  // Also accepts a server that must be called over gRPC. Use it for calls that earlier releases serve only that way.
+  // Lets the route also select a server that must be called over gRPC. Use it for requests that earlier quorate
+  // releases serve only over gRPC.
   [[nodiscard]] Route OrRpc() && {
     accepts_rpc = true;
     return std::move(*this);
@@ -72,7 +73,7 @@ struct Route {
   bool retries = true;
 };
 
-// The time limit of one call, which all its requests share.
+// The time limit of one admin call. All requests that the call sends share this limit.
 struct Deadline {
   static Deadline After(absl::Duration timeout);
 
@@ -103,7 +104,8 @@ class ClusterClient {
     });
   }
 
-  // Like Send, but the caller supplies the attempt, which may send several requests or check nested error codes.
+  // Retry and Run call `attempt` with the same routing and retries as Send. The function `attempt` may send several
+  // requests or check nested error codes.
   absl::Status Retry(const Route& route, Effect effect, const Deadline& deadline,
                      absl::FunctionRef<absl::Status(const Server&)> attempt);
   template <typename Result>
@@ -118,8 +120,9 @@ class ClusterClient {
     return result;
   }
 
-  // These send one batch to each leader or coordinator, and retry the keys that had a transient error. The result has a
-  // status for every key. The call as a whole fails only if no bootstrap server responds.
+  // These two functions group the keys (partitions or ids) by leader or coordinator, and call `send` for each group.
+  // They retry the keys that had a transient error. The result has a status for every key. The call as a whole fails
+  // only if no bootstrap server responds.
   absl::StatusOr<Statuses<TopicPartition>> SendToLeaders(const std::vector<TopicPartition>& partitions, Effect effect,
                                                          SendBatch<TopicPartition> send);
   absl::StatusOr<Statuses<std::string>> SendToCoordinators(CoordinatorType type, const std::vector<std::string>& keys,
@@ -128,7 +131,8 @@ class ClusterClient {
   // Sends one Metadata request for `topics`, or for all topics if nullopt. It never auto-creates a topic.
   absl::StatusOr<wire::MetadataResponse> FetchMetadata(const Server& server,
                                                        const std::optional<std::vector<std::string>>& topics);
-  // Returns the unfenced brokers that `server` knows. They aren't probed, so `is_broker` and `is_quorate` are unset.
+  // Returns the unfenced brokers that `server` knows. The brokers aren't contacted, so their `is_broker` and
+  // `is_quorate` fields are unset.
   absl::StatusOr<std::map<NodeId, Server>> FetchBrokers(const Server& server);
 
  private:

@@ -1,6 +1,7 @@
-// The implementation of Consumer. Read() sends one fetch, and decodes the response on the thread for application code.
-// Poll() takes records from the Prefetcher. With a subscription, Poll() first handles the GroupMember's events, so the
-// assignment never changes while the application is processing records.
+// The implementation of Consumer. Read() sends one fetch, and decodes the response on the thread that runs the
+// application's callbacks. Poll() takes records from the Prefetcher. If the consumer has subscribed, Poll() first
+// applies the rebalances that GroupMember has reported. The assignment therefore never changes while the application is
+// processing records.
 #include "quorate/consumer.h"
 
 #include <algorithm>
@@ -76,7 +77,7 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   ConsumerOffsets& offsets() { return *offsets_; }
   Prefetcher& prefetcher() { return *prefetcher_; }
   void Close(const absl::Status& cause) override;
-  // Call it after Close. No callback runs once it returns.
+  // Runs the remaining callbacks. Call Close first. No callback runs after Drain returns.
   void Drain() { calls_->Drain(); }
 
  private:
@@ -104,10 +105,10 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   Mutex mutex_;                                     // lock it before the prefetcher's mutex
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the consumer is closed
   SubscriptionPtr subscription_ QUORATE_GUARDED_BY(mutex_);
-  // The member id and generation under which the application got its latest partitions. Commits carry them, so the
-  // coordinator refuses a stale commit after a rebalance.
+  // The member id and generation under which the application got its latest partitions. Each commit includes both
+  // values, so that the coordinator can refuse a stale commit after a rebalance.
   Membership membership_ QUORATE_GUARDED_BY(mutex_);
-  bool owns_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // from on_assigned until on_revoked begins
+  bool owns_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // true from on_assigned until on_revoked begins
   bool serves_group_ QUORATE_GUARDED_BY(mutex_) = false;     // a thread is inside ServeGroup
   Instant next_auto_commit_ QUORATE_GUARDED_BY(mutex_);
 };
@@ -216,7 +217,8 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
     membership_ = {};
     prefetcher_->Assign({});
   }
-  // The wait below ends when `token` is destroyed: after LeaveGroup, or when a stopping node drops the task.
+  // The wait below ends when `token` is destroyed. That happens when LeaveGroup completes, or when the node stops and
+  // drops the task.
   const auto left = std::make_shared<std::promise<void>>();
   const std::future<void> future = left->get_future();
   std::shared_ptr<void> token(nullptr, [left](void*) { left->set_value(); });
@@ -228,7 +230,7 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
 // ---- Poll ----------------------------------------------------------------------------------------------
 
 absl::StatusOr<Consumer::Polled> ConsumerCore::Poll(absl::Duration timeout) {
-  // Use the system clock instead of the node's, because this call really blocks the thread.
+  // Poll blocks the thread in real time, so use the system clock. The node's clock may be simulated.
   const Instant until = SystemClock()->Now() + std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24));
   while (true) {
     SubscriptionPtr subscription;
@@ -322,7 +324,7 @@ absl::Status ConsumerCore::OnRevoked(const SubscriptionPtr& subscription, bool l
 }
 
 void ConsumerCore::Close(const absl::Status& cause) {
-  SubscriptionPtr subscription;  // the application's callbacks are destroyed without the lock
+  SubscriptionPtr subscription;  // outlives the lock, so that the application's callbacks are destroyed unlocked
   {
     const MutexLock lock(mutex_);
     closed_.Update(cause);
@@ -333,8 +335,8 @@ void ConsumerCore::Close(const absl::Status& cause) {
   offsets_->Close();
 }
 
-// The application owns the handle. A rebalance callback may destroy the handle, so the methods that run such callbacks
-// hold their own reference to the core.
+// The Consumer object that the application owns. A rebalance callback may destroy this object. Methods that run such
+// callbacks therefore hold their own reference to the ConsumerCore.
 class ConsumerHandle final : public Consumer {
  public:
   explicit ConsumerHandle(std::shared_ptr<ConsumerCore> core) : core_(std::move(core)) {}

@@ -13,7 +13,7 @@ namespace {
 
 constexpr absl::Duration kCoordinatorRetryInterval = absl::Milliseconds(10);
 constexpr absl::Duration kCoordinatorAttemptMax = absl::Seconds(10);
-constexpr absl::Duration kLastAttemptMax = absl::Seconds(15);  // the last attempt may overrun the deadline by this
+constexpr absl::Duration kLastAttemptMax = absl::Seconds(15);  // how far the last attempt may overrun the deadline
 
 template <typename Topics>
 wire::ErrorCode FirstPartitionError(const Topics& topics) {
@@ -35,7 +35,8 @@ wire::ErrorCode FirstError(const wire::OffsetFetchResponse& response) {
   return response.error_code;
 }
 
-// Whether this node knows all topics of the commit. If so, UNKNOWN_TOPIC_ID only means that the coordinator lags.
+// Whether this node's metadata has every topic in the commit. If so, UNKNOWN_TOPIC_ID only means that the coordinator's
+// metadata is out of date.
 bool KnowsTopics(LocalNode& node, const wire::OffsetCommitRequest& request) {
   const std::optional<NodeView> view = node.View();
   return view.has_value() && std::all_of(request.topics.begin(), request.topics.end(), [&](const auto& topic) {
@@ -66,7 +67,7 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Requ
   void OnResponse(Response response) {
     const wire::ErrorCode error = FirstError(response);
     const RetryCondition condition = RetryConditionOfKafkaError(error);
-    // An unknown topic is a final error here, unless this node knows the topic.
+    // If the coordinator doesn't know a topic, retry only if that topic exists in this node's metadata.
     const bool is_transient = condition != RetryCondition::kNone && condition != RetryCondition::kFreshMetadata;
     if (!is_transient && !(error == wire::kUnknownTopicId && KnowsTopics(*node_, request_))) {
       return std::move(done_)(std::move(response));
@@ -88,7 +89,7 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Requ
   LocalNode::Done<Response> done_;
 };
 
-// Maps each topic to the positions of its partitions in the application's list.
+// Maps each topic name to the indexes at which the topic appears in the application's list of partitions.
 using IndexesByTopic = std::map<std::string, std::vector<size_t>>;
 
 IndexesByTopic IndexByTopic(const std::vector<TopicPartition>& partitions) {
@@ -117,7 +118,8 @@ absl::Status GroupError(const std::string& group, wire::ErrorCode error) {
                    error == wire::kUnknownMemberId ? " refuses: only its members may commit" : " refuses"));
 }
 
-// The response has the topics and partitions in request order. A deleted topic (UNKNOWN_TOPIC_ID) has no positions.
+// The response has the topics and partitions in request order. The partitions of a deleted topic (UNKNOWN_TOPIC_ID) get
+// kNoOffset.
 absl::StatusOr<Positions> PositionsOf(const std::string& group, const std::vector<TopicPartition>& partitions,
                                       const absl::StatusOr<wire::OffsetFetchResponse>& response) {
   if (!response.ok()) return response.status();

@@ -1,8 +1,9 @@
 // File: client/consumer_offsets.h
 //
 // Sends a consumer's OffsetCommit and OffsetFetch requests to the group coordinator. Commits run one at a time, so a
-// retried commit never overwrites a later commit. Transient errors are retried until commit_timeout. They occur while
-// __consumer_offsets doesn't exist yet, its partition has no leader, or the coordinator is still loading.
+// retried commit never overwrites a later commit. Transient errors are retried until commit_timeout. For example,
+// __consumer_offsets may not exist yet, the group's partition of that topic may have no leader, or the coordinator may
+// still be loading.
 //
 // Thread-safe.
 #ifndef QUORATE_CLIENT_CONSUMER_OFFSETS_H_
@@ -24,8 +25,8 @@ namespace quorate::client {
 
 using Membership = GroupMembership;
 
-// Maps each topic name to the id that the topic had when it was read. The commit carries that id, so an offset in a
-// deleted topic is never committed for a new topic of the same name.
+// Maps each topic name to the id that the topic had when the consumer read it. Commits send that id. So if a topic is
+// deleted and recreated, the old topic's offsets are never committed for the new topic.
 using TopicIds = std::map<std::string, TopicId>;
 
 // Fetches the group's committed offsets. `done` runs once, on any thread, unless the node stops first.
@@ -41,7 +42,8 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
   // Commits without a callback, and continues even after Close. A failure is ignored, because the next commit carries
   // newer offsets anyway.
   void AutoCommit(const Positions& positions, const Membership& member, const TopicIds& topics);
-  // Runs `task` once the earlier commits have ended, on any thread, unless the node stops first.
+  // Runs `task` after all earlier commits have ended. The task may run on any thread, and is dropped if the node stops
+  // first.
   void AfterCommits(Task task);
   [[nodiscard]] bool IsCommitting();
   void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
@@ -54,7 +56,7 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
     wire::OffsetCommitRequest request;
     Instant deadline;
     Consumer::CommitDone done;  // may be null
-    Task task;                  // if set, it runs instead of a request
+    Task task;                  // if set, this entry runs the task and sends no request
   };
 
   [[nodiscard]] absl::Status CheckArguments(const std::vector<TopicPartition>& partitions) const;

@@ -29,7 +29,7 @@ Reason ReasonFor(wire::ErrorCode error) {
   }
 }
 
-// Supplies a message for an error code that arrives in an admin response without one.
+// Returns a default message for an error code. It is used when an admin response has no error message.
 absl::string_view Explanation(wire::ErrorCode error) {
   switch (error) {
     case wire::kUnknownTopicOrPartition:

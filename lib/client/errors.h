@@ -23,7 +23,7 @@ absl::Status RecordError(wire::ErrorCode error, Outcome outcome, absl::string_vi
 // Returns the status for an error code in an admin response, or OK for NONE. If `message` is missing, the status gets a
 // standard explanation of the code.
 absl::Status KafkaStatus(wire::ErrorCode error, const std::optional<std::string>& message = std::nullopt);
-// Calls KafkaStatus with the error_code and error_message (if any) of a response, or of an entry in a response.
+// Returns the KafkaStatus for the error fields of `part`, which is a response or one entry in a response.
 template <typename Part>
 absl::Status StatusOf(const Part& part) {
   if constexpr (requires { part.error_message; }) {
@@ -39,7 +39,7 @@ absl::StatusOr<T> Decoded(const absl::StatusOr<std::string>& bytes, absl::Status
   return decode(*bytes);
 }
 
-// Returns `status` with "context: " before its message.
+// Returns a copy of `status` whose message starts with `context` and a colon.
 absl::Status WithContext(absl::string_view context, const absl::Status& status);
 absl::Status WithOutcome(const absl::Status& status, Outcome outcome);
 

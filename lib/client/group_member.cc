@@ -87,8 +87,8 @@ LocalNode::Done<Result> GroupMember::Then(void (GroupMember::*handle)(const absl
   return [self = shared_from_this(), attempt = attempt_, handle](absl::StatusOr<Result> result) {
     self->node_->Post([self, attempt, handle, result = std::move(result)] {
       if (self->attempt_ == attempt) return ((*self).*handle)(result);
-      // If the member left during its JoinGroup, send LeaveGroup for the new member id. Otherwise the next rebalance
-      // would wait for that member.
+      // If Leave was called while JoinGroup was in flight, the coordinator may have just assigned a new member id. Send
+      // LeaveGroup for that id, or the next rebalance would wait for a member that is gone.
       if constexpr (std::is_same_v<Result, wire::JoinGroupResponse>) {
         if (self->has_left_ && result.ok()) self->SendLeave(result->member_id, Instant(), nullptr);
       }
@@ -181,7 +181,8 @@ void GroupMember::FetchOffsets() {
   const std::optional<NodeView> view = node_->View();
   if (!view.has_value()) return;
   if (partitions_.empty()) return OnOffsets(Positions());
-  // OffsetFetch needs the topic ids. The group's leader may know a topic before this node does, so wait for it.
+  // OffsetFetch needs the topic ids. The group's leader may assign a topic that this node doesn't know yet. In that
+  // case, wait until this node's metadata has the topic.
   const auto is_unknown = [&](const TopicPartition& each) { return !view->image->FindTopic(each.topic).has_value(); };
   if (std::any_of(partitions_.begin(), partitions_.end(), is_unknown)) {
     return After(kMemberRetryBackoff, &GroupMember::FetchOffsets);
@@ -340,7 +341,7 @@ std::map<std::string, std::vector<TopicPartition>> AssignPartitions(
     const std::map<std::string, int32_t>& topics) {
   std::map<std::string, std::vector<TopicPartition>> assigned;
   for (const auto& [member, subscribed] : members) assigned.try_emplace(member);
-  auto turn = members.begin();  // the round robin's next member; it carries over from topic to topic
+  auto turn = members.begin();  // the next member in round-robin order; not reset between topics
   for (const auto& [topic, count] : topics) {
     std::vector<std::string> takers;
     for (const auto& [member, subscribed] : members) {

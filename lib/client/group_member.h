@@ -5,8 +5,8 @@
 //
 //   Join → JoinGroup → SyncGroup → OffsetFetch → kAssigned … kRevoked or kLost → Join …
 //
-// After kRevoked the member goes on sending heartbeats until the consumer has committed and calls Join again. So no
-// other member gets a partition that the application still works on.
+// After kRevoked the member goes on sending heartbeats until the consumer has committed and calls Join again. The
+// heartbeats keep the coordinator from reassigning a partition that the application is still processing.
 //
 // Thread-safe. The protocol runs on the node's worker thread; only that thread uses the unguarded fields.
 #ifndef QUORATE_CLIENT_GROUP_MEMBER_H_
@@ -51,7 +51,8 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
 
   // Call it once at the start, and once after each kRevoked or kLost.
   void Join();
-  // Ends the membership for good. Releases `token` once the coordinator has responded or the member has given up.
+  // Ends the membership for good. The member holds `token` until the coordinator responds or the member gives up. The
+  // caller can thus wait for the token's destruction.
   void Leave(std::shared_ptr<void> token);
   // Records that the application has polled, which restarts max_poll_interval.
   void OnPoll();
@@ -62,7 +63,8 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   using TopicShapes = std::map<std::string, std::pair<TopicId, int32_t>>;
   using Step = void (GroupMember::*)();
 
-  // These three run their continuation on the worker, unless `attempt_` has changed by then.
+  // After, Then and Send arrange for `step` or `handle` to run later on the worker thread. The call is skipped if
+  // `attempt_` has changed by then.
   void After(absl::Duration delay, Step step);
   template <typename Result>
   LocalNode::Done<Result> Then(void (GroupMember::*handle)(const absl::StatusOr<Result>&));
@@ -87,13 +89,13 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   const std::set<std::string> topics_;
   const std::function<void()> on_event_;
 
-  uint64_t attempt_ = 0;  // changes with each JoinGroup, and when the membership ends
+  uint64_t attempt_ = 0;  // incremented at each JoinGroup and when the membership ends, to cancel older callbacks
   bool has_left_ = false;
   Membership membership_;
   std::vector<TopicPartition> partitions_;
   bool owns_ = false;          // kAssigned was reported, and Join hasn't been called since
   bool revokes_ = false;       // kRevoked or kLost was reported since the last Join
-  TopicShapes assigned_from_;  // the metadata that this member used, as leader, for the assignment
+  TopicShapes assigned_from_;  // the metadata behind the current assignment; empty unless this member is the leader
   Instant last_response_;      // the time of the last response that kept the session alive
 
   Mutex mutex_;
@@ -112,7 +114,7 @@ inline constexpr char kRangeAssignor[] = "range";
 inline constexpr char kRoundRobinAssignor[] = "roundrobin";
 
 std::string EncodeSubscription(const std::set<std::string>& topics);
-// A subscription that can't be parsed has no topics.
+// Returns an empty set if the bytes can't be parsed.
 std::set<std::string> DecodeSubscription(absl::string_view bytes);
 std::string EncodeAssignment(const std::vector<TopicPartition>& partitions);
 // Empty input means no partitions. Returns nullopt if the bytes can't be parsed.

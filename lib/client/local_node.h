@@ -1,7 +1,8 @@
 // File: client/local_node.h
 //
-// The node in this process, as Producer and Consumer see it. A request for this node's own broker is a function call,
-// without a socket or an encoding. The node sends a request for another broker over its own connections.
+// The interface through which Producer and Consumer use the quorate node in their own process. A request for this
+// node's own broker is a function call, without a socket or an encoding. The node sends a request for another broker
+// over its own connections.
 //
 // The application may keep a producer longer than its node. When the node stops, it closes its clients. From then on
 // View and Now return nullopt, tasks are dropped, and requests fail with kShuttingDown.
@@ -56,7 +57,7 @@ class LocalNode {
 
   virtual ~LocalNode() = default;
 
-  // The node closes `client` when it stops. Fails if it has stopped already.
+  // Registers `client`, so that the node closes it at shutdown. Fails if the node has already stopped.
   virtual absl::Status Register(const std::shared_ptr<Client>& client) = 0;
   // A seed for a client's own random generator.
   virtual uint64_t DrawSeed() = 0;
@@ -64,12 +65,13 @@ class LocalNode {
   [[nodiscard]] virtual bool auto_creates_topics() const = 0;
   virtual std::optional<NodeView> View() = 0;
   virtual std::optional<Instant> Now() = 0;
-  // These two are cheaper than View, so they can be called for every record. They are safe only until Client::Close
-  // returns, because the node may then be destroyed. So the client's Close must wait for any use of them to end.
+  // clock() and image() (the current metadata) are cheaper than View, so they can be called for every record. The node
+  // may be destroyed once Client::Close returns. Close must therefore wait until no thread uses these two functions.
   virtual Clock& clock() = 0;
   virtual MetadataImagePtr image() = 0;
 
-  // These run a task on the worker thread, which keeps work off the application's thread and the journal's.
+  // These run a task on the node's worker thread. That keeps the work off the application's thread, and off the thread
+  // that writes the journal (the write-ahead log).
   virtual void Post(Task task) = 0;
   virtual void PostAt(Instant when, Task task) = 0;
   virtual void PostAfter(absl::Duration delay, Task task) = 0;
@@ -104,8 +106,8 @@ class LocalNode {
                              Done<wire::HeartbeatResponse> done) = 0;
   virtual void ToCoordinator(std::shared_ptr<const wire::LeaveGroupRequest> request, absl::Duration timeout,
                              Done<wire::LeaveGroupResponse> done) = 0;
-  // The same for a transactional producer, under transaction.version 2. InitProducerId and EndTxn go to the transaction
-  // coordinator.
+  // These send a transactional producer's requests, using the protocol of transaction.version 2. InitProducerId and
+  // EndTxn go to the transaction coordinator, and TxnOffsetCommit goes to the group coordinator.
   virtual void ToCoordinator(std::shared_ptr<const wire::InitProducerIdRequest> request, absl::Duration timeout,
                              Done<wire::InitProducerIdResponse> done) = 0;
   virtual void ToCoordinator(std::shared_ptr<const wire::EndTxnRequest> request, absl::Duration timeout,

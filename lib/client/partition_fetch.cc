@@ -20,7 +20,7 @@ namespace {
 constexpr absl::Duration kFetchWaitMax = absl::Minutes(5);
 constexpr absl::Duration kFetchRetryInterval = absl::Milliseconds(10);
 constexpr int32_t kListOffsetsTimeoutMs = 5000;
-constexpr absl::Duration kRemoteWaitMax = absl::Seconds(1);  // a broker lets only so many fetches wait at once
+constexpr absl::Duration kRemoteWaitMax = absl::Seconds(1);  // short, because a broker limits its waiting fetches
 
 int64_t TimestampOf(const ReadFrom& from) {
   switch (from.kind()) {
@@ -110,7 +110,7 @@ void PartitionFetch::RetryLater(absl::Status cause) {
   node_->PostAt(std::min(*now + kFetchRetryInterval, deadline_), [self = shared_from_this()] { self->Attempt(); });
 }
 
-// Reports a retriable error, because the leader may be dead and a new one may be elected soon.
+// Treats an unreachable leader as a retriable error, because a new leader may be elected soon.
 void PartitionFetch::OnUnreachable(const absl::Status& cause) {
   Fail(wire::kNetworkException,
        absl::StrCat("its leader, broker ", leader_.value(), ", can't be reached: ", cause.message()));
@@ -169,7 +169,8 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
     return Fail(wire::kNotLeaderOrFollower, "it is being closed");
   }
   wire::FetchResponse::PartitionData& data = response.responses[0].partitions[0];
-  // The local follower may lag or have lost some records, so ask the leader before reporting a missing offset.
+  // This node's replica is a follower, and may be lagging or may have lost records. Fetch from the leader before
+  // reporting that the offset doesn't exist.
   const bool lacks_offset = data.error_code == wire::kOffsetOutOfRange || data.error_code == wire::kNotLeaderOrFollower;
   if (lacks_offset && is_local_ && leader_ != node_->id()) return Attempt(true);
   if (data.error_code == wire::kUnknownTopicId || data.error_code == wire::kInconsistentTopicId) {
@@ -188,7 +189,7 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
 // ---- Decoding ------------------------------------------------------------------------------------------
 
 // Determines for each batch whether its transaction was aborted. The fetch response lists the first offset of each
-// aborted transaction. The transaction ends at its producer's next marker.
+// aborted transaction. Each of those transactions extends to the next transaction marker from the same producer.
 class AbortedTransactions {
  public:
   explicit AbortedTransactions(const wire::FetchResponse::PartitionData& data) {

@@ -2,8 +2,8 @@
 //
 // Fetches records of one partition, from the replica on this node or else from the leader, and decodes them. If the
 // start position isn't an offset (the beginning, the end or a time), a ListOffsets request to the leader resolves it
-// first. Transient errors, such as an election, are retried for as long as the consumer would wait for records anyway.
-// Calls may come from any thread.
+// first. After a transient error, such as a leader election, the fetch is retried until `wait_max` has passed. Calls
+// may come from any thread.
 #ifndef QUORATE_CLIENT_PARTITION_FETCH_H_
 #define QUORATE_CLIENT_PARTITION_FETCH_H_
 
@@ -24,15 +24,17 @@ struct FetchParams {
   int32_t bytes_max = 0;
   absl::Duration wait_max;
   bool read_committed = false;
-  // The id of the topic that `from` refers to, or zero for any topic of that name. If the topic has been re-created,
-  // the fetch begins at offset 0 of the new topic, or fails with OFFSET_OUT_OF_RANGE if `follows_new_topic` is false.
+  // The id of the topic that `from` refers to. Zero accepts any topic with the right name. If the topic has been
+  // re-created with another id, `follows_new_topic` decides what happens. If true, the fetch begins at offset 0 of the
+  // new topic. If false, it fails with OFFSET_OUT_OF_RANGE.
   TopicId topic = {};
   bool follows_new_topic = true;
   bool offset_only = false;                                // look up the first offset, and fetch no records
-  absl::Duration missing_wait = absl::InfiniteDuration();  // replaces a longer wait_max if IsMissing is true
+  absl::Duration missing_wait = absl::InfiniteDuration();  // how long to wait for a partition that doesn't exist
 };
 
-// An undecoded fetch response. It is cheap to keep, because it shares the journal's buffers.
+// An undecoded fetch response. It is cheap to keep, because it refers to the broker's buffers instead of copying the
+// records.
 struct RawRecords {
   Offset from;  // the requested offset; the first batch may begin before it
   wire::FetchResponse::PartitionData data;
@@ -48,8 +50,8 @@ bool IsMissing(const NodeView& view, NodeId self, const TopicPartition& partitio
 void FetchPartition(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done);
 
 // Checks and decompresses the batches, and leaves out control batches and the records of aborted transactions (K-F5).
-// It reads from disk if the response refers to a file. At a corrupt batch it stops, and returns the records before that
-// batch. It fails with kCorruption only if there are no such records.
+// It reads from disk if the response refers to a file. It stops at a corrupt batch, and returns the records before that
+// batch. It fails with kCorruption only if the first batch is corrupt.
 absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw);
 
 }  // namespace quorate::client

@@ -1,7 +1,8 @@
 // File: client/pending_calls.h
 //
-// A consumer's pending calls. Each completes once: with its result, at its timeout, or when the consumer is closed.
-// Their number is bounded, and the callbacks run on the thread for application code.
+// Tracks a consumer's unfinished asynchronous calls, such as Read and Commit, and limits their number. Each call
+// completes exactly once: with its result, at its timeout, or when the consumer is closed. The callbacks run on the
+// thread that the node uses for application code.
 //
 // Thread-safe.
 #ifndef QUORATE_CLIENT_PENDING_CALLS_H_
@@ -34,13 +35,13 @@ class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
   [[nodiscard]] bool IsPending(uint64_t id);
   // Fails all current and later calls.
   void Close(const absl::Status& cause);
-  // Call it after Close. No callback runs once it returns.
+  // Runs the remaining callbacks. Call Close first. No callback runs after Drain returns.
   void Drain() { callbacks_->Drain(); }
 
  private:
   struct Call {
     OnFailure fail;
-    Instant deadline;  // reached only if a disk hangs
+    Instant deadline;  // a last resort; the call completes earlier unless a disk hangs
   };
 
   void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);

@@ -27,7 +27,8 @@ absl::Status NotAssigned(const TopicPartition& partition) {
                    absl::StrCat(NameOf(partition), " isn't assigned to this consumer"));
 }
 
-// Whether the position is ReadFrom::End or ReadFrom::Time. The offset of either depends on when it is looked up.
+// Whether the position is ReadFrom::End or ReadFrom::Time. Such a position resolves to different offsets as the log
+// grows.
 bool DependsOnPresent(const std::optional<ReadFrom>& from) {
   return from.has_value() && (from->kind() == ReadFrom::Kind::kEnd || from->kind() == ReadFrom::Kind::kTime);
 }
@@ -54,7 +55,8 @@ std::optional<ReadFrom> ResetOf(OffsetReset policy) {
 
 Prefetcher::Assigned Prefetcher::StartLocked(const std::optional<NodeView>& view, const TopicPartition& partition,
                                              std::optional<ReadFrom> from) {
-  // Apply offset_reset to kNoOffset, which Committed returns for a partition without a committed offset.
+  // Consumer::Committed returns kNoOffset for a partition without a committed offset, and the application may pass that
+  // value here. The offset_reset policy then chooses the position.
   if (from.has_value() && from->kind() == ReadFrom::Kind::kOffset && from->offset() < Offset(0)) {
     from = ResetOf(options_.offset_reset);
   }
@@ -158,7 +160,8 @@ TopicIds Prefetcher::Topics() {
   const MutexLock lock(mutex_);
   for (const auto& [partition, assigned] : assigned_) {
     if (assigned.topic == TopicId()) continue;
-    // If a topic was re-created, report the deleted id as long as any position refers to it.
+    // If a topic was deleted and re-created, report the old topic's id while any position still refers to the old
+    // topic.
     const auto [entry, is_new] = topics.try_emplace(partition.topic, assigned.topic);
     if (!is_new && !view->image->FindTopic(assigned.topic).has_value()) entry->second = assigned.topic;
   }
@@ -248,7 +251,7 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
   for (auto& [partition, assigned] : assigned_) {
     if (assigned.paused || !assigned.ready.has_value()) continue;
     has_records |= assigned.ready->ok();
-    // The error that has waited longest comes first.
+    // If several partitions have errors, choose the partition whose backoff ended first.
     if (!assigned.ready->ok() && (failed == nullptr || assigned.backoff_until < failed->backoff_until)) {
       failed = &assigned;
     }
@@ -260,8 +263,8 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
     failed->backoff_until = now + kErrorBackoff;
     return error;
   }
-  // Each response has at least one whole batch, so together the responses may exceed buffer_bytes. Any that don't fit
-  // are left for the next Take.
+  // Each response has at least one whole batch, so together the responses may exceed buffer_bytes. Responses that don't
+  // fit are left for the next Take.
   size_t bytes = 0;
   auto next = assigned_.lower_bound(std::exchange(first_to_take_, {}));
   for (size_t i = 0; i < assigned_.size(); ++i, ++next) {
@@ -274,7 +277,7 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
       break;
     }
     taken.push_back({partition, assigned.generation, *std::move(*assigned.ready)});
-    assigned.ready.reset();  // `fetching` stays set, so that no fetch starts before the position is known
+    assigned.ready.reset();  // `fetching` stays set until Take has decoded the records and knows the next offset
   }
   return taken;
 }

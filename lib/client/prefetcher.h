@@ -1,8 +1,8 @@
 // File: client/prefetcher.h
 //
-// Keeps the positions of a consumer's assigned partitions, and fetches ahead for Poll, one response per partition at a
-// time. The next fetch begins when the previous response is taken, so it runs while the application works. The polling
-// thread decodes the records.
+// Keeps the positions of a consumer's assigned partitions, and fetches records before Poll needs them. It buffers at
+// most one response per partition. The next fetch begins as soon as Poll takes that response, so fetching overlaps with
+// the application's work. The polling thread decodes the records. Each partition goes through these states:
 //
 //   idle → fetching → ready → taken → idle …
 //
@@ -52,7 +52,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   // Returns records, or one partition's error. Waits at most `wait`, in real time. It may return an empty result before
   // that time is up.
   absl::StatusOr<Consumer::Polled> Take(absl::Duration wait);
-  // Ends the wait of the current or the next Take.
+  // Wakes a waiting Take. If no Take is waiting, the next Take doesn't wait.
   void Interrupt();
   void Close(const absl::Status& cause);
 
@@ -75,7 +75,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
 
   Assigned StartLocked(const std::optional<NodeView>& view, const TopicPartition& partition,
                        std::optional<ReadFrom> from) QUORATE_REQUIRES(mutex_);
-  // Returns null if Assign or Seek has replaced the position of that generation.
+  // Returns the partition's state, or null if Assign or Seek has replaced that state since `generation`.
   Assigned* FindLocked(const TopicPartition& partition, uint64_t generation) QUORATE_REQUIRES(mutex_);
   void StartFetches(bool lookups_only) QUORATE_EXCLUDES(mutex_);
   void OnFetched(const TopicPartition& partition, uint64_t generation, absl::StatusOr<RawRecords> raw);
@@ -91,7 +91,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   uint64_t last_generation_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool interrupted_ QUORATE_GUARDED_BY(mutex_) = false;
   TopicPartition first_to_take_ QUORATE_GUARDED_BY(mutex_);  // the partition that didn't fit into the last Take
-  // Take alternates between errors and records, so that neither starves the other.
+  // True after Take has returned an error. The next Take then prefers records, so that errors can't starve records.
   bool records_first_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

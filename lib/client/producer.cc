@@ -35,7 +35,8 @@ constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(10);
 constexpr size_t kRecordOverhead = 96;
 // A blocked SendOrWait checks this often whether its record fits or the producer has been closed.
 constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
-// The callbacks of refused records take memory, too. Send slows down once this many are queued.
+// Send queues an error callback for each record that it refuses. To limit their memory, Send slows down once this many
+// error callbacks are queued.
 constexpr size_t kQueuedRefusalsMax = 4096;
 constexpr absl::Duration kRefusalDelay = absl::Milliseconds(1);
 // The key in Topic::held for records whose topic is unknown. The other keys are partition indexes.
@@ -74,7 +75,8 @@ int32_t PartitionOfKey(absl::string_view key, int32_t partitions) {
   return static_cast<int32_t>((Murmur2(key) & 0x7fffffff) % static_cast<uint32_t>(partitions));
 }
 
-// Records without a key stick to one partition for a while, so that they share a batch, then move to another (KIP-794).
+// Sends records without a key to the same partition for a while, so that they share a batch. It then switches to a
+// random partition (KIP-794).
 class StickyPartitioner {
  public:
   int32_t Next(const MetadataImage& image, const TopicInfo& topic, size_t record_bytes, Random* random) {
@@ -97,7 +99,7 @@ class StickyPartitioner {
   static constexpr size_t kBytesPerPartition = 16 << 10;  // batch.size of Kafka's producer
 
   int32_t partition_ = -1;
-  size_t bytes_ = 0;  // sent to the current partition so far
+  size_t bytes_ = 0;  // bytes sent to the current partition so far
 };
 
 // ---- Records -------------------------------------------------------------------------------------------
@@ -137,14 +139,14 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
         random_(node_->DrawSeed()) {}
 
   void Send(const ProducerRecord& record, Producer::Done done);
-  // These two consume `done` only if they return OK.
+  // TrySend and SendOrWait move from `*done` only if they return OK.
   absl::Status TrySend(const ProducerRecord& record, Producer::Done* done);
   absl::Status SendOrWait(const ProducerRecord& record, Producer::Done* done, absl::Duration timeout);
   absl::Status Flush(absl::Duration timeout);
   // Returns the TransactionManager. If the producer has no transactional id, fails `done` and returns null.
   TransactionManager* TransactionsFor(Producer::TransactionDone* done);
   void Close(const absl::Status& cause) override;
-  // Call it after Close. No callback runs once it returns.
+  // Runs the remaining callbacks. Call Close first. No callback runs after Drain returns.
   void Drain() { callbacks_->Drain(); }
 
  private:
@@ -171,7 +173,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
     Offset info_as_of = kNoOffset;  // the metadata offset at which `info` was looked up
     StickyPartitioner sticky;
     std::map<int32_t, BatchSender::PartitionPtr> partitions;
-    std::map<int32_t, HeldQueue> held;  // by partition, or kWholeTopic; no queue is empty
+    std::map<int32_t, HeldQueue> held;  // keyed by partition index or kWholeTopic; empty queues are erased
     bool checks_held = false;           // RetryHeld is scheduled
   };
 
@@ -197,7 +199,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   const std::shared_ptr<BatchSender> sender_;
   const std::shared_ptr<TransactionManager> transactions_;  // null without a transactional id
   const absl::Status full_;                                 // built once, so that a refusal doesn't allocate
-  BufferBudget refusals_{kQueuedRefusalsMax};               // counts callbacks, not bytes
+  BufferBudget refusals_{kQueuedRefusalsMax};               // counts the queued callbacks of refused records
 
   Mutex mutex_;                                     // lock it before the BatchSender's mutex
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the producer is closed
@@ -224,8 +226,8 @@ void ProducerCore::Send(const ProducerRecord& record, Producer::Done done) {
   absl::Status refused = TrySend(record, &done);
   if (!refused.ok() && transactions_ != nullptr) transactions_->OnRecordLost(refused);
   if (refused.ok() || done == nullptr) return;
-  // If many refusals are queued, slow the caller down. Wait only briefly, because it may hold a lock that a callback
-  // needs.
+  // If many error callbacks are queued, slow the caller down. Wait only briefly, because the caller may hold a lock
+  // that a callback needs.
   if (!refusals_.Fits(1) && node_->MayBlock() && !IsInCallback()) refusals_.AwaitSpace(1, kRefusalDelay);
   refusals_.Charge(1);
   callbacks_->Add(Delivery{std::move(done), std::move(refused), &refusals_, 1});
@@ -261,7 +263,7 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
     const MetadataImagePtr image = node_->image();
     if (std::exchange(state.info_as_of, image->provenance().end) != image->provenance().end) {
       state.info = image->FindTopic(record.topic);
-      if (state.info.has_value()) state.info->name = known->first;  // the map's key outlives the image
+      if (state.info.has_value()) state.info->name = known->first;  // the map's key stays valid after `image` is gone
     }
     const std::optional<TopicInfo>& info = state.info;
     // To keep the order, a record queues behind any held records that may go to the same partition.
@@ -373,7 +375,8 @@ void ProducerCore::RetryHeld(const std::string& topic) {
 absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& topic, HeldQueue* queue,
                                      bool* create) const {
   const std::optional<TopicInfo> info = view.image->FindTopic(topic);
-  // Keep waiting while this broker is fenced, as it is just after a start: creating a topic needs an unfenced broker.
+  // A broker is fenced just after it starts. Keep waiting during that time, because creating a topic needs an unfenced
+  // broker.
   const BrokerInfo* const broker = view.image->FindBroker(node_->id());
   const bool knows_cluster = info.has_value() || (view.serves_records && broker != nullptr && !broker->fenced);
   const bool is_late = view.now >= queue->records.front().deadline;
@@ -429,7 +432,8 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
                      "Flush must not be called from a callback, because it would deadlock");
   }
-  // The callbacks that Flush waits for share a token. Releasing its last reference wakes this thread.
+  // Each callback that Flush waits for holds a reference to `token`. This thread wakes when the last reference is
+  // released.
   auto flushed = std::make_shared<std::promise<void>>();
   std::future<void> future = flushed->get_future();
   std::shared_ptr<void> token(nullptr, [flushed](void*) { flushed->set_value(); });
@@ -450,7 +454,7 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
   }
   Producer::Done marker;
   attach_token(&marker);
-  callbacks_->Add(Delivery{std::move(marker), RecordPosition()});  // after the callbacks that are already due
+  callbacks_->Add(Delivery{std::move(marker), RecordPosition()});  // also wait for callbacks that are already queued
   token.reset();
   if (future.wait_for(absl::ToChronoMilliseconds(std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24)))) ==
       std::future_status::ready) {
@@ -484,7 +488,8 @@ TransactionManager* ProducerCore::TransactionsFor(Producer::TransactionDone* don
   return nullptr;
 }
 
-// The application owns the handle. Timers and requests in flight keep the core alive.
+// The Producer object that the application owns. The ProducerCore may outlive it, because timers and pending requests
+// also hold references to the core.
 class ProducerHandle final : public Producer {
  public:
   explicit ProducerHandle(std::shared_ptr<ProducerCore> core) : core_(std::move(core)) {}

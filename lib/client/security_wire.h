@@ -24,7 +24,8 @@
 
 namespace quorate::client {
 
-// `Resource` has the resource's type and name; `Entry` has the ACL's other fields. They may be the same type.
+// Builds an ACL from a Kafka message. `resource` supplies the resource's type and name, and `entry` supplies the other
+// fields. Both may be the same struct.
 template <typename Resource, typename Entry>
 AclBinding AclOf(const Resource& resource, int8_t pattern_type, const Entry& entry) {
   return {static_cast<AclResourceType>(resource.resource_type),
@@ -99,7 +100,8 @@ absl::StatusOr<ClientQuotaEntity> QuotaEntityOf(const std::vector<Part>& parts) 
   return entity;
 }
 
-// A part of kind kAny is written as the empty name, which no server accepts.
+// Appends the entity's user, client id and IP address to `parts`, if they are present. A wildcard (kAny) isn't valid
+// here. It is written as an empty name, so that the server rejects the request.
 template <typename Part>
 void PutQuotaEntity(const ClientQuotaEntity& entity, std::vector<Part>* parts) {
   for (const auto& [type, member] : kQuotaEntityTypes) {

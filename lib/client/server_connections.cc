@@ -21,7 +21,8 @@ namespace {
 constexpr absl::Duration kProgressInterval = absl::Milliseconds(500);
 // This backoff is short, because calls block until the reconnect, and ClusterClient adds its own backoff.
 constexpr absl::Duration kReconnectBackoffMax = absl::Milliseconds(40);
-// No server has this method. An UNIMPLEMENTED response proves that the server speaks gRPC, even without a quorum.
+// No server has this method. A gRPC server responds to it with UNIMPLEMENTED, even if the cluster has no quorum. That
+// response proves that the server speaks gRPC.
 constexpr char kProbeMethod[] = "/quorate.v1.Admin/Probe";
 
 absl::Duration TimeLeft(const Server& server) {
@@ -77,8 +78,8 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     }
   }
   absl::StatusOr<Server> server = Server{.endpoint = endpoint, .deadline = deadline, .speaks_kafka = true};
-  // The handshake uses ApiVersions v3, which omits features whose lowest level is 0, such as quorate.version. So send
-  // the request again in a newer version.
+  // Send ApiVersions again, in a newer version than the connection's handshake used. The handshake's v3 omits features
+  // whose lowest level is 0. One of them is quorate.version, which identifies a quorate server.
   const absl::StatusOr<wire::ApiVersionsResponse> apis = ApiVersions(*server);
   if (apis.ok()) {
     const auto offers = [&](wire::ApiKey key) {
@@ -109,7 +110,8 @@ absl::StatusOr<Server> ServerConnections::ProbeRpc(Server server, const absl::St
   return server;
 }
 
-// Drops the cached probe result, because the server may restart with another release.
+// Drops the cached probe result if the server was unreachable or lacked an API version. The server may have been
+// restarted with another release.
 void ServerConnections::ForgetIfGone(const Endpoint& endpoint, const absl::Status& status) {
   if (!WasNotReached(status) && ReasonOf(status) != Reason::kUnsupportedVersion) return;
   const MutexLock lock(mutex_);
@@ -169,7 +171,7 @@ absl::StatusOr<ClientCall::Response> ServerConnections::ExchangeBytes(const Serv
     call.api = &wire::ApiOf(key);
     call.oldest = versions.oldest;
     call.newest = versions.newest;
-    // The reference stays valid, because the connection encodes the request before it completes the call.
+    // `encode` is only a reference. It stays valid, because this function blocks until the call has completed.
     call.encode = encode;
     call.done = std::move(done);
     Start(server, std::move(call));

@@ -1,8 +1,9 @@
 // File: client/server_connections.h
 //
 // Owns the admin client's connections, and sends requests on them without retrying. Probe() finds out whether a server
-// speaks Kafka's protocol, with or without the QuorateAdmin API, or only gRPC. The client uses gRPC only if the server
-// lacks QuorateAdmin. gRPC uses the same TLS settings, and is never used if a SASL login is configured.
+// speaks Kafka's protocol or only gRPC, and whether it offers QuorateAdmin. QuorateAdmin is an extra API that carries
+// quorate's own admin calls over Kafka's protocol. If the server lacks that API, the client sends those calls over
+// gRPC. gRPC uses the same TLS settings, and is never used if a SASL login is configured.
 //
 // A server handles each connection's requests one at a time, so each concurrent call gets its own connection.
 //
@@ -37,15 +38,15 @@ struct Server {
   NodeId id = kNoNode;  // set only if the server was looked up in the metadata
   Instant deadline = {};
   bool speaks_kafka = false;
-  bool is_broker = false;  // the port serves clients
+  bool is_broker = false;  // the port belongs to a broker, not to a controller
   bool is_quorate = false;
-  bool has_quorate_admin = false;  // it offers QuorateAdmin, and sends a failed request's full status
+  bool has_quorate_admin = false;  // the server offers QuorateAdmin, and its errors carry a full absl::Status
 
-  // Whether this server is an earlier release, which serves admin.proto's methods only over gRPC.
+  // Whether this server runs an earlier quorate release, which serves the methods of admin.proto only over gRPC.
   [[nodiscard]] bool needs_rpc() const { return is_quorate && !has_quorate_admin; }
 };
 
-// The range of API versions in which a request has the meaning that its sender intends.
+// The range of API versions that may be used for a request. Other versions would change the request's meaning.
 struct Versions {
   int16_t oldest = 0;
   int16_t newest = INT16_MAX;
@@ -60,8 +61,8 @@ class ServerConnections {
   ~ServerConnections();
 
   // Finds out what the server supports, and caches the result until the server can't be reached. Without `accepts_rpc`
-  // it fails unless the server speaks Kafka's protocol. A broker that is starting or at its connection limit fails this
-  // check for a while.
+  // it fails unless the server speaks Kafka's protocol. The probe also fails while a broker is starting, or has reached
+  // its connection limit.
   absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc);
 
   // Sends a request once. It fills in the request's timeout_ms, and returns a top-level error_code as a status.

@@ -28,7 +28,7 @@ wire::ErrorCode TransactionErrorIn(const Response& response) {
   }
 }
 
-// A missing topic or an unsupported version is final, because neither changes while a transaction waits.
+// Errors for a missing topic or an unsupported version aren't retried, because waiting doesn't fix them.
 bool MayRetryInTransaction(int16_t error) {
   const RetryCondition condition = RetryConditionOfKafkaError(error);
   return error == wire::kConcurrentTransactions ||
@@ -46,7 +46,7 @@ absl::Status Restated(const absl::Status& cause, Outcome outcome, absl::string_v
 template <typename Response, typename Request>
 void TransactionManager::Call(Request request, LocalNode::Done<Response> done) {
   const std::optional<Instant> now = node_->Now();
-  if (!now.has_value()) return;  // the node has stopped, and Close fails the pending call
+  if (!now.has_value()) return;  // the node has stopped; Close reports the error to the application
   Call<Response>(std::make_shared<const Request>(std::move(request)), {.deadline = *now + options_.delivery_timeout},
                  std::move(done));
 }
@@ -231,7 +231,8 @@ void TransactionManager::SendEndTxn() {
       std::move(request), [self = shared_from_this(), failed](const absl::StatusOr<wire::EndTxnResponse>& response) {
         if (response.ok()) self->TakeProducer(response->producer_id, response->producer_epoch);
         if (failed.ok()) return self->Finish(State::kIdle, response.status());
-        // Report fencing instead of the record's error, because it is the cause and the application must act on it.
+        // If the producer is fenced, report that instead of the record's error. The fencing caused the record to fail,
+        // and the application must react to being fenced.
         const bool is_fenced = KafkaErrorOf(response.status()) == wire::kProducerFenced;
         self->Finish(State::kIdle, is_fenced ? Restated(response.status(), Outcome::kNotApplied, "") : failed);
       });

@@ -5,8 +5,9 @@
 //
 //   idle → beginning → open → ending: waits for the records, commits the offsets, sends EndTxn → idle
 //
-// If a record or the offset commit fails, a commit becomes an abort. If EndTxn fails, the next Begin sends
-// InitProducerId with the current epoch, which either ends the old transaction or reports that this producer is fenced.
+// If writing a record or committing the offsets fails, End aborts the transaction even if the application asked to
+// commit. If EndTxn fails, the next Begin sends InitProducerId with the current epoch. The coordinator then either ends
+// the old transaction or reports that this producer is fenced.
 //
 // Thread-safe. The lock is never held while a request is sent or the application is called.
 #ifndef QUORATE_CLIENT_TRANSACTION_MANAGER_H_
@@ -38,7 +39,8 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
   absl::Status Admit(Producer::Done* done) QUORATE_EXCLUDES(mutex_);
   // Reports that a record was refused, so the open transaction can no longer commit.
   void OnRecordLost(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
-  // Fails the pending call with `cause`. It only queues the callback, so the caller must call CallbackQueue::Schedule.
+  // Fails a pending Begin or End with `cause`. It only queues the callback, so the caller must call
+  // CallbackQueue::Schedule.
   void Close(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
 
  private:
@@ -60,7 +62,7 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
   void CommitOffsets();
   void SendEndTxn();
   void TakeProducer(int64_t id, int16_t epoch);
-  // Completes the pending call.
+  // Moves to the state `next`, and completes the pending Begin or End with `status`.
   void Finish(State next, absl::Status status);
   void Report(Producer::TransactionDone done, absl::Status status);
   [[nodiscard]] absl::Status CheckStateLocked(State expected) const QUORATE_REQUIRES(mutex_);

@@ -28,13 +28,15 @@ Results<TopicResult> FromRpc(const absl::StatusOr<Response>& response) {
   return requests::ToResults(*response);
 }
 
-// Puts the results in the order of `names`. Kafka responds in any order, and only once for a repeated name.
+// Puts the results in the order of `names`. Kafka returns its results in any order, and returns only one result for a
+// repeated name.
 Results<TopicResult> InOrderOf(const std::vector<std::string>& names, const std::map<std::string, TopicResult>& found) {
   std::vector<TopicResult> results;
   for (const std::string& name : names) {
     const auto result = found.find(name);
     if (result == found.end()) return MismatchedResponse();
-    // Apache Kafka reports NOT_CONTROLLER per topic, although it concerns the whole request.
+    // Apache Kafka reports NOT_CONTROLLER per topic, although the error concerns the whole request. Fail the whole
+    // attempt, so that the client retries on the new controller.
     if (KafkaErrorOf(result->second.status) == wire::kNotController) return result->second.status;
     results.push_back(result->second);
   }
@@ -43,7 +45,7 @@ Results<TopicResult> InOrderOf(const std::vector<std::string>& names, const std:
 
 absl::Status EndlessList() { return MalformedResponse("its list of topics doesn't come to an end"); }
 
-// Whether the servers are quorate's nodes, and not Apache Kafka's.
+// Returns true if the cluster runs quorate, and false if it runs Apache Kafka.
 absl::StatusOr<bool> IsQuorate(ClusterClient& cluster, const Deadline& deadline) {
   return cluster.Run<bool>(Route::AnyNode().OrRpc(), Effect::kNone, deadline,
                            [](const Server& server) { return server.is_quorate; });
@@ -170,7 +172,7 @@ Results<TopicResult> CreateTopics(ClusterClient& cluster, const std::vector<NewT
 
 Results<TopicResult> DeleteTopics(ClusterClient& cluster, const std::vector<std::string>& names) {
   wire::DeleteTopicsRequest request;
-  request.topic_names = names;  // up to version 5
+  request.topic_names = names;  // versions up to 5 send `topic_names`, and later versions send `topics`
   for (const std::string& name : names) request.topics.push_back({name, Uuid()});
   const auto attempt = [&](const Server& server) -> Results<TopicResult> {
     if (server.needs_rpc()) {
@@ -314,7 +316,7 @@ Results<TopicDescription> DescribeTopics(ClusterClient& cluster, const std::opti
     absl::StatusOr<requests::TopicsPage> page =
         Decoded(FetchPage(cluster, requests::kDescribeTopics, requests::EncodeDescribeTopics(call), deadline),
                 &requests::DecodeTopics);
-    // An older server refuses with_elr, so retry without it.
+    // An older server refuses `with_elr`, which requests the eligible leader replicas. Retry without that flag.
     if (ReasonOf(page.status()) == Reason::kInvalidArgument && std::exchange(call.with_elr, false)) continue;
     if (!page.ok()) return page.status();
     std::move(page->topics.begin(), page->topics.end(), std::back_inserter(all));

@@ -23,11 +23,11 @@ Results<TransactionListing> ListTransactions(ClusterClient& cluster, const Trans
     request.transactional_id_pattern = filter.id_pattern;
     versions.oldest = 2;
   }
-  // If a broker fails, its transactions may move to another coordinator, so a retry asks all brokers again.
+  // A retry queries all brokers again, because a failed broker's transactions may have moved to any other broker.
   const auto attempt = [&](const Server& bootstrap) -> Results<TransactionListing> {
     const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
     if (!brokers.ok()) return brokers.status();
-    // The map removes duplicates: two brokers may list a transactional id while its coordinator moves.
+    // Two brokers may list the same transactional id during a change of coordinator. The map removes such duplicates.
     std::map<std::string, TransactionListing> by_id;
     for (const auto& [id, broker] : *brokers) {
       const auto response = cluster.connections().Exchange<wire::ListTransactionsResponse>(broker, request, versions);
@@ -121,7 +121,8 @@ absl::Status AbortTransaction(ClusterClient& cluster, const TopicPartition& part
                              false,
                              {{partition.topic, {partition.partition}}},
                              std::max(producer.coordinator_epoch, 0)});
-  // Use kOnce, because a repeated marker could abort the producer's next transaction.
+  // Effect::kOnce forbids a retry if the outcome is unknown. A second abort marker could abort the producer's next
+  // transaction.
   return cluster.Retry(Route::Leader(partition), Effect::kOnce, cluster.NewDeadline(), [&](const Server& leader) {
     const auto response = cluster.connections().Exchange<wire::WriteTxnMarkersResponse>(leader, request);
     if (!response.ok()) return response.status();
