@@ -1,4 +1,5 @@
-// The keys of server.properties that have no topic-level counterpart, in the order of docs/manual/configuration.md.
+// The broker keys of server.properties, in the same order as in docs/manual/configuration.md. Most broker keys that
+// only supply a topic key's default are in topic_keys.cc instead.
 #include <cstdint>
 
 #include "config/key_rows.h"

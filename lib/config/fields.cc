@@ -53,7 +53,7 @@ void AddBrokerFields(BrokerOptions& broker, std::vector<Field>* fields) {
   fields->insert(fields->end(), more.begin(), more.end());
 }
 
-// The number in a field. A duration is counted in the field's unit.
+// Returns the field's value as an integer. A duration is expressed in `field.unit`, and an infinite duration is -1.
 int64_t NumberOf(const Field& field) {
   return std::visit(Overloaded{[](const std::string*) -> int64_t { return 0; },
                                [&](const absl::Duration* value) -> int64_t {

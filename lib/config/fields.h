@@ -1,7 +1,8 @@
 // File: config/fields.h
 //
-// Maps each key that holds a single plain value to its field of NodeOptions. The file reader, the validation of an
-// application's options, and DescribeConfigs all use this list. The valid values come from the table in keys.h.
+// Maps configuration keys to fields of NodeOptions, for the keys whose value is a single number, flag or string. The
+// mapping is used to read server.properties, to validate an application's options, and to serve DescribeConfigs. The
+// valid values come from the table in keys.h.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_FIELDS_H_
@@ -33,7 +34,8 @@ std::vector<Field> FieldsOf(NodeOptions& options);
 absl::Status SetField(const Field& field, absl::string_view text);
 std::string TextOf(const Field& field);
 
-// Returns the values that the node's file or the application has set. Layers::file and DescribeConfigs use them.
+// Returns the values that server.properties or the application has set. Kafka calls them the static broker
+// configuration.
 Values FileValues(const NodeOptions& options);
 
 // Returns a numeric or boolean broker key's value from `values`, or else the key's default. A boolean is 1 or 0.

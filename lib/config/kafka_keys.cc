@@ -65,7 +65,7 @@ namespace {
 struct IdleKeys {
   KeyType type;
   Bounds right;
-  absl::string_view names;  // with blanks between them
+  absl::string_view names;  // the key names, separated by spaces
 };
 
 constexpr IdleKeys kIdleKeys[] = {

@@ -1,9 +1,10 @@
 // File: config/kafka_keys.h
 //
-// Classifies a key in a configuration file. A server.properties that Kafka accepts works unchanged, and such files are
-// full of foreign keys: Kafka keys that have no effect here, plugins' keys, and keys that the file's author made up. A
-// foreign key causes a warning. A likely typo gets its own warning, which suggests the intended key. Two kinds of key
-// are errors: unknown quorate.* keys, and access restrictions that quorate wouldn't enforce (security_keys.h).
+// Classifies a key in a configuration file. A server.properties written for Kafka should work unchanged, although it
+// may have many keys that mean nothing to quorate. Such a key is called foreign. It may be a Kafka key without effect
+// here, a plugin's key, or a key that the file's author made up. A foreign key causes a warning. A likely typo gets its
+// own warning, which suggests the intended key. Two kinds of key are errors: unknown quorate.* keys, and access
+// restrictions that quorate wouldn't enforce (security_keys.h).
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_KAFKA_KEYS_H_
@@ -23,8 +24,8 @@ struct KeyVerdict {
 };
 KeyVerdict Judge(absl::string_view key, absl::string_view value = {});
 
-// Looks up a numeric or boolean Kafka key that has no effect in quorate, and so isn't in the table of keys.h. Returns
-// null for any other name. The result has just the type and bounds, enough to reject `num.io.threads=eight`.
+// Looks up an idle key: a numeric or boolean Kafka key that has no effect in quorate and isn't in the table of keys.h.
+// Returns null for any other name. The result has just the type and bounds, enough to reject `num.io.threads=eight`.
 const Key* FindIdleKey(absl::string_view name);
 
 }  // namespace quorate::config

@@ -1,8 +1,8 @@
 // File: config/key_rows.h
 //
-// The rows from which keys.cc builds the table of keys. A broker key that only supplies the default of a topic key has
-// no row of its own; the topic key's row names it.
-// These are constants, so any thread may read them.
+// The rows from which keys.cc builds the table of keys. A broker key that only supplies the default of a topic key
+// usually has no row of its own. Its name appears in TopicRow::broker_key instead. The rows are constants, so any
+// thread may read them.
 #ifndef QUORATE_CONFIG_KEY_ROWS_H_
 #define QUORATE_CONFIG_KEY_ROWS_H_
 
@@ -13,10 +13,11 @@ namespace quorate::config {
 
 struct TopicRow {
   Key key;
-  // The broker key that supplies the default, or empty if there is none. If that key has no row of its own, it shares
-  // the topic key's type, bounds and default.
+  // The broker key that supplies the default, or empty if there is none. A broker key without a row in BrokerRows takes
+  // its type, bounds and default from the topic key.
   absl::string_view broker_key;
-  // Older synonyms of broker_key that use larger units, such as minutes and then hours.
+  // Synonyms of broker_key that use larger units, in order of precedence. An example is log.retention.minutes, followed
+  // by log.retention.hours.
   BrokerKey coarser[2] = {};
 };
 
@@ -28,7 +29,7 @@ absl::Span<const Key> BrokerRows();
 inline constexpr std::nullopt_t kNone = std::nullopt;  // no default
 inline constexpr absl::string_view kAnything;          // any text is valid
 
-// Milliseconds.
+// Durations in milliseconds.
 inline constexpr int64_t kMinute = 60'000;
 inline constexpr int64_t kHour = 60 * kMinute;
 

@@ -98,7 +98,7 @@ absl::string_view NearestName(absl::Span<const absl::string_view> names, absl::s
   constexpr size_t kNameBytesMax = 128;
   if (name.size() > kNameBytesMax) return {};
   absl::string_view nearest;
-  size_t nearest_distance = 3;  // a larger distance is another word, not a typo
+  size_t nearest_distance = 3;  // three or more edits mean a different name, not a typo
   for (const absl::string_view known : names) {
     if (const size_t distance = EditDistance(name, known); distance < nearest_distance) {
       nearest = known;
@@ -119,8 +119,8 @@ bool IsSensitive(const Key* key) { return key == nullptr || key->type == KeyType
 
 // ---- Values ---------------------------------------------------------------------------------------------------------
 //
-// Parses and validates the values of keys against the table. The error messages are Kafka's, because tools show them
-// and tests compare them.
+// Parses and validates the values of keys against the table. The error messages match Kafka's exactly, because Kafka's
+// tools display them and tests compare their text.
 
 namespace {
 
@@ -162,7 +162,8 @@ std::string ShownDouble(double value) {
 
 template <typename T>
 absl::Status CheckBounds(const Key& key, T value, absl::string_view shown) {
-  // INT64_MIN and INT64_MAX mean no bound. Don't compare against them, because a double can lie beyond them.
+  // INT64_MIN and INT64_MAX mean no bound. Skip the comparison in that case, because a valid double can lie outside the
+  // range of int64_t.
   const bool too_small = key.min != INT64_MIN && value < static_cast<T>(key.min);
   const bool too_large = key.max != INT64_MAX && value > static_cast<T>(key.max);
   if (!too_small && !too_large) return absl::OkStatus();
@@ -323,7 +324,8 @@ absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
   std::vector<absl::string_view> single;
   for (const auto& [name, value] : values) {
     if (FindStoreLocationKey(name) != nullptr) {
-      // Refuse an empty location, which for a trust store would select the system's certificate authorities.
+      // Refuse an empty location. An empty trust store location would make the listener trust the system's certificate
+      // authorities.
       if (absl::StripAsciiWhitespace(value).empty()) return InvalidRequest("A store's location must not be empty");
       if (for_all) single.push_back(name);
       continue;

@@ -2,7 +2,7 @@
 //
 // The single table of configuration keys: each one's name, valid values and default, and whether it can change at run
 // time. The file readers, the controller, DescribeConfigs and docs/manual/configuration.md all use it. Names, types,
-// bounds, defaults and error messages are Kafka's; where a default differs, the documentation says why.
+// bounds, defaults and error messages follow Kafka. The documentation explains the few defaults that differ.
 //
 //   const config::Key* key = config::FindKey(config::Resource::kTopic, "retention.ms");
 //   if (absl::Status bad = config::CheckValue(*key, "abc"); !bad.ok()) …
@@ -56,9 +56,9 @@ struct Key {
   std::optional<absl::string_view> value = {};  // the default, if there is one
   int64_t min = INT64_MIN;                      // the bounds of a numeric value
   int64_t max = INT64_MAX;
-  std::optional<int64_t> or_value = {};  // also valid, though outside the bounds
+  std::optional<int64_t> or_value = {};  // one extra valid value outside the bounds
   absl::string_view allowed = {};        // the valid texts or list items, separated by ", "; empty means any
-  bool replicas = false;                 // a list of partition:broker, or *
+  bool replicas = false;                 // the value must be * or a list of partition:broker pairs
   absl::string_view documentation = {};  // one sentence
   Update update = Update::kReadOnly;
   absl::string_view idle = {};  // why the key is accepted but has no effect here; empty if it has an effect
@@ -79,7 +79,7 @@ absl::string_view NearestName(absl::Span<const absl::string_view> names, absl::s
 // empty, the topic key's default applies.
 struct BrokerKey {
   absl::string_view name = {};
-  int64_t unit = 1;  // multiply this key's value by it to get the topic key's unit
+  int64_t unit = 1;  // the factor that converts this key's value to the topic key's unit
 };
 absl::Span<const BrokerKey> BrokerKeysOf(absl::string_view topic_key);
 
@@ -100,7 +100,8 @@ absl::StatusOr<std::vector<std::string>> ParseList(const Key& key, absl::string_
 
 // Whether a topic may have these values: known keys, valid values, and no contradiction between them.
 absl::Status CheckTopicConfigs(const Values& values);
-// Returns the broker key that sets the default retention to 0, which Kafka refuses; empty if there is none.
+// Kafka refuses a default retention of 0. Returns the broker key in `values` that sets such a default, or an empty
+// string if no key does.
 absl::string_view KeyOfZeroRetention(const Values& values);
 // Whether these values may be set at run time for one broker, or for all brokers if `for_all` is set. As in Kafka, the
 // error is INVALID_REQUEST.

@@ -19,7 +19,8 @@ bool HasOpenPemBlock(absl::string_view value) {
   return begin != absl::string_view::npos && !absl::StrContains(value.substr(begin), "-----END");
 }
 
-// Tells a real key from a password on a line of its own, which also parses as a key but rarely has dots or a value.
+// Guesses whether a line is a real setting. A password that has slipped onto its own line also parses as a key, but it
+// rarely has dots or a value.
 bool LooksLikeKey(const Property& property) {
   const auto is_usual = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; };
   return std::ranges::all_of(property.key, is_usual) &&
@@ -47,10 +48,10 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
   bool in_pem = false;
   bool follows_secret = false;
-  bool lacks_secret = false;  // the secret's own line has no value
+  bool lacks_secret = false;  // the previous key had an empty value, so its value may be on this line
   for (Property& property : parsed.properties) {
-    // If PEM text lacks its continuation backslashes, its lines are parsed as keys. They are secret, so no warning may
-    // name them. Base64 has no dots, unlike real keys.
+    // If PEM text lacks its continuation backslashes, its lines are parsed as keys. Those lines are secret, so skip
+    // them instead of quoting them in a warning. They can be recognized because Base64 has no dots, unlike real keys.
     const bool was_in_pem = in_pem;
     const bool is_pem_line = (in_pem && !absl::StrContains(property.key, '.')) || property.key == "-----BEGIN";
     in_pem = is_pem_line ? property.key != "-----END" : HasOpenPemBlock(property.value);
@@ -83,8 +84,8 @@ void PropertiesReader::ResolveProviders() {
       unresolved_[key] = std::exchange(property.value, *std::move(resolved));
     } else if (FindKey(Resource::kBroker, key) != nullptr || key == "super.users" || absl::StartsWith(key, "ssl.") ||
                absl::StartsWith(key, "listener.name.")) {
-      // An unresolved reference is an error only for these keys. A plugin's key has no effect here, so it may refer to
-      // a provider that only Java has.
+      // An unresolved reference is an error only in a key that quorate reads. Other keys, such as a plugin's, may refer
+      // to a provider that exists only in Java.
       Refuse(property, resolved.status().message());
     }
   }

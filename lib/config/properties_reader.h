@@ -24,8 +24,8 @@
 
 namespace quorate::config {
 
-// Makes a value safe for messages and logs: escapes control characters, so that the value can't forge log lines (fault
-// F-X08), and limits its length.
+// Makes a value safe for messages and logs. It escapes control characters, so that the value can't forge log lines
+// (fault F-X08). It also truncates a long value.
 std::string Shown(absl::string_view value);
 
 class PropertiesReader {
@@ -45,15 +45,15 @@ class PropertiesReader {
   const Property* Use(const std::string& key);
   [[nodiscard]] bool IsRefused(const std::string& key) const { return bad_keys_.contains(key); }
   [[nodiscard]] const std::map<std::string, Property>& all() const { return properties_; }
-  // The values that were set for keys of the table.
+  // Returns the file's values for the keys that are in the key table (keys.h).
   [[nodiscard]] Values Known() const;
 
   // If the key is set, passes its value to `set`. The value must be a whole number within the key table's bounds.
   void Integer(const std::string& key, absl::FunctionRef<void(int64_t)> set);
   void Text(const std::string& key, std::string* out);
-  // Reads a field of any type.
+  // If the field's key is set, parses its value and stores it in the field.
   void Into(const Field& field);
-  // The comma-separated items, without blanks around them. An empty value is an empty list.
+  // Calls `each` for every comma-separated item, with surrounding whitespace removed. An empty value is an empty list.
   void List(const std::string& key, absl::FunctionRef<void(const Property&, absl::string_view)> each);
 
   void Refuse(const Property& property, absl::string_view what);
@@ -79,7 +79,7 @@ class PropertiesReader {
   std::map<std::string, Property> properties_;
   std::set<std::string> bad_keys_;
   std::set<std::string> used_keys_;
-  std::set<std::string> unnamed_keys_;  // these may be fragments of a secret, so messages give only line numbers
+  std::set<std::string> unnamed_keys_;  // keys that may be part of a secret; messages show only their line numbers
   std::map<std::string, std::string> unresolved_;  // the original text of each value that has a ${…} reference
   std::vector<std::pair<int, std::string>> problems_;
 };

@@ -6,8 +6,8 @@
 //   config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
 //   ssl.keystore.password=${file:/run/secrets/kafka.properties:keystore}
 //
-// FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider are built in. Errors never show a value.
-// Calls may come from any thread. The functions read files and the process's environment.
+// FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider are built in. Error messages never include a
+// secret's value. Calls may come from any thread. The functions read files and the process's environment.
 #ifndef QUORATE_CONFIG_PROVIDERS_H_
 #define QUORATE_CONFIG_PROVIDERS_H_
 
@@ -24,8 +24,8 @@ namespace quorate::config {
 [[nodiscard]] bool IsProviderKey(absl::string_view key);
 
 // Replaces the references in the value of `key`, using the providers that `properties` configures. Kafka keeps an
-// unresolvable reference as literal text. Here that is an error, because the text would become an easily guessed
-// password.
+// unresolvable reference as literal text. This function fails instead, because the literal text could become an easily
+// guessed password.
 absl::StatusOr<std::string> ResolveReferences(const std::map<std::string, std::string>& properties,
                                               const std::string& key);
 

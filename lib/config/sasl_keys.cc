@@ -64,8 +64,8 @@ absl::StatusOr<security::LoginModule> ParseKnownModule(absl::string_view text) {
                    absl::StrCat("the login module must be ", kPlainModule, " or ", kScramModule));
 }
 
-// Fills in `login`'s user name and password from the JAAS module for its mechanism. If that module has none, they come
-// from the other supported module (PLAIN or SCRAM).
+// Fills in `login`'s user name and password from the JAAS module for its mechanism. If that module has no credentials,
+// the other supported module (PLAIN or SCRAM) supplies them.
 void FillLogin(const std::vector<security::LoginModule>& modules, SaslOptions* login) {
   const absl::string_view own = login->mechanism == SaslMechanism::kPlain ? kPlainModule : kScramModule;
   for (const security::LoginModule& module : modules) {
@@ -143,7 +143,8 @@ class SaslReader {
       ReadLifetime(listener, mechanism, &sasl);
     }
     const char* const needed = OutgoingMechanismKey(options_, listener);
-    // While a cluster moves to another controller listener, this node may dial any of them, so each gets a login.
+    // Every controller listener gets a login. While the cluster migrates from one controller listener to another, this
+    // node may connect through either.
     const char* const key =
         needed == nullptr && options_.IsControllerListener(listener) ? kControllerMechanism : needed;
     const Property* const property = key == nullptr ? nullptr : Find({ListenerPrefix(listener), ""}, key);
@@ -156,8 +157,8 @@ class SaslReader {
   }
 
  private:
-  // Looks `key` up under each prefix, and returns the first match. The other matches are marked as used too, since
-  // another listener may need them.
+  // Looks `key` up under each prefix, and returns the first match. The other matches are marked as used too, so that
+  // they cause no warning. Another listener may need them.
   const Property* Find(const std::vector<std::string>& prefixes, absl::string_view key) {
     const Property* first = nullptr;
     for (const std::string& prefix : prefixes) {
@@ -234,7 +235,7 @@ class SaslReader {
 
   PropertiesReader& reader_;
   const NodeOptions& options_;
-  std::optional<security::JaasSections> file_;  // read at its first use
+  std::optional<security::JaasSections> file_;  // the parsed JAAS file; loaded when first needed
 };
 
 absl::Status BadClientKey(absl::string_view key, absl::string_view why) {

@@ -16,7 +16,7 @@ namespace {
 
 struct Restriction {
   absl::string_view key;
-  absl::string_view harmless;  // Kafka's default; like an empty value, it restricts nothing
+  absl::string_view harmless;  // Kafka's default value, which is accepted because it restricts nothing
   absl::string_view effect;
 };
 
@@ -29,8 +29,8 @@ constexpr Restriction kUnenforced[] = {
     {"max.connections.per.ip.overrides", "", "max.connections.per.ip would apply to every address"},
 };
 
-// The restrictions that quorate enforces. Misspelling one is an error, because the restriction would silently stay at
-// its default.
+// The keys of the access restrictions that quorate enforces. A misspelling of one of these keys is an error, because
+// the real key would silently keep its default.
 constexpr absl::string_view kEnforced =
     "authorizer.class.name max.connection.creation.rate "
     "listeners listener.security.protocol.map security.inter.broker.protocol max.connections max.connections.per.ip "

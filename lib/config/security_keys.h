@@ -25,13 +25,13 @@ namespace quorate::config {
 // ---- Security keys --------------------------------------------------------------------------------------------------
 //
 // Finds keys that restrict access but wouldn't take effect, because they are misspelt or quorate doesn't enforce them.
-// The node must refuse to start, or it would allow more access than its file says. Correctly spelt `ssl.*` and `sasl.*`
-// keys pass here; ReadTls and ReadSasl check them.
+// With such a key the node must refuse to start. Otherwise it would allow more access than the operator intended.
+// Correctly spelt `ssl.*` and `sasl.*` keys pass here; ReadTls and ReadSasl check them.
 //
 // The functions keep no state, so any thread may call them.
 
-// Returns an error text to follow the key's name, or an empty string if the node may start. The text never includes
-// `value`, which may be a secret.
+// Returns why the key prevents the node from starting, or an empty string if it doesn't. The caller prints the text
+// after the key's name. The text never includes `value`, which may be a secret.
 std::string SecurityObjection(absl::string_view key, absl::string_view value);
 
 // ---- SASL -----------------------------------------------------------------------------------------------------------
@@ -45,15 +45,14 @@ void ReadSasl(PropertiesReader& reader, NodeOptions& options);
 
 // Whether NodeOptions::security agrees with the listeners and their protocols.
 std::vector<OptionProblem> CheckListenerSecurity(const NodeOptions& options);
-// Checks that user names and passwords are set. Only a starting node needs them; `storage format` runs without
-// KAFKA_OPTS.
+// Checks that user names and passwords are set. Call it only when a node starts. `storage format` needs no credentials,
+// and runs without the KAFKA_OPTS that may supply them.
 std::vector<OptionProblem> CheckLogins(const NodeOptions& options);
 
 // ---- TLS ------------------------------------------------------------------------------------------------------------
 //
-// Reads the ssl.* keys of a node's listeners. A key with "listener.name.NAME." in front overrides the plain one, key by
-// key. No file is opened here: Node::Create loads the stores.
-// Calls may come from any thread.
+// Reads the ssl.* keys of a node's listeners. Each key with the prefix "listener.name.NAME." overrides the same key
+// without the prefix. No file is opened here: Node::Create loads the stores. Calls may come from any thread.
 
 class PropertiesReader;
 
