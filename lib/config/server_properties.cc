@@ -93,7 +93,8 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
     } else if (!ParseProtocol(absl::AsciiStrToUpper(absl::StripAsciiWhitespace(property->value)), &protocol)) {
       reader.Refuse(*property, "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
     } else if (protocol != SecurityProtocol::kPlaintext) {
-      options.inter_broker_listener = std::string(ToString(protocol));  // as in Kafka, the listener has that name
+      // as in Kafka, the listener is named after its protocol
+      options.inter_broker_listener = std::string(ToString(protocol));
     }
   }
   if (const Property* property = reader.Find("control.plane.listener.name")) {
@@ -139,8 +140,8 @@ void ReadData(PropertiesReader& reader, NodeOptions& options) {
                  [&](int64_t value) { options.snapshots.log_bytes = static_cast<uint64_t>(value); });
 }
 
-// Describes the shell syntax that a path seems to use; the result is empty if there is none. The properties format
-// takes all of it literally.
+// The properties format takes a path literally. If `path` seems to use shell syntax, returns an explanation for the
+// user. Otherwise returns an empty string.
 absl::string_view ShellSyntaxIn(absl::string_view path) {
   if (absl::StartsWith(path, "~")) return "'~' isn't expanded";
   if (absl::StrContains(path, '$')) return "variables aren't expanded";
@@ -162,8 +163,8 @@ void WarnOfShellSyntax(PropertiesReader& reader, const NodeOptions& options) {
   check("metadata.log.dir", options.metadata_log_dir);
 }
 
-// A file for a ZooKeeper-based broker lacks several keys at once. The user gets a single error, which lists the lines
-// to add.
+// A file written for a ZooKeeper-based broker lacks several required keys. This function returns one error that lists
+// all the lines to add, instead of one error for each key.
 absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& file_name) {
   const auto value_of = [&](const char* key, absl::string_view fallback) {
     std::string value;
@@ -184,7 +185,8 @@ absl::Status RefuseZooKeeperFile(PropertiesReader& reader, const std::string& fi
                             : absl::StrCat("\n  listener.security.protocol.map=", protocols, ",CONTROLLER:PLAINTEXT"),
           "\n  controller.quorum.voters=", id, "@localhost:", port, "\nFor several nodes, list each as ID@HOST:", port,
           " in the last line. Then format an empty log.dirs with quorate storage format."));
-  status.SetPayload("quorate.dev/problem-list", absl::Cord());  // as in ProblemList, so that line breaks are shown
+  // This payload marks the message as a list of problems, so that it is printed with its line breaks.
+  status.SetPayload("quorate.dev/problem-list", absl::Cord());
   return status;
 }
 
@@ -208,11 +210,11 @@ void ReadAuthorizer(PropertiesReader& reader, AuthorizerOptions& options) {
 // Reads all keys that hold a single plain value.
 void ReadFields(PropertiesReader& reader, NodeOptions& options) {
   for (const Field& field : FieldsOf(options)) reader.Into(field);
-  // Unless it is configured, silence_min is capped at the fetch timeout.
+  // The default of silence_min is lowered to the fetch timeout if that timeout is shorter.
   if (!reader.Has("quorate.quorum.silence.min.ms")) {
     options.timeouts.silence_min = std::min(options.timeouts.silence_min, options.timeouts.fetch);
   }
-  // These two options stay 0 if their keys aren't set, which selects the defaults in limits.h.
+  // If one of these two keys isn't set, its option stays 0. The value 0 selects the default in limits.h.
   reader.Integer("max.connections", [&](int64_t value) { options.connections_max = static_cast<int>(value); });
   reader.Integer("max.connections.per.ip",
                  [&](int64_t value) { options.connections_per_address_max = static_cast<int>(value); });

@@ -43,7 +43,7 @@ constexpr TextField kLibrdkafkaTexts[] = {
     {"ssl.ca.pem", &TlsOptions::trust_pem},
 };
 
-// The other keys that clients and listeners share, besides those in kTlsTexts. SetTlsKey gives them their meaning.
+// Clients and listeners share these keys as well as the keys in kTlsTexts. SetTlsKey interprets their values.
 constexpr absl::string_view kTlsSettings[] = {"ssl.keystore.type",
                                               "ssl.truststore.type",
                                               "ssl.enabled.protocols",
@@ -68,7 +68,8 @@ std::vector<std::string> TlsListOf(absl::string_view value) {
   return absl::StrSplit(value, absl::ByAnyChar(",: \t"), absl::SkipWhitespace());
 }
 
-// Returns an error text to follow the key's name, or an empty string if the value is valid.
+// Applies one key to `options`. Returns an empty string if the value is valid. Otherwise returns an error message,
+// which the caller prints after the key's name.
 absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsOptions* options) {
   value = absl::StripAsciiWhitespace(value);
   if (std::string* const text = TlsTextField(options, key)) {
@@ -102,7 +103,8 @@ absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsO
   return "";
 }
 
-// `gives_principal` is true if the listener's protocol is SSL. Other listeners ignore an unprefixed ssl.client.auth.
+// `gives_principal` is true if the listener's protocol is SSL, where the client's certificate determines the principal.
+// Other listeners read ssl.client.auth only if the key has the prefix listener.name.NAME.
 TlsOptions ReadListenerTls(PropertiesReader& reader, const std::string& listener, bool gives_principal) {
   TlsOptions options;
   const auto read = [&](absl::string_view key, bool inherits) {
@@ -120,7 +122,8 @@ TlsOptions ReadListenerTls(PropertiesReader& reader, const std::string& listener
   return options;
 }
 
-// Refuses ssl.client.auth for an unknown listener name. A typo there would silently admit clients without certificates.
+// Refuses listener.name.NAME.ssl.client.auth if no listener is called NAME. Otherwise a typo in NAME would silently
+// admit clients that have no certificate.
 void RefuseStrayClientAuth(PropertiesReader& reader, const NodeOptions& options) {
   std::set<std::string> known = {ListenerKey(kHttpListenerName, kClientAuthKey)};
   for (const std::string& name : UsedListeners(options)) known.insert(ListenerKey(name, kClientAuthKey));
@@ -153,7 +156,8 @@ absl::string_view SetClientKey(absl::string_view key, absl::string_view value, T
     return "is not known, or not supported: correct it or take it out";
   }
   const absl::string_view problem = SetTlsKey(key, value, options);
-  // In librdkafka, this list uses OpenSSL's cipher names and doesn't restrict TLS 1.3, so add the TLS 1.3 suites.
+  // A list without "TLS_" uses OpenSSL's cipher names, as librdkafka does. In librdkafka such a list doesn't restrict
+  // TLS 1.3, so the TLS 1.3 suites are added here.
   if (key == "ssl.cipher.suites" && !value.empty() && !absl::StrContains(value, "TLS_")) {
     options->cipher_suites.insert(options->cipher_suites.end(),
                                   {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"});

@@ -1,4 +1,4 @@
-// The topic keys: every key that Kafka 4.4 has.
+// The table of topic configuration keys. It lists every topic key that Kafka 4.4 has.
 #include <cstdint>
 
 #include "config/key_rows.h"

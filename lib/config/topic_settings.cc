@@ -19,7 +19,7 @@ constexpr std::pair<absl::string_view, CompressionType> kCompressionTypes[] = {
     {"zstd", CompressionType::kZstd},
 };
 
-// The value of `name` in one layer; null if it is unset or invalid.
+// Returns the value of the key `name` in `values`, or null if the key is unset or its value is invalid.
 const std::string* ValueIn(const Values* values, Resource resource, absl::string_view name) {
   if (values == nullptr) return nullptr;
   const auto found = values->find(name);
@@ -28,7 +28,7 @@ const std::string* ValueIn(const Values* values, Resource resource, absl::string
   return key != nullptr && CheckValue(*key, found->second).ok() ? &found->second : nullptr;
 }
 
-// Calls `visit` for each layer in which the key has a value, by precedence, until it returns true.
+// Calls `visit` for each value that is set for the key, highest precedence first. Stops when `visit` returns true.
 void ForEachSetting(absl::string_view topic_key, const Layers& layers,
                     absl::FunctionRef<bool(const BrokerKey& key, const std::string& value, Source source)> visit) {
   if (const std::string* value = ValueIn(layers.topic, Resource::kTopic, topic_key)) {
@@ -44,7 +44,7 @@ void ForEachSetting(absl::string_view topic_key, const Layers& layers,
   }
 }
 
-// Formats a value as DescribeConfigs does, converted to the unit of the topic's key.
+// Formats a value as DescribeConfigs does. Integers are multiplied by `unit`, for example to convert hours to ms.
 std::string Written(const Key& key, const std::string& value, int64_t unit) {
   switch (key.type) {
     case KeyType::kBoolean:
@@ -52,7 +52,7 @@ std::string Written(const Key& key, const std::string& value, int64_t unit) {
     case KeyType::kInt:
     case KeyType::kShort:
     case KeyType::kLong: {
-      // Parse without bounds, because the topic key's bounds are in another unit.
+      // The value may be in a different unit than `key`, so the bounds of `key` aren't checked here.
       const int64_t number = ParseNumber(Key{.type = KeyType::kLong}, value).value_or(0);
       return absl::StrCat(unit == 1 ? number : std::max<int64_t>(number * unit, -1));
     }

@@ -1,14 +1,14 @@
 // File: config/topic_settings.h
 //
-// A topic's effective configuration, as typed values. Each value comes from the first of these that sets it: the
+// A topic's effective configuration, as typed values. Each value comes from the first of these layers that sets it: the
 // topic's own configuration, this broker's dynamic configuration, the dynamic defaults for all brokers, this node's
-// file, and the defaults in keys.h.
+// properties file, and the defaults in keys.h.
 //
 //   const config::TopicSettings now = config::Resolve({&topic_values, &broker_values, &cluster_values, &file_values});
 //   if (now.retention_ms >= 0 && age_ms > now.retention_ms) …
 //
-// The broker keys for retention.ms are log.retention.ms, log.retention.minutes and log.retention.hours. Within one
-// layer the finest unit wins.
+// Several broker keys may set the same topic key. For example, log.retention.ms, log.retention.minutes and
+// log.retention.hours all set retention.ms. If a layer has more than one of them, the key with the smallest unit wins.
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_CONFIG_TOPIC_SETTINGS_H_
@@ -30,7 +30,7 @@ struct Layers {
   const Values* file = nullptr;     // NodeOptions::properties, under broker keys
 };
 
-enum class CompressionType : int8_t {  // the numbers are those in a record batch
+enum class CompressionType : int8_t {  // the numbers are the codec ids of Kafka's record batch format
   kProducer = -1,                      // keeps the producer's codec
   kUncompressed = 0,
   kGzip = 1,
@@ -40,7 +40,8 @@ enum class CompressionType : int8_t {  // the numbers are those in a record batc
 };
 
 struct TopicSettings {
-  bool cleanup_delete = true;  // cleanup.policy; if both flags are false, nothing is ever dropped
+  // These two flags come from cleanup.policy. If both are false, no record is ever deleted.
+  bool cleanup_delete = true;
   bool cleanup_compact = false;
   CompressionType compression = CompressionType::kProducer;
   int32_t compression_gzip_level = -1;
@@ -54,7 +55,7 @@ struct TopicSettings {
   int64_t max_compaction_lag_ms = INT64_MAX;
   int32_t max_decompressed_message_bytes = 2'147'483'639;
   int32_t max_message_bytes = 1'048'588;
-  bool log_append_time = false;  // message.timestamp.type
+  bool log_append_time = false;  // true if message.timestamp.type is LogAppendTime
   int64_t message_timestamp_after_max_ms = 3'600'000;
   int64_t message_timestamp_before_max_ms = INT64_MAX;
   double min_cleanable_dirty_ratio = 0.5;
@@ -68,14 +69,15 @@ struct TopicSettings {
   int64_t segment_jitter_ms = 0;
   int64_t segment_ms = 604'800'000;
   bool unclean_leader_election = false;
-  std::vector<std::string> leader_throttled_replicas;    // "0:1": partition 0 on broker 1; "*": all
-  std::vector<std::string> follower_throttled_replicas;  // the same format
+  // In both lists, the entry "0:1" means partition 0 on broker 1, and "*" means all replicas.
+  std::vector<std::string> leader_throttled_replicas;
+  std::vector<std::string> follower_throttled_replicas;
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
 
-// Computes the effective settings. An invalid value counts as unset, so that it can't keep a broker from starting. Such
-// a value can exist, because another release with other rules may have accepted it.
+// Computes the effective settings. An invalid value is treated as unset, so that it can't keep a broker from starting.
+// The metadata can hold an invalid value if a release with different rules accepted it.
 TopicSettings Resolve(const Layers& layers);
 
 // The source of a value for a topic key. The numbers are those of ConfigSource in DescribeConfigs.
