@@ -1,6 +1,7 @@
 // File: controller/admin_decisions.h
 //
-// The controller's decisions on admin requests. They are implemented in features.cc, reassignments.cc and security.cc.
+// These functions decide admin requests on the controller. A decision is a set of metadata records, which they collect
+// in a Draft. The code is in features.cc, reassignments.cc and security.cc.
 #ifndef QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
 #define QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
 
@@ -26,14 +27,15 @@ absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesReques
 // RaiseVersion raises the feature quorate.version one level at a time, once every registered broker, voter and observer
 // supports the next level (docs/manual/operations.md). It never lowers the level.
 
-// Whether this controller allows a higher quorate.version than the current one.
+// Returns true if this controller's build and configuration allow a higher quorate.version than the cluster has now.
 bool MayRiseFurther(const ControllerConfig& config, const MetadataImage& image);
 
 RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const ControllerConfig& config, Draft& draft);
 
 // ---- Reassignments --------------------------------------------------------------------------------------------------
 //
-// Starts and cancels partition reassignments (KIP-455). The code in controller/partition_change.h completes them.
+// Starts and cancels partition reassignments (KIP-455). The code in controller/partition_change.h completes a
+// reassignment.
 //
 // These functions keep no state; they add their records to `draft`.
 
@@ -45,9 +47,9 @@ absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassig
 
 // ---- Security -------------------------------------------------------------------------------------------------------
 //
-// Decides changes of ACLs, SCRAM credentials and client quotas, with Kafka's checks and error codes. Each element of a
-// request succeeds or fails by itself. The whole request fails if quorate.version is below kQuorateVersionSecurity. It
-// fails with POLICY_VIOLATION if it needs too many records.
+// Decides changes to ACLs, SCRAM credentials and client quotas, with Kafka's checks and error codes. Each element of a
+// request succeeds or fails by itself. The whole request fails if quorate.version is below kQuorateVersionSecurity. A
+// request that would write too many metadata records also fails as a whole, with POLICY_VIOLATION.
 //
 // These functions keep no state; they add their records to `draft`.
 
@@ -59,7 +61,8 @@ absl::StatusOr<AlterScramUsersResponse> AlterScramUsers(const AlterScramUsersReq
 absl::StatusOr<AlterClientQuotasResponse> AlterClientQuotas(const AlterClientQuotasRequest& request,
                                                             const ControllerConfig& config, Draft& draft);
 
-// These checks need no metadata, so DescribeAcls and `storage format` can use them too. No error quotes a secret.
+// These checks need no metadata, so DescribeAcls and the `storage format` command can use them too. Their error
+// messages never contain a secret.
 absl::Status CheckAclFilter(const AclFilter& filter);
 absl::Status CheckScramChange(const metadata::ScramCredentialRecord& change);
 

@@ -71,8 +71,8 @@ struct ElectLeadersRequest {
     std::string topic;
     int32_t partition = -1;
   };
-  // An unclean election may choose any replica, even if records are lost. Otherwise each partition's first replica is
-  // elected.
+  // If true, the controller may elect any replica, even if that loses records. If false, it elects each partition's
+  // preferred (first) replica.
   bool unclean = false;
   std::optional<std::vector<Partition>> partitions = {};  // absent means all partitions
 };
@@ -82,8 +82,8 @@ struct ElectLeadersResponse {
     int32_t partition = -1;
     absl::Status status;
   };
-  // One for each requested partition, in request order. If the request is for all partitions, only those that needed an
-  // election are listed.
+  // Holds one result for each requested partition, in request order. A request for all partitions gets results only for
+  // the partitions that needed an election.
   std::vector<Partition> partitions;
 };
 
@@ -91,7 +91,7 @@ struct AlterReassignmentsRequest {
   struct Partition {
     std::string topic;
     int32_t partition = -1;
-    std::optional<ReplicaList> replicas = {};  // the target; if absent, the reassignment is cancelled
+    std::optional<ReplicaList> replicas = {};  // the target replicas; absent to cancel the reassignment
   };
   std::vector<Partition> partitions;
   bool allow_replication_factor_change = true;
@@ -124,12 +124,13 @@ struct DeleteAclsRequest {
 struct DeleteAclsResponse {
   struct Filter {
     absl::Status status = {};
-    std::vector<AclBinding> deleted = {};  // a binding is listed for each filter that selects it
+    std::vector<AclBinding> deleted = {};  // an ACL that matches several filters is listed under each of them
   };
   std::vector<Filter> filters = {};  // in request order
 };
 
-// The node that serves the client derives the keys, so the salted password never reaches the controller.
+// The node that receives the client's request derives the SCRAM keys from the salted password. The controller receives
+// only those keys, never the salted password.
 struct AlterScramUsersRequest {
   std::vector<metadata::ScramCredentialRecord> changes = {};
 };

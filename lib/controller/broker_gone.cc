@@ -13,7 +13,8 @@
 namespace quorate::controller {
 namespace {
 
-// If a scan of a suspect's partitions finds nothing to change, the next scan waits this long per partition.
+// A suspect is a broker that other brokers report as unreachable. If a scan of its partitions finds nothing to change,
+// the next scan is delayed by this duration times the number of its replicas.
 constexpr absl::Duration kScanBackoffPerReplica = absl::Microseconds(10);
 
 bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, const MetadataImage& image, Instant now,
@@ -22,13 +23,13 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
   const auto misses_heartbeat = [&](NodeId id) {
     return sessions.SilenceOf(id, now) >= config.broker_session_timeout / 3;
   };
-  // A broker that was once wrongly declared dead is probably behind a firewall. Fence it again only if it also misses
-  // heartbeats.
+  // If an earlier report wrongly declared this broker dead, a firewall is probably refusing the connections. Fence the
+  // broker again only if it also misses heartbeats.
   if (sessions.OutlivedReport(broker.id, broker.epoch) && !misses_heartbeat(broker.id)) return false;
   const std::optional<Instant> heard = sessions.LastHeard(broker.id);
   bool is_refused = false;
-  bool is_refused_elsewhere = false;  // another node's connection to the broker was refused
-  bool has_abstainers = false;        // another broker is dead too, or reports only timeouts and no refusal
+  bool is_refused_elsewhere = false;  // a node other than this controller reported a refused connection
+  bool has_abstainers = false;        // some other broker seems dead too, or reports only timeouts
   bool has_objectors = false;
   image.ForEachBroker([&](const BrokerInfo& other) {
     if (other.id == broker.id || other.fenced) return true;
@@ -43,13 +44,14 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
     return !has_objectors;
   });
   if (!is_refused || has_objectors) return false;
-  // If some brokers can't confirm the refusal, the controller must also have missed the broker's heartbeats itself.
+  // If some brokers can't confirm the refusal, more evidence is needed. Another node must have been refused, and this
+  // controller must have missed the broker's heartbeats.
   return !has_abstainers || (is_refused_elsewhere && misses_heartbeat(broker.id));
 }
 
-// Moves leaderships away from a suspect and removes it from ISRs. One call changes a limited number of partitions;
-// later reports about the suspect trigger the rest. The ISR never falls below min.insync.replicas here, so the ELR
-// doesn't change.
+// Moves leaderships away from a suspect and removes the suspect from ISRs. One call changes a limited number of
+// partitions. Later reports about the suspect change the remaining partitions. No ISR falls below min.insync.replicas
+// here, so the eligible leader replicas (ELR) don't change.
 void Demote(const BrokerInfo& suspect, const ControllerConfig& config, Instant now, Suspicions& suspicions,
             Draft& draft) {
   if (!suspicions.MayScan(suspect, now)) return;
@@ -99,7 +101,8 @@ absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, 
   std::optional<Instant> refused_at;
   if (!request.silent) refused_at = now + -request.ago;
   if (sessions.OverSince(request.reporter).has_value()) {
-    // The reporter is restarting after a crash. Brokers that crashed with it are fenced once it registers (F-B06).
+    // The reporter is restarting after a crash. If the reported broker is down too, it is fenced when the reporter
+    // registers again (F-B06).
     if (refused_at.has_value() && !(sessions.LastHeard(broker->id) > *refused_at)) sessions.SetOver(broker->id, now);
     return BrokerGoneResponse{false};
   }

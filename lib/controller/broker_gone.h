@@ -4,11 +4,11 @@
 // nothing, so the action depends on what all brokers report:
 //
 // - If the broker's host refuses every other broker's connections, its process is dead, and the broker is fenced.
-// - If two brokers can't reach it, it loses its leaderships. It also leaves each ISR that would still have
-//   max(2, min.insync.replicas) healthy members.
-// - Otherwise it is fenced only if its session expires.
+// - If two other brokers can't reach the broker, it loses its leaderships. It also leaves each ISR that would still
+//   have max(2, min.insync.replicas) healthy members.
+// - Otherwise the broker is fenced only when its session expires.
 //
-// This code changes only `sessions` and `suspicions`, and adds its records to `draft`.
+// BrokerGone modifies only `sessions` and `suspicions`, and adds its metadata records to `draft`.
 #ifndef QUORATE_CONTROLLER_BROKER_GONE_H_
 #define QUORATE_CONTROLLER_BROKER_GONE_H_
 

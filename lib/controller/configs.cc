@@ -47,7 +47,7 @@ absl::Status CheckLengths(const ConfigMap& values) {
   return absl::OkStatus();
 }
 
-// Validates the resource's name, and returns its current settings. A resource that doesn't exist has none.
+// Validates the resource's name, and returns the resource's configs. The map is empty if the resource doesn't exist.
 absl::StatusOr<ConfigMap> PresentConfigs(const ConfigResource& resource, const MetadataImage& image) {
   if (resource.type == ConfigResourceType::kTopic) {
     if (resource.name.empty()) return InvalidRequest("Default topic resources are not allowed.");
@@ -131,8 +131,9 @@ absl::Status CheckValues(const ConfigResource& resource, const ConfigMap& values
                                                      : config::CheckBrokerConfigs(values, resource.name.empty());
 }
 
-// Refuses the throttle and cordon keys while quorate.version is too low. An older node would ignore these keys, and an
-// older controller would refuse every further change to the resource.
+// Refuses the replication throttle keys and cordoned.log.dirs while quorate.version is too low, because the cluster may
+// still have nodes of an older release. An older broker would ignore these keys. An older controller would refuse every
+// further change to the resource.
 absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage& image) {
   for (const auto& [key, value] : values) {
     if (key != kCordonKey && !absl::EndsWith(key, ".replication.throttled.rate")) continue;
@@ -145,8 +146,8 @@ absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage&
   return absl::OkStatus();
 }
 
-// Refuses TLS store locations below the required quorate.version. Older controllers would refuse every further change
-// of the resource.
+// Refuses the locations of TLS key stores and trust stores while quorate.version is too low. A controller of an older
+// release doesn't know these keys, and would refuse every further change to the resource.
 absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& image) {
   for (const auto& [key, value] : values) {
     if (config::FindStoreLocationKey(key) == nullptr) continue;
@@ -155,7 +156,7 @@ absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& i
   return absl::OkStatus();
 }
 
-// Keeps the eligible leader replicas consistent with min.insync.replicas.
+// If min.insync.replicas changes, clears the eligible leader replicas (ELRs) that relied on the old value.
 absl::Status PrepareMinIsr(const ConfigResource& resource, const ConfigMap& present, const ConfigMap& values,
                            Draft& draft) {
   const auto value_in = [](const ConfigMap& map) {
@@ -253,7 +254,8 @@ bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& imag
          !image.ClusterConfigs().contains(kMinIsrKey);
 }
 
-// No ELR needs clearing, because the affected topics had min.insync.replicas=1, and so their ELRs are empty.
+// Sets the cluster-wide min.insync.replicas. No ELR needs to be cleared: the affected topics used the value 1 until
+// now, and with that value their ELRs are empty.
 void PublishMinIsr(const ControllerConfig& config, Draft& draft) {
   if (!MustPublishMinIsr(config, draft.image())) return;
   draft.Add(metadata::ConfigRecord{metadata::ResourceOf(kNoNode), std::string(kMinIsrKey),

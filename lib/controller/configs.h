@@ -1,7 +1,7 @@
 // File: controller/configs.h
 //
 // Dynamic configuration of topics and brokers (KIP-226, KIP-339). The table of keys (config/keys.h) says which values
-// are valid. Each resource of a request succeeds or fails on its own, and all that succeed form one atomic change.
+// are valid. Each resource of a request succeeds or fails on its own. The successful changes are committed atomically.
 //
 // These functions keep no state. Those that change something add their records to `draft`.
 #ifndef QUORATE_CONTROLLER_CONFIGS_H_
@@ -33,21 +33,23 @@ inline constexpr absl::string_view kCordonKey = "cordoned.log.dirs";
 bool IsCordoned(const MetadataImage& image, NodeId broker);
 
 // The functions below handle min.insync.replicas. Electing an eligible leader replica (ELR) is safe only because the
-// high watermark doesn't advance while the ISR is smaller than this value (KIP-966). So the controller takes the value
-// from the metadata, and a partition leader never uses a lower value.
+// high watermark doesn't advance while the ISR is smaller than this value (KIP-966). The controller and the partition
+// leaders must therefore agree on the value. The controller reads it from the metadata, and a leader never uses a lower
+// value than the metadata has.
 
 inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 
 // Returns the topic's min.insync.replicas, or else the cluster-wide value, or else 1.
 size_t MinIsrOf(const MetadataImage& image, const TopicId& topic);
 
-// Whether the controller's configuration file sets min.insync.replicas, and the metadata has no cluster-wide value yet.
+// Returns true if the controller's configuration file sets min.insync.replicas above 1 and the metadata has no
+// cluster-wide value yet. PublishMinIsr then writes the file's value to the metadata.
 bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& image);
 void PublishMinIsr(const ControllerConfig& config, Draft& draft);
 
-// Empties the ELRs that depend on a min.insync.replicas value that is about to change. Call it before adding the
-// ConfigRecord. `topic` is empty for the cluster-wide value. If the draft has already cleared a partition's ELR, this
-// adds a second record for it.
+// Empties the ELRs that depend on a min.insync.replicas value that is about to change. Call this function before adding
+// the ConfigRecord. Pass an empty `topic` if the cluster-wide value changes. A partition whose ELR `draft` has already
+// cleared gets a second, redundant record.
 void ClearElrs(absl::string_view topic, Draft& draft);
 
 }  // namespace quorate::controller

@@ -15,7 +15,7 @@ std::string Levels(int16_t min, int16_t max) {
   return min == max ? absl::StrCat("level ", min) : absl::StrCat("levels ", min, " to ", max);
 }
 
-// Returns why the cluster can't have the requested level, or an empty string if it can.
+// Returns the reason why the requested feature level must be refused, or an empty string if the level is allowed.
 std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage& image) {
   const int16_t present = image.FeatureLevel(requested.name);
   if (requested.level < 0) return "A feature version cannot be less than 0.";
@@ -50,12 +50,12 @@ int16_t KnownTo(const BrokerInfo& broker) {
   for (const FeatureRange& range : broker.features) {
     if (range.name == kQuorateVersionFeature) return range.max;
   }
-  return 0;  // release 0.1
+  return 0;  // a broker of release 0.1 doesn't advertise this feature
 }
 
-// Whether the broker may have missed an election that lost records. Below quorate.version 3 the metadata doesn't record
-// such elections. A replica that missed one must truncate its log now, because at level 3 it would refuse to. A replica
-// that is back in the ISR has already truncated.
+// Returns true if the broker may have missed an unclean election. Below quorate.version 3, the metadata doesn't say
+// which elections were unclean. A replica that missed such an election must truncate its log before the version rises,
+// because at level 3 it would refuse to truncate. A replica that is back in the ISR has already truncated its log.
 bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
   if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
   bool missed = false;

@@ -20,8 +20,8 @@
 namespace quorate::controller {
 namespace {
 
-// A request for all partitions is processed in several steps. Portion::from and Portion::next encode where to resume:
-// the low kPartitionBits bits hold the partition index, and the higher bits hold the topic's slot.
+// A request for all partitions is processed in several steps. Portion::from and Portion::next encode where to resume.
+// The low kPartitionBits bits hold the partition index. The higher bits hold the topic's index in TopicsState::topics.
 constexpr int kPartitionBits = 20;
 static_assert(limits::kPartitionsPerTopicMax < (1 << kPartitionBits));
 
@@ -98,7 +98,8 @@ ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, cons
 ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const ControllerConfig& config,
                                  const LogReports& reports, Portion& portion, Draft& draft) {
   const auto& all = *request.partitions;
-  // A request that may exceed the limit on records is processed in one step, so that it can be refused as a whole.
+  // A request that could exceed kRecordsPerOperationMax is processed in a single step. It can then be refused as a
+  // whole, before any of its elections takes effect.
   const size_t most = all.size() <= limits::kRecordsPerOperationMax ? config.slice_records : all.size();
   ElectLeadersResponse response;
   absl::btree_set<std::pair<absl::string_view, int32_t>> seen;
@@ -116,11 +117,13 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
   return response;
 }
 
-// The limits of one slice of LeaderBalance's scan. A slice ends within a topic only when it reaches kElectionsMax.
+// LeaderBalance scans the partitions in several steps. These constants limit the elections and the checked partitions
+// of one step. A step stops in the middle of a topic only if it reaches kElectionsMax.
 constexpr size_t kElectionsMax = 500;
 constexpr size_t kLookedAtMax = 10'000;
 
-// Whether the preferred replica can take over. Doesn't unpack the state, because few partitions need an election.
+// Returns true if the preferred replica can take over as leader. Few partitions need an election, so this check reads
+// the compact PartitionState and avoids building a PartitionInfo.
 bool MayLead(const MetadataImage& image, const metadata::PartitionState& partition) {
   const NodeId preferred = partition.replica(0);
   return partition.leader() != preferred && partition.in_isr(0) && IsActive(image, preferred);
@@ -183,7 +186,7 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& dra
     }
     return true;
   });
-  // Schedule another pass, in case the log doesn't accept these records.
+  // The metadata log may reject these records. Another pass then repeats the elections.
   if (draft.size() > before) changed_ = true;
   at_ = std::move(next);
   due_ = at_.has_value() ? now : now + interval_;

@@ -1,7 +1,7 @@
 // File: controller/leader_elections.h
 //
-// Runs leader elections on request (KIP-183, KIP-460). A preferred election picks the first replica once its broker is
-// back. An unclean election picks any replica, and may lose records.
+// Runs leader elections on request (KIP-183, KIP-460). A preferred election makes the partition's first replica the
+// leader, if that replica is in sync. An unclean election may choose any replica, and may lose records.
 //
 // ElectLeaders keeps no state; it adds its records to `draft`.
 #ifndef QUORATE_CONTROLLER_LEADER_ELECTIONS_H_
@@ -30,32 +30,33 @@ absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& req
 // Moves leaderships back to the preferred replicas automatically (auto.leader.rebalance.enable). Otherwise, after a
 // rolling restart, the last broker to restart would lead nothing, and the other brokers would do its work.
 //
-// A periodic pass scans all partitions. It is skipped if the previous pass found no work and nothing has changed since.
-// A pass runs in short slices, so that heartbeats are handled in between. A leadership moves only to a preferred
-// replica that is unfenced and in sync. The interval between passes keeps a flapping broker from taking its partitions
-// back each time.
+// A periodic pass scans all partitions. The pass is skipped if the previous pass found no work and nothing has changed
+// since. A pass runs in short steps, so that the controller can handle heartbeats in between. A leadership moves only
+// to a preferred replica that is unfenced and in sync. The interval between passes keeps a flapping broker from
+// regaining its leaderships every time it comes back.
 //
-// Not thread-safe; no clock of its own.
+// Not thread-safe. The caller supplies the current time.
 class LeaderBalance {
  public:
   // An infinite interval turns balancing off.
   explicit LeaderBalance(absl::Duration interval) : interval_(interval) {}
 
-  // Call it when this controller becomes active. The first pass runs one interval later, so that brokers that lost
-  // contact at the same time as the previous controller can come back.
+  // Call it when this controller becomes active. The first pass runs one interval later. The delay gives brokers time
+  // to come back if they failed together with the previous controller.
   void Begin(Instant now);
   // Call it when partitions or brokers have changed.
   void OnChanged() { changed_ = true; }
 
   [[nodiscard]] Instant next_deadline() const { return due_; }
-  // Runs one slice, at or after the deadline. The next one is due at once if the pass isn't complete.
+  // Runs one step of a pass if next_deadline() has been reached. If the pass isn't complete, the next step is due at
+  // once.
   void OnTime(Instant now, const Suspicions& suspicions, Draft& draft);
 
  private:
   const absl::Duration interval_;
   Instant due_ = Instant::Infinite();
   bool changed_ = true;
-  std::optional<std::string> at_;  // during a pass: the topic at which it resumes
+  std::optional<std::string> at_;  // the name of the topic at which the pass resumes; nullopt between passes
 };
 
 }  // namespace quorate::controller

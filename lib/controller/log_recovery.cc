@@ -35,7 +35,7 @@ std::string JoinBrokers(const ReplicaList& brokers) {
   return text;
 }
 
-// Returns why `best` can't be elected yet, or an empty string if it can.
+// Returns the reason why the replica `best` can't be elected leader yet, or an empty string if it can be elected.
 std::string RecoveryObstacle(const MetadataImage& image, const LogReports& reports, const PartitionId& id,
                              const PartitionInfo& partition, NodeId best) {
   if (!partition.isr.empty() || !partition.elr.empty()) {
@@ -62,8 +62,8 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
   return {};
 }
 
-// Removes a replica whose directory has failed from the ISR and the ELR, because a failed write may have lost records.
-// A sole replica stays in its ISR, since no other replica can be better.
+// Removes the replica on `broker` from the ISR and from the eligible leader replicas (ELR). The replica's directory has
+// failed, so it may have lost records. A partition's only replica stays in the ISR, because no other copy exists.
 std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& image, const LogReports& reports,
                                                            const PartitionId& id, const PartitionInfo& partition,
                                                            NodeId broker, ElectionMode mode) {
@@ -74,7 +74,8 @@ std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& 
     return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
   };
   auto record = BuildPartitionChange(id, partition, target, can_lead, RulesOf(image, id.topic));
-  // Bump the leader epoch, so that the leader forgets the replica's last fetch and doesn't add it to the ISR again.
+  // Naming the leader in the record bumps the leader epoch. The leader then forgets the failed replica's last fetch,
+  // which could otherwise put that replica back into the ISR.
   if (record.has_value() && !record->leader.has_value()) record->leader = partition.leader;
   return record;
 }

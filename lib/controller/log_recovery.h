@@ -1,11 +1,12 @@
 // File: controller/log_recovery.h
 //
-// Elects a leader for a partition whose ISR and ELR are both empty. The election waits until every assigned replica has
-// reported its log under its current broker epoch. The log that ends in the highest leader epoch wins, and the highest
-// end offset breaks a tie. Comparing only end offsets would let a deposed leader's uncommitted records win.
+// Elects a leader for a partition whose ISR is empty and that has no eligible leader replicas (ELR, KIP-966). The
+// election waits until every assigned replica has reported its log under its current broker epoch. The log whose last
+// record has the highest leader epoch wins, and the highest end offset breaks a tie. The epoch comes first because a
+// deposed leader may have the longest log only thanks to uncommitted records.
 //
-// A replica whose directory has failed is reported as offline. It loses its leadership and its place in the ISR and the
-// ELR, and its log counts as unknown.
+// A replica whose directory has failed is reported as offline. The replica loses its leadership and leaves the ISR and
+// the ELR. The election treats its log as not yet reported.
 //
 // Reports aren't stored in the metadata log. Brokers repeat them while a partition has no leader, so a new controller
 // gets them again.
@@ -29,7 +30,7 @@ namespace quorate::controller {
 
 class LogReports {
  public:
-  // Returns false if the same report was known.
+  // Stores the report. Returns false if an identical report was already stored.
   bool Add(NodeId broker, BrokerEpoch epoch, const ReportLogsRequest::Partition& reported);
   void Forget(const PartitionId& id) { reports_.erase(id); }
   void ForgetTopic(const TopicId& topic);
@@ -42,7 +43,8 @@ class LogReports {
   // Whether the replica's broker has reported, under its current broker epoch, that the replica's directory has failed.
   [[nodiscard]] bool IsOffline(const MetadataImage& image, const PartitionId& id, NodeId replica) const;
 
-  // Null unless the replica has reported under its current broker epoch and the partition's current leader epoch.
+  // Returns the replica's reported log. Returns null unless the report was made under the current broker epoch and the
+  // current leader epoch.
   [[nodiscard]] const ReplicaLog* Find(const MetadataImage& image, const PartitionId& id,
                                        const PartitionInfo& partition, NodeId replica) const;
   // The active replica with the best reported log; kNoNode if there is none.
@@ -58,7 +60,7 @@ class LogReports {
     friend bool operator==(const Report&, const Report&) = default;
   };
 
-  absl::btree_map<PartitionId, std::vector<Report>> reports_;  // at most one for each replica
+  absl::btree_map<PartitionId, std::vector<Report>> reports_;  // at most one report per replica
   absl::btree_map<std::pair<PartitionId, NodeId>, BrokerEpoch> offline_;
 };
 

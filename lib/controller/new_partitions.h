@@ -1,6 +1,6 @@
 // File: controller/new_partitions.h
 //
-// Chooses the replicas, ISR and leader of a new partition: for new topics, and for topics that get more partitions.
+// Chooses the replicas, ISR and leader of a new partition, both when a topic is created and when it is extended.
 // This code keeps no state.
 #ifndef QUORATE_CONTROLLER_NEW_PARTITIONS_H_
 #define QUORATE_CONTROLLER_NEW_PARTITIONS_H_
@@ -24,11 +24,13 @@ absl::Status BadAssignment(int32_t partition, absl::string_view what);
 absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size_t replication_factor,
                              const MetadataImage& image);
 
-// Returns a new partition's state: all active replicas are in the ISR, and the first leads. Fails if none is active.
+// Returns the initial state of a partition. All replicas on active brokers are in the ISR, and the first of them is the
+// leader. Fails if no replica is on an active broker.
 absl::StatusOr<PartitionInfo> NewPartition(ReplicaList replicas, const MetadataImage& image);
 
-// Adds partitions to existing topics. Each topic succeeds or fails by itself, but POLICY_VIOLATION (too many records)
-// fails the whole request. The records are added to `draft` even if `validate_only` is set.
+// Adds partitions to existing topics. Each topic succeeds or fails by itself. The whole request fails with
+// POLICY_VIOLATION if it needs too many metadata records. The records are added to `draft` even if `validate_only` is
+// set.
 absl::StatusOr<CreatePartitionsResponse> CreatePartitions(const CreatePartitionsRequest& request, Random& random,
                                                           Draft& draft);
 

@@ -45,7 +45,8 @@ bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image
   return changes <= config.slice_records;
 }
 
-// Scans the packed partitions in place, because most of them need no change.
+// Runs one bounded step of a sweep, which is a pass over the partitions that a broker's change affects. Most partitions
+// need no change, so the scan reads their compact PartitionState without copying it.
 class PartitionSweeper::Scan {
  public:
   Scan(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
@@ -57,8 +58,9 @@ class PartitionSweeper::Scan {
     left_ = config.slice_records * kChecksPerRecord;
   }
 
-  // Calls take(slot, record) for each partition from sweep.next on that needs a record, until `take` returns false or
-  // the slice is used up. Returns the slot where the walk stopped, or nullopt if it reached the end.
+  // Calls take(slot, record) for each partition that needs a change, starting at the index sweep.next. Stops when
+  // `take` returns false or the step's budget (left_) is used up. Returns the index at which it stopped, or nullopt if
+  // it reached the end.
   std::optional<Slot> Walk(const Sweep& sweep, absl::FunctionRef<bool(Slot, PartitionChangeRecord)> take) {
     std::optional<Slot> stopped;
     const SlotSet* slots = SlotsOf(sweep);
@@ -119,7 +121,7 @@ class PartitionSweeper::Scan {
   const TopicsState& topics_;
   UncleanElections unclean_;
   absl::flat_hash_set<NodeId> active_;
-  size_t left_ = 0;  // checks left in this slice
+  size_t left_ = 0;  // the number of partition checks that this step may still make
   // Scratch space for the current partition. These are members so that their lists are allocated only once.
   PartitionInfo current_;
   PartitionTarget target_;
@@ -163,8 +165,8 @@ bool PartitionSweeper::Drop(const MetadataImage& image, NodeId broker) {
   return false;
 }
 
-// Queues a sweep. If it is queued already, only a kLeaderless sweep restarts, because the partitions that it has
-// already checked may now be able to get a leader.
+// Queues a sweep, unless the same sweep is already queued. A queued kLeaderless sweep restarts from the beginning,
+// because a partition that it has already checked may now be able to get a leader.
 void PartitionSweeper::Add(Kind kind, NodeId broker) {
   const auto same = [&](const Sweep& sweep) { return sweep.kind == kind && sweep.broker == broker; };
   const auto known = std::find_if(sweeps_.begin(), sweeps_.end(), same);
@@ -185,7 +187,8 @@ bool PartitionSweeper::IsLeaving(NodeId broker) const {
   return std::any_of(sweeps_.begin(), sweeps_.end(), [&](const Sweep& sweep) { return sweep.broker == broker; });
 }
 
-// Works on the first sweep only, because the next sweep may change the same partitions.
+// Works on the first sweep only. A second sweep could change the same partitions without seeing the first one's
+// records.
 void PartitionSweeper::Decide(Draft& draft) const {
   if (sweeps_.empty() || !QUORATE_INVARIANT(draft.is_settled(), "records=", draft.size())) return;
   const size_t end = draft.size() + config_.slice_records;

@@ -1,14 +1,15 @@
 // File: controller/partition_sweeper.h
 //
-// Updates leaders and ISRs after a broker is unfenced, fenced or removed. The scan over the affected partitions (a
-// sweep) runs in bounded steps (slices). The broker's own record is written first, and takes effect for all its
-// partitions at once: a fenced broker joins no ISR and gains no leadership. The partition records follow, starting with
-// the partitions that the broker leads.
+// Updates leaders and ISRs after a broker is unfenced, fenced or removed. A scan over the affected partitions is called
+// a sweep. A sweep runs in bounded steps, which are called slices.
 //
-// The metadata image itself shows the remaining work: a fenced leader or ISR member, or a leaderless partition that
-// could have a leader. So a new controller resumes where the previous one stopped, and a slice that the metadata log
-// rejects is simply redone. This class only remembers how far each sweep has got, so that a scan needn't start from the
-// beginning each time.
+// The metadata record that changes the broker's state is written first. From then on, a fenced broker joins no ISR and
+// gains no leadership. The partition records follow, starting with the partitions that the broker leads.
+//
+// The remaining work can be read from the metadata: a fenced leader or ISR member, or a leaderless partition that could
+// have a leader. A new controller therefore resumes where the previous one stopped. If the metadata log rejects a
+// slice, that slice is simply redone. This class only remembers each sweep's position, so that the next slice needn't
+// scan from the beginning.
 //
 // If only a few partitions are affected, registry.h changes them together with the broker's record, and no sweep is
 // needed.
@@ -50,13 +51,15 @@ class PartitionSweeper {
   // Call it when the rules for electing leaders may have changed.
   void OnRulesChanged(const MetadataImage& image);
 
-  // Removes a fenced broker, which may have lost acknowledged records, from every ISR and ELR. Returns false if it
-  // isn't done yet; the caller must then call it again.
+  // Starts removing a fenced broker from every ISR and ELR, because the broker may have lost acknowledged records.
+  // Returns true once the removal is complete. Until then the caller must keep calling Drop.
   bool Drop(const MetadataImage& image, NodeId broker);
 
-  // Adds the records of the next slice. The draft's image must include all its records so far (draft.is_settled()).
+  // Adds the records of the next slice. All earlier records of `draft` must already be applied to draft.image(), which
+  // draft.is_settled() checks.
   void Decide(Draft& draft) const;
-  // Advances past the finished work. Call after each change of the image; it scans at most one slice.
+  // Moves each sweep's position past the partitions that need no more changes. Call it after each metadata change. One
+  // call scans at most one slice.
   void Advance(const MetadataImage& image);
   [[nodiscard]] bool pending() const { return !sweeps_.empty(); }
   // Whether this broker still has to be removed from some partitions.
@@ -67,13 +70,13 @@ class PartitionSweeper {
   enum class Kind : uint8_t {
     kLeads,       // partitions that the broker leads get another leader
     kLeaderless,  // leaderless partitions of any broker get a leader
-    kIsDropped,   // see Drop
+    kIsDropped,   // the broker leaves every ISR and ELR (see Drop)
     kIsInSync,    // the broker leaves the ISRs of the partitions that it follows
   };
   struct Sweep {
     Kind kind = Kind::kLeads;
     NodeId broker = kNoNode;
-    metadata::Slot next = 0;  // the partitions in lower slots are done
+    metadata::Slot next = 0;  // the index of the next partition to check
   };
   class Scan;
 

@@ -27,7 +27,8 @@ struct ReassignedPartition {
   }
 };
 
-// Only the added replicas need a usable broker. This lets a partition with two lost brokers replace them one at a time.
+// Validates the target replicas. Only newly added replicas must be on a registered, uncordoned broker. So if a
+// partition has lost two brokers, the operator can replace them one at a time.
 absl::Status CheckTarget(const ReassignedPartition& partition, const ReplicaList& target, const MetadataImage& image) {
   if (target.empty()) return partition.Refuse("has no replica");
   absl::btree_set<NodeId> all;
@@ -64,14 +65,14 @@ absl::Status StartReassignment(const ReassignedPartition& partition, const Repli
   metadata::PartitionChangeRecord record = BeginReassignment(partition.id, current, target);
   const PartitionInfo begun = metadata::Changed(current, record);
   if (!record.changes_nothing()) draft.Add(std::move(record));
-  // A reassignment that adds nothing may be complete at once.
+  // A reassignment that adds no replica has nothing to wait for, so try to complete it at once.
   AddChange(partition.id, begun, {begun.isr, ElectionMode::kOnline, std::nullopt}, draft);
   return absl::OkStatus();
 }
 
-// Whether an original replica is known to have every committed record, so that the added replicas can be dropped. If
-// the partition has no leader, the answer is no while an added replica is in the ISR or ELR, because that replica might
-// be the only one to come back.
+// Returns true if an original replica is known to have every committed record, so that the added replicas can be
+// dropped. For a leaderless partition, returns false while an added replica is in the ISR or is an eligible leader
+// replica (ELR). That added replica might be the only replica that ever comes back.
 bool OriginalsSuffice(const PartitionInfo& partition, const MetadataImage& image) {
   const auto is_added = [&](NodeId replica) {
     return std::ranges::find(partition.adding_replicas, replica) != partition.adding_replicas.end();
@@ -129,7 +130,9 @@ absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassig
       break;
     }
     const AlterReassignmentsRequest::Partition& requested = request.partitions[i];
-    if (!seen.emplace(requested.topic, requested.partition).second) {  // a duplicate must see the earlier change
+    // If the request names a partition twice, apply the pending records first, so that the second change sees the
+    // first.
+    if (!seen.emplace(requested.topic, requested.partition).second) {
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }
     response.partitions.push_back({requested.topic, requested.partition,

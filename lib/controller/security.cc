@@ -25,7 +25,8 @@
 namespace quorate::controller {
 namespace {
 
-// A filter without a resource name scans all ACLs, which blocks Raft. This limits the ACLs that one request may scan.
+// The maximum number of ACLs that one request may scan. Each filter without a resource name scans all ACLs, and Raft
+// makes no progress during the scan.
 constexpr size_t kAclsScannedMax = 2'000'000;
 
 absl::Status BadRequest(absl::string_view message) { return MakeKafkaError(kInvalidRequest, message); }
@@ -44,7 +45,7 @@ std::string TooLong(absl::string_view what, absl::string_view text) {
   return absl::StrCat(what, " has ", text.size(), " bytes; at most ", limits::kSecurityNameBytesMax, " are allowed.");
 }
 
-// The size of an IP address, 32 or 128 bits; 0 if the text isn't an address.
+// Returns 32 if `text` is an IPv4 address, 128 if it is an IPv6 address, and 0 otherwise.
 int AddressBits(const std::string& text) {
   in6_addr address;
   if (absl::StrContains(text, '\0')) return 0;
@@ -59,7 +60,8 @@ bool IsConcrete(Enum value) {
   return value != Enum::kAny && AclName(value) != AclName(Enum::kUnknown);
 }
 
-// As in Kafka, a host without a slash may be any text. If it is neither an address nor *, it matches no client.
+// A host with a slash must be a valid CIDR range. As in Kafka, any other text is accepted, although only an IP address
+// or * can match a client.
 absl::Status CheckAclHost(const std::string& host) {
   if (host.empty()) return BadRequest("Host pattern cannot be null or empty");
   const size_t slash = host.find('/');
@@ -140,8 +142,8 @@ absl::Status CheckQuotaValue(const ClientQuotaEntity& entity, const std::string&
   return absl::OkStatus();
 }
 
-// `entities` counts the entities with quotas. Removals in the same request don't lower it, so the limit errs on the
-// safe side.
+// `entities` is the number of entities that have quotas. This function raises the number for a new entity, but never
+// lowers it. A request that also removes entities may therefore hit `entities_max` early.
 absl::Status ChangeQuotas(const ClientQuotaChange& change, size_t entities_max, size_t& entities, Draft& draft) {
   if (absl::Status bad = CheckQuotaEntity(change.entity); !bad.ok()) return bad;
   const ClientQuotaValues* const present = draft.image().state().quotas().table()->Find(change.entity);

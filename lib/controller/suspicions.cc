@@ -5,7 +5,8 @@
 namespace quorate::controller {
 namespace {
 
-// A report counts for this long. The reporting broker (the witness) repeats it at least four times in this period.
+// A report that a broker is unreachable expires after this time. The reporting broker (the witness) repeats its report
+// at least four times in this period.
 constexpr absl::Duration kReportLifetime = absl::Seconds(1);
 constexpr int kPenaltyIntervalsMax = 64;
 

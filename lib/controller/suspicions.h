@@ -1,8 +1,8 @@
 // File: controller/suspicions.h
 //
-// Keeps the brokers' reports about each other, and remembers which brokers recently failed as leaders. Like the broker
-// sessions, this state isn't in the metadata log: the reporting brokers, called witnesses, repeat their reports to a
-// new controller. A broker's entry is dropped when it registers again.
+// Stores the reports in which one broker (the witness) says that it can't reach another broker. Also remembers which
+// brokers recently failed as leaders. This state isn't in the metadata log, so the witnesses repeat their reports to a
+// new controller. When a broker registers again, the reports about it are dropped.
 //
 // Not thread-safe; owned by the controller.
 #ifndef QUORATE_CONTROLLER_SUSPICIONS_H_
@@ -25,11 +25,13 @@ class Suspicions {
   void Clear() { brokers_.clear(); }
   void Forget(NodeId broker) { brokers_.erase(broker); }
 
-  // Records that `witness` can't reach `broker`. `refused_at` is when the broker refused a connection, if it did.
+  // Records that `witness` can't reach `broker`. If `broker` refused a connection, `refused_at` is the time of the
+  // refusal.
   void Report(const BrokerInfo& broker, NodeId witness, Instant now, std::optional<Instant> refused_at);
   [[nodiscard]] bool IsWitness(const BrokerInfo& broker, NodeId witness, Instant now) const;
   [[nodiscard]] std::optional<Instant> RefusedAt(const BrokerInfo& broker, NodeId witness) const;
-  // Whether at least two brokers currently can't reach this one. A suspect joins no ISR and takes over no partition.
+  // Returns true if at least two witnesses currently can't reach `broker`. Such a broker is called a suspect. A suspect
+  // joins no ISR and gains no leadership.
   [[nodiscard]] bool IsSuspect(const BrokerInfo& broker, Instant now) const;
 
   // If a scan of a suspect's partitions finds nothing to change, the caller uses DelayScan to postpone the next scan.
