@@ -9,12 +9,14 @@
 namespace quorate::groups {
 namespace {
 
-// Whether the offset's topic was deleted, even if another topic now has its name.
+// Returns true if the topic for which the offset was committed has been deleted. This includes a topic that was deleted
+// and then created again under the same name.
 bool IsOrphan(const std::optional<TopicInfo>& topic, const OffsetValue& offset) {
   return !topic.has_value() || (!offset.topic_id.is_zero() && TopicId(offset.topic_id) != topic->id);
 }
 
-// Returns an offset's expiry time, or -1 for the default. Only clients from 2018 and earlier send a retention time.
+// Returns the time at which an offset expires, or -1 if the broker's default retention applies. Only old clients (2018
+// and earlier) send their own `retention_ms`.
 int64_t ExpiresAt(int64_t now_ms, int64_t retention_ms) {
   return retention_ms < 0 || retention_ms > INT64_MAX - now_ms ? -1 : now_ms + retention_ms;
 }
@@ -24,7 +26,7 @@ bool HasPartition(const std::optional<TopicInfo>& topic, int32_t index) {
 }
 
 constexpr int16_t kTxnCommitVersionWithTopicIds = 6;
-// A group validates the sender of a TxnOffsetCommit as if it had sent this version of OffsetCommit.
+// The sender of a TxnOffsetCommit is validated by the rules for this version of OffsetCommit.
 constexpr int16_t kCommitVersionForTransactions = 9;
 
 wire::OffsetCommitRequest AsPlainCommit(const wire::TxnOffsetCommitRequest& request) {
@@ -106,11 +108,12 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
   const wire::OffsetCommitRequest plain = AsPlainCommit(request);
   const bool is_newest = caller.version >= kTxnCommitVersionWithTopicIds;
   wire::ErrorCode refused = wire::kNone;
-  // A producer that sends no group membership skips this check, and is fenced by its transactional id alone.
+  // Check the group membership only if the producer sent one. Otherwise only its transactional id can fence it.
   if (plain.generation_id_or_member_epoch >= 0 || !plain.member_id.empty() || plain.group_instance_id.has_value()) {
     refused = group->CheckCommit(event, {kCommitVersionForTransactions, caller.client_id, caller.host}, plain);
   }
-  // A commit during a rebalance is safe, because the partition's next owner waits for a stable offset.
+  // A transactional commit is safe during a rebalance. The partition's next owner fetches offsets with require_stable,
+  // so it waits until the transaction has ended.
   if (refused == wire::kRebalanceInProgress) refused = wire::kNone;
   if (refused == wire::kGroupIdNotFound && !empty()) refused = wire::kUnknownMemberId;
   const wire::OffsetCommitResponse written =

@@ -1,6 +1,7 @@
 // File: groups/committed_offsets.h
 //
-// One group's committed offsets, and the requests about them. The group decides which clients may commit (group.h).
+// Stores one group's committed offsets, and handles the requests that commit, fetch or delete them. The group decides
+// which clients may commit (group.h).
 //
 // An offset belongs to a topic id. When a topic is deleted and its name is reused, the old offsets are hidden at once,
 // and deleted soon after (DropUnused).
@@ -24,8 +25,8 @@
 
 namespace quorate::groups {
 
-// Maps the name of each topic for which a coordinator's groups have offsets to the topic's id. The coordinator compares
-// the ids with the metadata to detect deleted topics. A zero id means that the id is unknown.
+// Maps topic names to topic ids, for every topic that has committed offsets on this coordinator. The coordinator
+// compares these ids with the metadata to detect deleted topics. A zero id means that the id is unknown.
 using TopicIds = std::map<std::string, TopicId, std::less<>>;
 
 class CommittedOffsets {
@@ -33,7 +34,7 @@ class CommittedOffsets {
   // `known` must outlive this object.
   explicit CommittedOffsets(TopicIds* known) : known_(*known) {}
 
-  // These two also discard the partition's pending offsets.
+  // Put and Erase also discard the partition's pending offsets.
   void Put(const std::string& topic, int32_t partition, OffsetValue value);
   void Erase(const std::string& topic, int32_t partition);
   void PutPending(int64_t producer_id, const std::string& topic, int32_t partition, OffsetValue value);
@@ -41,7 +42,7 @@ class CommittedOffsets {
   [[nodiscard]] bool empty() const { return topics_.empty() && pending_.empty(); }
   [[nodiscard]] size_t size() const { return size_ + pending_.size(); }
 
-  // Each appends records for its changes, or nothing if it refuses the request.
+  // These functions handle one request each. They append records for the changes that they accept.
   wire::OffsetCommitResponse Commit(Event* event, const Caller& caller, Group* group,
                                     const wire::OffsetCommitRequest& request, size_t new_offsets_max);
   wire::TxnOffsetCommitResponse CommitPending(Event* event, const Caller& caller, Group* group,
@@ -50,8 +51,8 @@ class CommittedOffsets {
                                                 const wire::OffsetFetchRequest& request) const;
   wire::OffsetDeleteResponse Delete(Event* event, const Group& group, const wire::OffsetDeleteRequest& request);
 
-  // DropUnused deletes the expired offsets and those of deleted topics; DropAll deletes all. Both return false if the
-  // batch is full and more remain.
+  // DropUnused deletes expired offsets and the offsets of deleted topics. DropAll deletes every offset. Both return
+  // false if the event's record batch filled up before they finished.
   bool DropUnused(Event* event, const Group& group);
   bool DropAll(Event* event, const Group& group);
 

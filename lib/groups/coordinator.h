@@ -9,7 +9,7 @@
 //   next_deadline() passes:                     OnTime
 //   an append fails, or the leader changes:     discard the coordinator and fail its requests. Replay to resume
 //
-// The state in memory runs ahead of the log. A change that Handle makes affects the next request at once, but no
+// The state in memory runs ahead of the log. When Handle makes a change, the next request already sees it. However, no
 // response reveals the change before its records are committed. A failed append needs no rollback, because the owner
 // rebuilds the coordinator from the log.
 //
@@ -45,8 +45,8 @@ struct Record {
 struct Reply {
   uint64_t token = 0;  // identifies the request; chosen by the caller
   Response response;
-  // If true, the response reveals logged state, so it is sent once all records so far, including this event's, are
-  // committed. Otherwise it is sent at once.
+  // If true, the owner holds the response back until all records appended so far are committed. That includes the
+  // records in the same Effects. If false, the owner sends the response at once.
   bool after_log = false;
 };
 
@@ -62,7 +62,7 @@ struct TransactionalProducer {
 
 // The actions that a coordinator's owner must carry out after an event.
 struct Effects {
-  std::vector<Record> append;  // as one batch: all or nothing
+  std::vector<Record> append;  // the records to append, atomically as one batch
   std::vector<Reply> responses;
   const char* limit_reached = nullptr;          // the configuration key of the limit that refused a request
   std::vector<RebalanceStart> rebalances = {};  // for the operator's log
@@ -78,13 +78,15 @@ struct Options {
   int32_t metadata_bytes_max = 4096;                          // offset.metadata.max.bytes
   absl::Duration offsets_retention = absl::Hours(24 * 7);     // offsets.retention.minutes
   absl::Duration offsets_check_interval = absl::Minutes(10);  // offsets.retention.check.interval.ms
-  size_t batch_bytes_max = 1'000'000;                         // per event: the topic's max.message.bytes, less a margin
+  // The most bytes that one call may append. It is the max.message.bytes of __consumer_offsets, less a margin.
+  size_t batch_bytes_max = 1'000'000;
   // For groups on the consumer protocol (KIP-848).
   absl::Duration consumer_session_timeout = absl::Seconds(45);     // group.consumer.session.timeout.ms
   absl::Duration consumer_heartbeat_interval = absl::Seconds(5);   // group.consumer.heartbeat.interval.ms
   absl::Duration consumer_assignment_interval = absl::Seconds(1);  // group.consumer.assignment.interval.ms
   int32_t consumer_members_max = INT32_MAX;                        // group.consumer.max.size
-  // Limits on all groups of one coordinator together. Loading the log ignores them.
+  // These limits apply to the totals over all groups of one coordinator. They aren't enforced while the log is
+  // replayed.
   size_t total_groups_max = 10'000;      // quorate.coordinator.groups.max
   size_t total_members_max = 100'000;    // quorate.coordinator.members.max
   size_t total_offsets_max = 1'000'000;  // quorate.coordinator.offsets.max
@@ -101,7 +103,8 @@ class Coordinator {
   static std::unique_ptr<Coordinator> Make(const Options& options, Random* random);
   virtual ~Coordinator() = default;
 
-  // ---- Before Start: the log's records, in order. An error names a record that can't be decoded. ----
+  // ---- Before Start ----
+  // Call Replay for each record of the log, in order. It returns an error if the record can't be decoded.
   virtual absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) = 0;
   // Call after Replay, for each record of the transactions that are still open, in order.
   virtual absl::Status ReplayPending(int64_t producer_id, absl::string_view key, absl::string_view value) = 0;

@@ -41,7 +41,8 @@ struct Event {
   Effects& out;
   size_t appended_bytes = 0;
 
-  // A single record may take most of a batch. Code that appends more than one must check `appended_bytes`.
+  // A batch has SliceBytes() for small records, and RecordBytesMax() for one large record. Code that appends several
+  // records must check `appended_bytes`, so that the batch doesn't overflow.
   [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max - SliceBytes(); }
   [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= SliceBytes(); }
   [[nodiscard]] size_t SliceBytes() const { return std::min<size_t>(options.batch_bytes_max / 10, 100'000); }
@@ -59,7 +60,7 @@ struct Event {
 class Alarm {
  public:
   void WakeAt(Instant when) { due_ = std::min(due_, when); }
-  // Called at the start of OnTime, which then requests the next wake-up again.
+  // Clears the alarm. OnTime calls this first, and then calls WakeAt for each deadline that is still pending.
   void Forget() { due_ = Instant::Infinite(); }
   [[nodiscard]] Instant due() const { return due_; }
 
@@ -88,8 +89,8 @@ class Group {
   // refused as in Kafka.
   virtual void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) = 0;
   virtual void OnTime(Event* event) = 0;
-  // Called when topics were created, deleted or given more partitions. It must not append records. Such work waits for
-  // OnTime, where the groups take turns to fill a batch.
+  // Called when topics were created, deleted or given more partitions. It must not append records, because the records
+  // of all groups might not fit into one batch. A group that needs to append does so in its next OnTime call.
   virtual void OnMetadata(Event* /*event*/) {}
   // The time at which to call OnTime. An earlier call is harmless.
   [[nodiscard]] Instant due() const { return alarm_.due(); }
@@ -107,12 +108,13 @@ class Group {
   // Whether an offset of `topic` may be deleted: NONE, GROUP_SUBSCRIBED_TO_TOPIC, or NON_EMPTY_GROUP if the members'
   // subscriptions are unknown.
   [[nodiscard]] virtual wire::ErrorCode CheckDelete(absl::string_view topic) const = 0;
-  // The time since which an offset committed at `committed_ms` has been unused; nullopt if it is in use.
+  // Returns the wall-clock time from which an offset of `topic` counts as unused, for expiry. `committed_ms` is the
+  // offset's commit time. Returns nullopt if the offset is still in use.
   [[nodiscard]] virtual std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const = 0;
 
   // ---- For tools ----
   [[nodiscard]] virtual wire::ListGroupsResponse::ListedGroup List() const = 0;
-  // A group with members is neither deleted nor replaced by one of the other kind.
+  // The coordinator doesn't delete a group that has members.
   [[nodiscard]] virtual bool has_members() const = 0;
   // Includes member ids that were issued but haven't joined yet.
   [[nodiscard]] virtual size_t member_count() const = 0;
@@ -141,7 +143,7 @@ std::unique_ptr<Group> MakeGroup(GroupKind kind, std::string id);
 // Only one thread at a time may use each object.
 class StaticMembers {
  public:
-  using InstanceId = std::optional<std::string>;  // unset if the member isn't static; it then isn't tracked
+  using InstanceId = std::optional<std::string>;  // nullopt for a dynamic member, which this class ignores
 
   void Set(const InstanceId& instance_id, const std::string& member_id) {
     if (instance_id.has_value()) member_ids_[*instance_id] = member_id;

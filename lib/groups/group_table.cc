@@ -35,7 +35,8 @@ wire::ErrorCode CheckName(const std::string& id, const Request& request) {
   return id.size() > kRecordTextMax || (joins && id.empty()) ? wire::kInvalidGroupId : wire::kNone;
 }
 
-// The response for an unknown group, if the request doesn't create groups; otherwise nullopt.
+// Returns the response to a describe or delete request for a group that doesn't exist. Returns nullopt for all other
+// requests, which are handled by a temporary empty group.
 std::optional<Response> ResponseForUnknown(const std::string& id, int16_t version, const Request& request) {
   Response response = Refuse(request, version, wire::kGroupIdNotFound);
   const std::string message = absl::StrCat("Group ", id, " not found.");
@@ -65,12 +66,13 @@ bool Passes(const std::vector<std::string>& filter, const std::string& value) {
                                        [&](const std::string& f) { return absl::EqualsIgnoreCase(f, value); });
 }
 
-// The delay between two slices of long work, in which other work runs.
+// Sweep removes expired offsets and groups in short steps (slices). It waits this long between two slices, so that
+// requests can be handled.
 constexpr absl::Duration kBackoff = absl::Milliseconds(5);
 // The number of offsets checked in one slice, which takes a few milliseconds.
 constexpr size_t kSlice = 20'000;
-// An empty group is kept at least this long, even if Sweep runs sooner, so that a tool can see it as Empty after its
-// last member has left.
+// An empty group is kept at least this long, even if Sweep runs sooner. A tool can then still see the group in the
+// state Empty after its last member has left.
 constexpr absl::Duration kEmptyMin = absl::Minutes(1);
 
 bool IsForgotten(const Event& event, const Group& group) {
@@ -107,7 +109,7 @@ class GroupTable final : public Coordinator {
     Entry(const std::string& id, TopicIds* known);
     std::unique_ptr<Group> group;
     CommittedOffsets offsets;
-    Instant wake = Instant::Infinite();  // its key in wakes_
+    Instant wake = Instant::Infinite();  // the time under which this group is listed in wakes_
     std::vector<uint64_t> deletions;     // tokens of the DeleteGroups requests that wait for this group
     size_t counted_members = 0;          // this entry's share of total_members_
     size_t counted_offsets = 0;
@@ -117,8 +119,8 @@ class GroupTable final : public Coordinator {
 
   Event Begin(Now now, Effects* out) { return {options_, random_, now, image_, *out}; }
   Entries::iterator Enter(const std::string& id);
-  // Call it at the end of each event of a group. Removes the group if it is no longer needed. Otherwise schedules the
-  // group's timer, at least `backoff` from now. Returns the next entry.
+  // Call it after a group has handled a request or a timer. Removes the group if it is no longer needed. Otherwise
+  // schedules the group's timer, at least `backoff` from now. Returns the next entry.
   Entries::iterator Settle(Now now, Entries::iterator entry, absl::Duration backoff = absl::ZeroDuration());
 
   absl::Status ReplayOffset(absl::string_view key, std::optional<absl::string_view> value);
@@ -143,11 +145,11 @@ class GroupTable final : public Coordinator {
 
   TopicIds topics_;
   Entries entries_;
-  size_t total_members_ = 0;  // as of each entry's last Settle
+  size_t total_members_ = 0;  // updated by Settle
   size_t total_offsets_ = 0;
-  std::set<std::pair<Instant, absl::string_view>> wakes_;  // the names point into entries_
+  std::set<std::pair<Instant, absl::string_view>> wakes_;  // the groups' timers; the ids point into entries_
 
-  std::map<int64_t, std::set<std::string>> groups_in_transaction_;  // by producer id
+  std::map<int64_t, std::set<std::string>> groups_in_transaction_;  // producer id → groups with pending offsets
 
   Instant next_sweep_ = Instant::Infinite();
   std::string sweep_from_;
@@ -187,7 +189,7 @@ GroupTable::Entries::iterator GroupTable::Settle(Now now, Entries::iterator at, 
   total_members_ = total_members_ + members - std::exchange(entry.counted_members, members);
   total_offsets_ = total_offsets_ + entry.offsets.size() - std::exchange(entry.counted_offsets, entry.offsets.size());
   if (needed && wake == entry.wake) return std::next(at);
-  // The key in wakes_ points into the entry, so it must be erased first.
+  // The element in wakes_ points to the entry's key, so erase that element before the entry.
   const size_t erased = wakes_.erase({entry.wake, at->first});
   QUORATE_INVARIANT(erased == (entry.wake.is_infinite() ? 0 : 1), "group=", at->first, " erased=", erased);
   if (!needed) return entries_.erase(at);
@@ -217,7 +219,7 @@ absl::Status GroupTable::Replay(absl::string_view key, std::optional<absl::strin
     case RecordType::kConsumerRegularExpression:
       return ReplayGroup(GroupKind::kConsumer, head->group, key, value);
   }
-  return absl::OkStatus();  // skips Kafka's other kinds of groups
+  return absl::OkStatus();  // ignores the records of group types that only Kafka supports
 }
 
 absl::Status GroupTable::ReplayOffset(absl::string_view key, std::optional<absl::string_view> value) {
@@ -251,7 +253,8 @@ absl::Status GroupTable::ReplayGroup(GroupKind kind, const std::string& id, absl
   const auto entry = Enter(id);
   Entry& known = entry->second;
   absl::Status status;
-  // When a group changes its kind, the old kind's tombstones may come before or after the new kind's records.
+  // A group can change between the classic and the consumer protocol. The tombstones of the old kind may come before or
+  // after the records of the new kind, so a tombstone never changes the kind.
   if (known.group->kind() != kind && value.has_value()) {
     if (std::unique_ptr<Group> other = MakeGroup(kind, id)) known.group = std::move(other);
   }
@@ -358,8 +361,8 @@ void GroupTable::Route(Event* event, const Caller& caller, uint64_t token, const
              request);
 }
 
-// An empty group takes the kind of its first new member. A classic group of consumers is converted into a KIP-848 group
-// as soon as a member on that protocol joins (K-G9).
+// Changes the group's kind if the request needs it. An empty group switches to the protocol of the member that joins
+// it. A classic group of consumers is converted to a KIP-848 group as soon as a KIP-848 member joins (K-G9).
 void GroupTable::FitKind(Event* event, const Request& request, Entry* entry) {
   GroupKind kind = entry->group->kind();
   const auto* join = std::get_if<wire::JoinGroupRequest>(&request);

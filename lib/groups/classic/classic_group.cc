@@ -66,7 +66,7 @@ class ClassicJoin {
   ClassicRebalance& rebalance_;
 };
 
-// Checks that the request's fields fit into a record.
+// Checks that the request's fields fit into the group's record in __consumer_offsets.
 wire::ErrorCode CheckSizes(const Event& event, const wire::JoinGroupRequest& request) {
   size_t longest = std::max(request.protocol_type.size(), request.group_instance_id.value_or("").size());
   size_t metadata = 0;
@@ -114,21 +114,22 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   if (!HasCapacity(event, known)) return wire::kGroupMaxSizeReached;
   if (!Suits(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
-  // Bound the total size of the members' metadata. The group's record stores each member's metadata for the chosen
-  // protocol only, and members list only a few protocols. So beyond four times the record limit, the group would never
-  // fit into a record.
+  // Refuse new members once the members' metadata exceeds four times the size limit of a record. The group's record
+  // stores the metadata of only one protocol, and a member lists only a few protocols. Such a group would therefore be
+  // too large to store.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;
 }
 
-// In the join phase only members that have joined count against the limit, since some old members may be gone.
+// Checks the group's size limit. During the join phase, only the members that have sent JoinGroup count against the
+// limit, because the other members may be gone.
 bool ClassicJoin::HasCapacity(const Event& event, const ClassicMember* known) const {
   const bool preparing = rebalance_.state() == ClassicState::kPreparing;
   if (known != nullptr && (!preparing || known->join.has_value())) return true;
   return (preparing ? members_.joins() : members_.size()) < static_cast<size_t>(event.options.members_max);
 }
 
-// Whether all other members support one of the request's protocols.
+// Returns true if the request lists a protocol that all other members support.
 bool ClassicJoin::Suits(const wire::JoinGroupRequest& request, const ClassicMember* known) const {
   if (request.protocol_type.empty() || request.protocols.empty()) return false;
   const size_t others = members_.size() - (known != nullptr ? 1 : 0);
@@ -162,9 +163,9 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
   rebalance_.OnChange(event, same ? "the leader asked for it" : "a member changed its subscription");
 }
 
-// A static member has restarted. It gets a new member id, which fences its previous incarnation. In a stable group it
-// keeps its assignment without a rebalance (KIP-345). If the assignment is still being computed, the group rebalances,
-// because that assignment would name the old id.
+// Handles the JoinGroup of a static member that has restarted. The member gets a new member id, which fences its
+// previous incarnation. In a stable group the member keeps its assignment without a rebalance (KIP-345). If the leader
+// is still computing the assignment, the group rebalances, because that assignment would name the old id.
 void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::string& old_id) {
   const bool led = members_.leader() == old_id;
   ClassicMember* member =
@@ -178,7 +179,8 @@ void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::stri
     if (joining.caller.version >= 9) {
       response.skip_assignment = led;
     } else if (led) {
-      // Don't tell the member that it is the leader, or it would compute an assignment that no member waits for.
+      // Versions before 9 have no skip_assignment, so hide from the member that it is the leader. Otherwise it would
+      // compute an assignment that no member waits for.
       response.leader = old_id;
       response.members.clear();
     }
@@ -188,8 +190,8 @@ void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::stri
   rebalance_.OnChange(event, "a static member restarted");
 }
 
-// Returns the member's subscribed topics, sorted, because clients list them in any order. The list is empty unless the
-// protocol type is "consumer", because other types' metadata is opaque.
+// Returns the member's subscribed topics. They are sorted for comparison, because clients list them in any order. The
+// list is empty unless the protocol type is "consumer", because the broker can't parse the metadata of other types.
 std::vector<std::string> ClassicJoin::TopicsOf(const ClassicMember& member) const {
   if (rebalance_.protocol_type() != kConsumerProtocolType) return {};
   std::vector<std::string> topics =
@@ -358,7 +360,8 @@ wire::ErrorCode ClassicGroup::CheckDelete(absl::string_view topic) const {
 
 std::optional<int64_t> ClassicGroup::UnusedSince(absl::string_view topic, int64_t committed_ms) const {
   if (members_.empty()) {
-    // Use the later time, because a tool may commit offsets after the last member has left.
+    // A tool may commit offsets after the last member has left. Expiry starts at the commit or when the group became
+    // empty, whichever is later.
     return rebalance_.protocol_type().empty() ? committed_ms : std::max(committed_ms, rebalance_.state_ms());
   }
   if (rebalance_.state() == ClassicState::kStable && !rebalance_.MayRead(topic)) return committed_ms;

@@ -1,14 +1,16 @@
 // File: groups/classic/classic_group.h
 //
-// A group on the classic protocol, whose members assign partitions themselves. Each member sends its subscription
-// (JoinGroup), the group's leader receives them all and distributes the assignment (SyncGroup), and all members keep
-// their sessions alive (Heartbeat).
+// A group on the classic protocol, whose members assign partitions themselves. Each member sends its subscription in
+// JoinGroup. The group's leader receives all subscriptions, and distributes the assignment through SyncGroup. Members
+// keep their sessions alive with Heartbeat.
 //
-// This class handles the requests. classic_members.h keeps the members, and classic_rebalance.h the generations.
+// This class handles the requests. The members are in classic_members.h, and the rebalance state machine is in
+// classic_rebalance.h.
 //
-// No member can block a group for ever. The join phase ends after the members' largest rebalance timeout. A member is
-// removed if it doesn't fetch its assignment within that time, or is silent for its session timeout. An issued member
-// id that is never used also expires after the session timeout.
+// No member can block a group for ever. The join phase lasts at most as long as the largest rebalance timeout of any
+// member. A member then has the same time again to send SyncGroup, or it is removed. A member is also removed when its
+// session times out. A member id that was issued with MEMBER_ID_REQUIRED expires if it isn't used within the session
+// timeout.
 //
 // Rules: K-C1 to K-C37. Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_GROUP_H_

@@ -12,14 +12,15 @@
 namespace quorate::groups {
 namespace {
 
-// The most member ids per group that have been issued with MEMBER_ID_REQUIRED but not yet used to join.
+// Limits how many member ids of a group may be pending: issued with MEMBER_ID_REQUIRED, but not yet used to join.
 constexpr size_t kPendingMax = 10'000;
 // How long a new member may wait for the join phase to end. Without this limit, clients that time out and rejoin as new
 // members would fill the group.
 constexpr absl::Duration kNewcomerTimeout = absl::Minutes(5);
 
-// The member's session deadline. A member that waits for a response can't send heartbeats, so it has no deadline,
-// except for a new member (kNewcomerTimeout).
+// Returns the time at which the member's session expires. A member that waits for a JoinGroup or SyncGroup response
+// can't send heartbeats, so its session doesn't expire. The exception is a new member, which waits for at most
+// kNewcomerTimeout.
 Instant SilentAt(const ClassicMember& member) {
   const bool waits = member.sync.has_value() || (member.join.has_value() && !member.newcomer);
   return waits ? Instant::Infinite() : member.alive_until;
@@ -89,7 +90,7 @@ void ClassicMembers::SetProtocols(ClassicMember* member, ClassicMember::Protocol
     metadata_bytes_ -= protocol.metadata.size();
     if (--found->second == 0) supporters_.erase(found);
   }
-  // Drop duplicate names, which would be counted twice.
+  // Drop duplicate protocol names, so that supporters_ counts this member only once for each protocol.
   std::set<std::string> names;
   std::erase_if(protocols, [&](const auto& protocol) { return !names.insert(protocol.name).second; });
   member->protocols = std::move(protocols);

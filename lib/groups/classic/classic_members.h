@@ -1,7 +1,8 @@
 // File: groups/classic/classic_members.h
 //
-// The members of a classic group: their sessions, protocols, leader and pending requests. It also tracks the member ids
-// that were issued with MEMBER_ID_REQUIRED but not yet used to join. Generations are in classic_rebalance.h.
+// ClassicMembers holds the members of a classic group, with their sessions, protocols and pending requests, and knows
+// which member is the leader. It also tracks the member ids that were issued with MEMBER_ID_REQUIRED but not yet used
+// to join. Generations are in classic_rebalance.h.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_MEMBERS_H_
@@ -31,14 +32,14 @@ struct ClassicMember {
   std::string host;
   int32_t session_timeout_ms = 0;
   int32_t rebalance_timeout_ms = 0;
-  Protocols protocols;  // in the order of its preference
+  Protocols protocols;  // most preferred first
   std::string assignment;
 
   Instant alive_until;
-  std::optional<uint64_t> join;  // the token of its pending JoinGroup
-  std::optional<uint64_t> sync;  // the token of its pending SyncGroup
-  bool owes_sync = false;        // it has joined this generation, but hasn't sent SyncGroup yet
-  bool newcomer = true;          // it hasn't been part of a generation yet
+  std::optional<uint64_t> join;  // identifies the member's JoinGroup request while it awaits a response
+  std::optional<uint64_t> sync;  // identifies the member's SyncGroup request while it awaits a response
+  bool owes_sync = false;        // the member has joined this generation, but hasn't sent SyncGroup yet
+  bool newcomer = true;          // the member hasn't been part of any generation yet
 };
 
 // The metadata that a member has sent for one protocol; empty if it doesn't support that protocol.
@@ -49,7 +50,7 @@ class ClassicMembers {
   explicit ClassicMembers(Alarm* alarm) : alarm_(alarm) {}
 
   // ---- Joining and leaving ----
-  // Replaces all members with those of the record.
+  // Replaces all members with the members in `group`, which was read from __consumer_offsets.
   void Load(const GroupValue& group);
   // Reserves an issued member id until the deadline. The join phase waits for that member to join.
   void Reserve(const std::string& id, Instant until);
@@ -61,15 +62,15 @@ class ClassicMembers {
   void Remove(Event* event, const std::string& id);
   // Removes the members that haven't joined again and aren't static.
   void DropAbsent(Event* event);
-  // Removes the members whose session has expired. If `sync_is_over`, also removes those that sent no SyncGroup.
-  // Returns whether any member was removed.
+  // Removes the members whose session has expired. `sync_is_over` means that the deadline for SyncGroup has passed, so
+  // members that haven't sent SyncGroup are removed too. Returns true if any member was removed.
   bool DropLate(Event* event, bool sync_is_over);
   void KeepAlive(Event* event, ClassicMember* member);
   void ScheduleWake();
 
   // ---- Waiting ----
   void WaitForJoin(Event* event, uint64_t token, ClassicMember* member);
-  // Each completes the member's pending request, if it has one.
+  // These three functions respond to the member's pending JoinGroup or SyncGroup. They do nothing if none is pending.
   void CompleteJoin(Event* event, ClassicMember* member, wire::JoinGroupResponse response);
   void CompleteSync(Event* event, ClassicMember* member, wire::SyncGroupResponse response, bool after_log = false);
   void RefuseSync(Event* event, ClassicMember* member, wire::ErrorCode error);

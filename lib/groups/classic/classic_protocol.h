@@ -21,8 +21,8 @@
 
 namespace quorate::groups {
 
-// From this version of JoinGroup on, a new client first gets a member id and then joins with it. Otherwise each lost
-// response would leave a stale member behind (KIP-394).
+// From this version of JoinGroup on, a new client first gets a member id and then joins with that id (KIP-394). In
+// older versions, a client that misses the response retries without an id, and so leaves a stale member behind.
 inline constexpr int16_t kJoinWithId = 4;
 
 inline wire::JoinGroupResponse RefuseJoin(wire::ErrorCode error, const std::string& member_id) {
@@ -62,12 +62,13 @@ inline wire::LeaveGroupResponse LeaveEach(
 
 // The functions below encode and decode the subscriptions and assignments of protocol type "consumer". In a classic
 // group the broker just relays these messages. It reads only the subscribed topics, to keep their offsets from
-// expiring. In a KIP-848 group the broker acts as the group's leader (consumer_group.cc).
+// expiring. In a KIP-848 group the broker computes the assignment itself, and encodes it for the members that use the
+// classic protocol (consumer_group.cc).
 
 inline constexpr absl::string_view kConsumerProtocolType = "consumer";
 
-// The topics of a member's subscription; nullopt if it can't be parsed. Only the beginning is read, because clients
-// omit trailing fields whatever version they declare.
+// Returns the topics of a member's subscription, or nullopt if they can't be parsed. The fields after the topics may be
+// missing, because some clients omit fields that their declared version requires.
 std::optional<std::vector<std::string>> SubscribedTopics(absl::string_view subscription);
 
 struct NamedPartitions {
@@ -88,7 +89,7 @@ std::string WriteAssignment(int16_t version, const std::vector<NamedPartitions>&
 // An assignment that can't be parsed counts as empty.
 std::vector<NamedPartitions> ReadAssignment(absl::string_view assignment);
 
-// Generates member ids in Kafka's form, "client-3b6f0c1e-…", so that operators recognise the client.
+// Generates a member id in Kafka's form, PREFIX-UUID. The prefix lets operators recognise the client.
 
 std::string MakeMemberId(absl::string_view prefix, Random* random);
 

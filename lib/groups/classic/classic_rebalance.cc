@@ -61,7 +61,8 @@ void ClassicRebalance::Rebalance(Event* event, const char* reason) {
 
 void ClassicRebalance::EndJoinPhase(Event* event) {
   if (state_ != ClassicState::kPreparing) return;
-  // If joins() exceeded the number of members, every join phase would last until its timeout.
+  // The check below compares these two numbers. If joins() were too high, every join phase would last until its
+  // timeout.
   QUORATE_INVARIANT(members_.joins() <= members_.size(), "joins=", members_.joins(), " members=", members_.size());
   const Instant now = event->now.time;
   const bool over = now >= join_ends_ || members_.empty();
@@ -74,7 +75,8 @@ void ClassicRebalance::EndJoinPhase(Event* event) {
   }
   members_.DropAbsent(event);
   if (members_.joins() == 0 && !members_.empty()) {
-    // Only static members are left, and none has rejoined. They keep their places until their sessions expire.
+    // Only static members are left, and none has rejoined. Extend the join phase, because static members stay in the
+    // group until their sessions expire.
     join_ends_ = now + std::max(members_.RebalanceTimeout(), absl::Seconds(1));
     return alarm_->WakeAt(join_ends_);
   }
@@ -108,8 +110,8 @@ void ClassicRebalance::BeginGeneration(Event* event) {
   }
 }
 
-// Members get the assignment only after the log has it. Otherwise a new coordinator could distribute a different
-// assignment for the same generation.
+// Members get the assignment only after it is committed to __consumer_offsets. Otherwise a new coordinator could
+// distribute a different assignment for the same generation.
 void ClassicRebalance::TakeAssignment(Event* event, const wire::SyncGroupRequest& request) {
   QUORATE_INVARIANT(state_ == ClassicState::kCompleting && request.generation_id == generation_,
                     "generation=", generation_, " assigned=", request.generation_id);

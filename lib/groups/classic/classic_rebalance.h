@@ -7,8 +7,9 @@
 //     ▲                 │ ▲                               │                                      │
 //     └── no members ───┘ └──────── a member joins, leaves or changes its subscription ──────────┘
 //
-// A new generation begins whenever the join phase ends, and requests of older generations are refused. The log holds
-// the last generation that received an assignment, and a new coordinator resumes from that generation.
+// A new generation begins whenever the join phase (the state Preparing) ends. Requests from older generations are
+// refused. The group's record holds the last generation that received an assignment, and a new coordinator resumes from
+// that generation.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_REBALANCE_H_
@@ -35,7 +36,7 @@ class ClassicRebalance {
 
   // ---- Generations ----
   void OnNewcomer(Event* event);
-  void OnChange(Event* event, const char* reason);  // a member joined, left, or changed its subscription
+  void OnChange(Event* event, const char* reason);  // call it when a member joins, leaves or resubscribes
   void OnTime(Event* event);
   void EndJoinPhase(Event* event);  // does nothing if the phase isn't over yet
   void TakeAssignment(Event* event, const wire::SyncGroupRequest& request);
@@ -57,7 +58,7 @@ class ClassicRebalance {
   [[nodiscard]] const std::string& protocol_type() const { return protocol_type_; }
   [[nodiscard]] const std::string& protocol() const { return protocol_; }
   [[nodiscard]] bool logged() const { return logged_; }
-  // False only if it is certain that no member of this generation reads the topic.
+  // Returns true if a member of this generation subscribes to the topic, or if the subscriptions are unknown.
   [[nodiscard]] bool MayRead(absl::string_view topic) const {
     return !subscribed_.has_value() || subscribed_->contains(topic);
   }
@@ -76,13 +77,13 @@ class ClassicRebalance {
   int32_t generation_ = 0;
   std::string protocol_type_;  // empty while the group only stores offsets and no member has joined
   std::string protocol_;
-  // The topics whose offsets are in use; nullopt if that is unknown.
+  // The topics that the members subscribe to, or nullopt if their subscriptions can't be parsed.
   std::optional<std::set<std::string, std::less<>>> subscribed_;
   bool logged_ = false;
 
   // ---- Preparing ----
   Instant join_ends_;
-  // The initial rebalance delay is extended as long as new members arrive, but not beyond this time.
+  // The first join phase of an empty group is extended while new members keep arriving, but not beyond this time.
   std::optional<Instant> gather_until_;
   bool member_joined_ = false;
   // ---- Completing and Stable ----

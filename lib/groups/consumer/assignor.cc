@@ -39,8 +39,8 @@ class AssignorBoard {
   [[nodiscard]] uint32_t owner(uint32_t partition) const { return owner_[partition]; }
   void Give(uint32_t partition, uint32_t subscriber) { owner_[partition] = subscriber; }
 
-  // The partitions that a subscriber may keep: it still subscribes to the topic, the partition still exists, and no
-  // other subscriber has it.
+  // Returns the partitions of the subscriber's current assignment that it may keep. A partition qualifies if it still
+  // exists, has no other owner, and belongs to a topic that is still subscribed.
   [[nodiscard]] std::vector<uint32_t> StillOwned(const Subscriber& subscriber) const {
     std::vector<uint32_t> out;
     if (subscriber.assigned == nullptr) return out;
@@ -73,7 +73,7 @@ class AssignorBoard {
   std::vector<uint32_t> owner_;  // the owner of each partition
 };
 
-// The subscribers of each topic, in the order of `order`.
+// Returns the subscribers of each topic. `order` lists all subscriber indexes, and each result list follows that order.
 inline std::vector<std::vector<uint32_t>> SubscribersOf(size_t topics, absl::Span<const Subscriber> subscribers,
                                                         absl::Span<const uint32_t> order) {
   std::vector<std::vector<uint32_t>> out(topics);
@@ -91,13 +91,13 @@ constexpr Assignor kAssignors[] = {{"uniform", AssignUniformly}, {"range", Assig
 // the member count, with the remainder handed out one per member. Members above their share give up the excess, and
 // unassigned partitions go to the members below their share.
 //
-// If subscriptions differ, the shares are unknown, so partitions are moved until no move helps. For each topic they
-// move from the subscriber with the most partitions to the one with the fewest, while the two differ by two or more.
-// Each move reduces the sum of the squared loads, so the loop ends. A topic costs time in proportion to its subscribers
-// and partitions, and each topic is visited a few times.
+// If subscriptions differ, the shares are unknown, so partitions are moved until no move helps. A subscriber's load is
+// its total number of partitions. Within each topic, partitions move from the most loaded subscriber to the least
+// loaded one, until their loads differ by at most one. Each move reduces the sum of the squared loads, so the loop
+// ends. A topic costs time in proportion to its subscribers and partitions, and each topic is visited a few times.
 
-// A round visits each topic once. Moves that enable other moves are rare: two or three rounds usually suffice. An
-// assignment that is still slightly uneven after the last round does no harm.
+// A round visits each topic once. Two or three rounds usually suffice, because one move rarely makes another possible.
+// If the assignment is still slightly uneven after the last round, it is used as it is.
 constexpr int kRoundsMax = 64;
 
 std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscriber> subscribers) {
@@ -105,7 +105,7 @@ std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscr
   const uint32_t share = board.size() / count;
   uint32_t one_more = board.size() % count;
   std::vector<uint32_t> wants(count, share);
-  std::vector<uint32_t> content;  // members held to `share`; they get one more if partitions are left over
+  std::vector<uint32_t> content;  // members limited to `share`; some get one extra if partitions are left over
   for (uint32_t i = 0; i < count; ++i) {
     std::vector<uint32_t> kept = board.StillOwned(subscribers[i]);
     if (kept.size() > share && one_more > 0) {
@@ -192,7 +192,8 @@ class Balance {
   // Balances one topic's partitions, and returns whether any was moved.
   bool Even(size_t topic) {
     if (readers_[topic].empty() || board_.begin_of(topic) == board_.end_of(topic) || IsEven(topic)) return false;
-    // Each subscriber's partitions of this topic. Those that it already had come first, so they are moved last.
+    // Collect each subscriber's partitions of this topic. The partitions that it owned before this rebalance come
+    // first. Moves take from the back of the list, so those partitions move last.
     std::vector<std::vector<uint32_t>> read(readers_[topic].size());
     for (uint32_t i = 0; i < readers_[topic].size(); ++i) at_[readers_[topic][i]] = i;
     for (const bool old : {true, false}) {
@@ -207,7 +208,7 @@ class Balance {
       if (!read[at_[owner]].empty()) busy.emplace(load_[owner], owner);
       idle.emplace(load_[owner], owner);
     }
-    // An entry whose load is out of date has been superseded by a newer one.
+    // When a load changes, a new queue entry is pushed and the old entry stays. This function recognizes old entries.
     const auto is_old = [&](const Entry& entry) { return entry.first != load_[entry.second]; };
     while (true) {
       while (!busy.empty() && (is_old(busy.top()) || read[at_[busy.top().second]].empty())) busy.pop();

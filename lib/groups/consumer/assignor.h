@@ -3,7 +3,7 @@
 // Server-side assignors for groups on the consumer protocol (KIP-848). There are two, with Kafka's names and results:
 //
 //   uniform  The members' partition counts differ by at most one, as far as subscriptions allow. It is sticky:
-//            partitions move only as far as the balance requires. The default.
+//            partitions move only as far as the balance requires. This is the default assignor.
 //   range    Each topic's partitions are split into ranges, one per subscriber, in a stable order. Topics with equal
 //            partition counts and the same subscribers are thus co-partitioned: one member reads partition 3 of
 //            both. It ignores the previous assignment.
@@ -35,7 +35,7 @@ struct Subscriber {
   absl::string_view member_id;
   absl::string_view instance_id;         // empty if there is none
   std::vector<uint32_t> topics;          // indexes into the list of topics; ascending
-  const Partitions* assigned = nullptr;  // its current assignment; null if there is none
+  const Partitions* assigned = nullptr;  // the member's current assignment, or null
 };
 
 // Returns the assignments in the order of `subscribers`. `topics` must be sorted by id. Each partition goes to exactly
@@ -52,7 +52,7 @@ struct Assignor {
   Assign assign;
 };
 
-// The first is the default.
+// Returns all assignors. The first one is the default.
 absl::Span<const Assignor> Assignors();
 // Returns null if no assignor has this name.
 const Assignor* FindAssignor(absl::string_view name);

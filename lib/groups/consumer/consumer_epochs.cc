@@ -44,7 +44,8 @@ MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& t
   int32_t epoch = now.epoch;
   if (now.state == MemberState::kUnrevoked) {
     if (StillOwns(owned, now.revoking)) return now;
-    // The revoked partitions may soon belong to another member. A new epoch makes late commits for them recognizable.
+    // The revoked partitions may soon belong to another member. Bump the member's epoch, so that a late commit for
+    // those partitions carries a stale epoch and is refused.
     epoch = std::min(epoch + 1, target.epoch);
   }
   Difference difference = Compare(now.assigned, target.partitions);
@@ -74,7 +75,7 @@ MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& t
     }
   }
   std::sort(next.assigned.begin(), next.assigned.end());
-  // The member is still waiting for the same partitions.
+  // Nothing has changed, for example because the member is still waiting for other members to revoke partitions.
   if (next.epoch == now.epoch && next.state == now.state && next.assigned == now.assigned) return now;
   return next;
 }
@@ -102,8 +103,8 @@ void ConsumerEpochs::BeginAssigned(Event* event, int32_t epoch) {
   LogTargetEpoch(event);
 }
 
-// Bumps the group epoch. A group without members has nothing to assign, so its target epoch is logged at once. That
-// record's timestamp starts the retention period of the group's offsets.
+// Bumps the group epoch. An empty group has nothing to assign, so the record with its new target epoch is appended at
+// once. The retention period of the group's offsets starts at that record's timestamp.
 void ConsumerEpochs::BeginEpoch(Event* event, const char* reason) {
   event->out.rebalances.push_back({members_.group_id(), reason});
   ++epoch_.epoch;
@@ -170,7 +171,7 @@ const char* ConsumerEpochs::State() const {
   return stable ? "Stable" : "Reconciling";
 }
 
-// The assignor that most members request. Members may have no preference.
+// Returns the assignor that the most members request, or the default assignor if no member requests one.
 const Assignor& ConsumerEpochs::ChosenAssignor() const {
   const Assignor* chosen = &Assignors().front();
   int64_t most = 0;
@@ -235,8 +236,8 @@ void ConsumerEpochs::AssignIfDue(Event* event) {
       bytes += RecordBytes(members_.group_id().size() + member_id.size(), 32 + target.size() * (sizeof(int32_t) + 1));
     }
   }
-  // All targets must go into the same record batch. If the current batch lacks space, they go into the next. If they
-  // are too large for any batch, every member keeps its assignment, and other groups are unaffected.
+  // All target assignments must go into the same record batch. If the current batch lacks space, OnTime retries with a
+  // new batch. If the targets are too large even for an empty batch, every member keeps its assignment.
   const bool fits = event->appended_bytes + bytes <= event->RecordBytesMax();
   assigns_alone_ = !fits && event->appended_bytes > 0;
   if (assigns_alone_) return alarm_->WakeAt(event->now.time);

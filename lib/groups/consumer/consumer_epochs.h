@@ -29,13 +29,14 @@
 
 namespace quorate::groups {
 
-// Reconciles a member's assignment with its target. The member first revokes the partitions outside the target, then
-// receives those that other members have released. So no partition has two owners at a time (KIP-848).
+// NextStep reconciles a member's assignment with its target. The member first revokes the partitions outside its
+// target. It then receives its new partitions as other members release them. This order ensures that no partition has
+// two owners at a time (KIP-848).
 //
 //   kStable ──a new target──▶ kUnrevoked ──the member has revoked──▶ kUnreleased ──the others have revoked──▶ kStable
 //
 // A member skips the states in which it has nothing to do. It moves to the target's epoch as soon as it has revoked
-// every partition outside its target, so its commits for those partitions are refused from then on.
+// every partition outside its target. From then on, its commits from older epochs are refused for those partitions.
 
 // A member's target assignment, and the group epoch in which it was computed.
 struct Target {
@@ -62,7 +63,8 @@ class ConsumerEpochs {
   // Begins the first epoch of a group that was converted from a classic group. Its members already have their targets.
   void BeginAssigned(Event* event, int32_t epoch);
   void BeginEpoch(Event* event, const char* reason);
-  // Begins an epoch if the members or the subscribed topics have changed, and computes the targets when that is due.
+  // Begins a new group epoch if the members or the subscribed topics have changed. Then runs the assignor, if a run is
+  // due.
   void Refresh(Event* event, bool members_changed);
   // Updates the member's subscription and settings from `info`, and moves the member one step towards its target.
   // `owned` lists the partitions that the member reports owning, or is null if its heartbeat has no such list.
@@ -80,7 +82,7 @@ class ConsumerEpochs {
  private:
   void AssignIfDue(Event* event);
   [[nodiscard]] std::vector<Partitions> ComputeTargets(const MetadataImage& image) const;
-  void LogTargetEpoch(Event* event);  // records that the target has reached the group epoch
+  void LogTargetEpoch(Event* event);  // sets the target epoch to the group epoch, and appends its record
 
   ConsumerMembers& members_;
   ConsumerTopics& topics_;
@@ -89,7 +91,7 @@ class ConsumerEpochs {
   TargetEpochValue target_epoch_{.epoch = 1};
   bool logged_ = false;
   Instant next_target_;         // the earliest time for the assignor's next run
-  bool assigns_alone_ = false;  // the new targets didn't fit, so OnTime logs them in a new batch
+  bool assigns_alone_ = false;  // the new targets didn't fit into the last batch, so OnTime must retry
 };
 
 }  // namespace quorate::groups

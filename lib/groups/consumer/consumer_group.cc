@@ -24,9 +24,9 @@ namespace quorate::groups {
 // ---- Mixed group ----------------------------------------------------------------------------------------------------
 //
 // A KIP-848 group may have members on the classic protocol, so that it can be upgraded one member at a time (K-G9). The
-// broker assigns their partitions, too. These members follow the usual steps: a heartbeat response announces a
-// rebalance, they report their owned partitions in JoinGroup, and they get their assignment with SyncGroup. The group
-// has no leader, and no member waits for the others.
+// broker assigns their partitions, too. Such a member learns of a rebalance from a Heartbeat response. It then reports
+// its owned partitions in JoinGroup, and gets its assignment with SyncGroup. The group has no leader, and no member
+// waits for the others.
 //
 // Calls must come from one thread at a time.
 
@@ -38,7 +38,7 @@ wire::ErrorCode HeartbeatClassic(ConsumerMembers& members, ConsumerEpochs& epoch
 wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                       const Caller& caller, const wire::LeaveGroupRequest& request);
 
-// Returns an error code unless this is a classic-protocol member in its current epoch.
+// Returns NONE if the member exists, uses the classic protocol, and has `generation` as its current epoch.
 [[nodiscard]] wire::ErrorCode CheckClassic(const ConsumerMembers& members, const std::string& member_id,
                                            const std::optional<std::string>& instance_id, int32_t generation);
 
@@ -130,7 +130,7 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
   info.rebalance_timeout_ms = RebalanceTimeoutMs(request);
   info.classic = MemberValue::Classic{.session_timeout_ms = request.session_timeout_ms, .protocols = {}};
   for (const auto& protocol : request.protocols) info.classic->protocols.push_back({protocol.name, protocol.metadata});
-  // Members that report no owned partitions have revoked all of them before they join.
+  // A member that reports no owned partitions uses eager rebalancing, so it has revoked them all before joining.
   const Partitions owned = IdsOf(*event->image, wants->owned);
   epochs.Advance(event, member, std::move(info), members.size() != members_before, &owned);
   members.KeepAlive(*event, member);
@@ -367,8 +367,8 @@ wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller,
   return request.generation_id_or_member_epoch == member->has.epoch ? wire::kNone : wire::kStaleMemberEpoch;
 }
 
-// A commit has a stale epoch if it was sent while the heartbeat response with the next epoch was still in flight. The
-// commit is still valid for a partition that the member has owned since the stale epoch or earlier.
+// A member may send a commit just before it learns its next epoch from a heartbeat response. Such a commit carries a
+// stale epoch. It is still accepted for a partition that the member has owned since that epoch or earlier.
 bool ConsumerGroup::HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
   const MemberAssignmentValue& has = members_.Find(request.member_id)->has;
   const int32_t epoch = request.generation_id_or_member_epoch;
@@ -391,7 +391,8 @@ wire::ErrorCode ConsumerGroup::CheckDelete(absl::string_view topic) const {
 }
 
 std::optional<int64_t> ConsumerGroup::UnusedSince(absl::string_view topic, int64_t committed_ms) const {
-  if (members_.empty()) return std::max(committed_ms, epochs_.target().computed_ms);  // when the group became empty
+  // For an empty group, computed_ms is the time at which the last member left.
+  if (members_.empty()) return std::max(committed_ms, epochs_.target().computed_ms);
   if (topics_.IsSubscribed(topic)) return std::nullopt;
   return committed_ms;
 }

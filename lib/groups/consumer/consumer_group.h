@@ -5,14 +5,15 @@
 // assignment.
 //
 // A group consists of its topics, its members and its epochs (consumer_topics.h, consumer_members.h,
-// consumer_epochs.h). This class passes requests and replayed log records to those three parts. It also validates
-// offset requests, and describes the group for ListGroups and ConsumerGroupDescribe.
+// consumer_epochs.h). This class forwards requests to those three parts, and replays the log into them. It also
+// validates offset requests, and describes the group for ListGroups and ConsumerGroupDescribe.
 //
 // A member is removed if its session expires, or if it doesn't revoke partitions within its rebalance timeout. A static
-// member may leave temporarily (epoch -2); the next member with the same instance id takes its place.
+// member can leave temporarily by sending member epoch -2. The next member that joins with the same instance id
+// inherits its assignment.
 //
-// Target assignments are computed during heartbeats, so an idle group costs nothing. Only regular expressions over many
-// topics are resolved in the background (consumer_topics.h).
+// Target assignments are computed during heartbeats, so an idle group costs nothing. The only background work is
+// matching regular expressions against a large number of topics (consumer_topics.h).
 //
 // Rules: K-G1 to K-G11. Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_GROUP_H_

@@ -40,7 +40,7 @@ ConsumerGroupHeartbeatResponse::Assignment AssignmentOf(const MemberAssignmentVa
   return out;
 }
 
-// Applies the fields that the request sets; the others keep their values.
+// Returns `info` updated with the fields that the request sets. A heartbeat omits the fields that haven't changed.
 MemberValue Merge(MemberValue info, const Caller& caller, const ConsumerGroupHeartbeatRequest& request) {
   info.client_id = caller.client_id;
   info.client_host = caller.host;
@@ -118,7 +118,7 @@ ConsumerGroupHeartbeatResponse Leave(ConsumerMembers& members, ConsumerEpochs& e
     MemberAssignmentValue has = member->has;
     has.previous_epoch = std::exchange(has.epoch, epoch);
     has.state = MemberState::kStable;
-    has.revoking.clear();  // a stopped member has released them all
+    has.revoking.clear();  // the client has stopped, so it no longer reads these partitions
     members.SetAssignment(event, member, std::move(has));
     members.KeepAlive(*event, member);
     return response;

@@ -1,7 +1,7 @@
 // File: groups/consumer/consumer_heartbeat.h
 //
-// ConsumerGroupHeartbeat, the only request that KIP-848 members need. The error messages are Kafka's, because users
-// search for them.
+// Handles ConsumerGroupHeartbeat, the only membership request of the KIP-848 protocol. The error messages use Kafka's
+// wording, so that users can find them with a web search.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_HEARTBEAT_H_
@@ -19,7 +19,7 @@ namespace quorate::groups {
 std::optional<wire::ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& caller,
                                                                     const wire::ConsumerGroupHeartbeatRequest& request);
 
-// Handles a request that has passed RefuseHeartbeat and has a member id.
+// Handles a heartbeat. RefuseHeartbeat must have found the request valid, and its member id must not be empty.
 wire::ConsumerGroupHeartbeatResponse HandleHeartbeat(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event,
                                                      const Caller& caller,
                                                      const wire::ConsumerGroupHeartbeatRequest& request);

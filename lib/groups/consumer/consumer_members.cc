@@ -53,8 +53,9 @@ ConsumerMember* ConsumerMembers::Join(Event* event, const Newcomer& newcomer, Re
     if (owner == nullptr) return Admit(*event, newcomer, refusal);
     ConsumerMember* const old = &members_.at(*owner);
     const bool is_away = old->has.epoch == kEpochOfAbsence;
-    if (old->id == newcomer.id && !is_away) return old;  // a retry: the response to its join was lost
-    // Members on the classic protocol don't announce a temporary leave, so they can be replaced at any time.
+    if (old->id == newcomer.id && !is_away) return old;  // the member is retrying after a lost response
+    // A static member on the classic protocol doesn't announce that it is leaving. So the instance id can be taken over
+    // at any time if the old or the new member uses that protocol.
     if (is_away || old->info.classic.has_value() || newcomer.is_classic) return TakeOver(event, old, newcomer.id);
     *refusal = {wire::kUnreleasedInstanceId,
                 absl::StrCat("Static member ", newcomer.id, " with instance id ", *newcomer.instance_id,
@@ -81,9 +82,9 @@ ConsumerMember* ConsumerMembers::Add(const std::string& id, const std::optional<
   return &member;
 }
 
-// The new member inherits the state of the old one, whose client has stopped reading.
+// Replaces the static member `old`, whose client has stopped. The new member inherits the old member's assignment.
 ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, const std::string& member_id) {
-  // A member that already has the new id is this client's previous incarnation.
+  // If another member already has the new member id, that member is this client's previous incarnation.
   if (member_id != old->id && members_.contains(member_id)) Remove(event, member_id);
   ConsumerMember taken = std::move(*old);
   members_.erase(taken.id);
@@ -101,7 +102,7 @@ ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, con
   Hold(member.has, -1);
   Hold(has, 1);
   member.done_by = Instant::Infinite();
-  member.has = std::move(has);  // logged later, with the member's next epoch
+  member.has = std::move(has);  // not logged yet; SetAssignment logs it when the member gets its next epoch
   return &member;
 }
 
@@ -214,7 +215,7 @@ void ConsumerMembers::Hold(const MemberAssignmentValue& assignment, int32_t by) 
     for (const OwnedPartition& partition : *partitions) {
       const auto held = held_.try_emplace(std::pair(partition.id.topic, partition.id.partition), 0).first;
       held->second += by;
-      // A negative count would let a member get a partition that another one still reads.
+      // A negative count could let a member get a partition that another member still reads.
       QUORATE_INVARIANT(held->second >= 0, "topic=", partition.id.topic.ToString(),
                         " partition=", partition.id.partition);
       if (held->second <= 0) held_.erase(held);

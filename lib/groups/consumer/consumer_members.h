@@ -1,7 +1,7 @@
 // File: groups/consumer/consumer_members.h
 //
-// The members of a consumer group: each one's subscription, current and target assignments, and deadlines. This class
-// appends a record for each change. Epochs are in consumer_epochs.h.
+// The members of a consumer group (KIP-848). Each member has a subscription, a current assignment, a target assignment
+// and deadlines. This class appends a record to __consumer_offsets for each change. Epochs are in consumer_epochs.h.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_MEMBERS_H_
@@ -37,7 +37,7 @@ struct ConsumerMember {
   // The deadline by which the member must revoke partitions. For a member on the classic protocol, it is the deadline
   // for its next JoinGroup or SyncGroup.
   Instant done_by = Instant::Infinite();
-  bool is_logged = false;  // whether the log has `info`
+  bool is_logged = false;  // whether `info` has been written to __consumer_offsets
 };
 
 class ConsumerMembers {
@@ -57,7 +57,8 @@ class ConsumerMembers {
   ConsumerMembers(const std::string& group_id, ConsumerTopics* topics, Alarm* alarm)
       : group_id_(group_id), topics_(*topics), alarm_(alarm) {}
 
-  // Replays one member's record. A departed member may have left an incomplete set of records, which Start discards.
+  // Replays one record of a member. The log may still hold some records of a member that has left. Start discards such
+  // members.
   absl::Status Replay(RecordType type, const std::string& member_id, std::optional<absl::string_view> value);
   void Start(Event* event);
 
@@ -73,11 +74,11 @@ class ConsumerMembers {
   void SetTask(const Event& event, ConsumerMember* member);  // starts the member's rebalance timeout
 
   // ---- Subscriptions and partitions ----
-  // Updates a member's description. Returns whether the group needs a new assignment.
+  // Replaces the member's subscription and settings with `info`. Returns true if the group needs a new assignment.
   bool Update(Event* event, ConsumerMember* member, MemberValue info);
   void SetTarget(Event* event, ConsumerMember* member, Partitions target);
   void SetAssignment(Event* event, ConsumerMember* member, MemberAssignmentValue next);
-  // Whether no member owns the partition, counting members that have yet to revoke it.
+  // Returns true if no member owns the partition. A member owns a partition until it has finished revoking it.
   [[nodiscard]] bool IsFree(const PartitionId& id) const { return !held_.contains({id.topic, id.partition}); }
 
   // ---- Looking up ----

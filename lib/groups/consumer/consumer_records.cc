@@ -73,7 +73,8 @@ std::vector<TopicPartitions> ByTopic(const std::vector<OwnedPartition>& partitio
   return out;
 }
 
-// Kafka before 4.2 didn't record epochs per partition; the member epoch in the record is used instead.
+// Flattens per-topic lists into one sorted list. Records from Kafka before 4.2 have no epoch per partition, so their
+// partitions get `member_epoch`.
 std::vector<OwnedPartition> Flat(const std::vector<TopicPartitions>& topics, int32_t member_epoch) {
   std::vector<OwnedPartition> out;
   for (const TopicPartitions& topic : topics) {
@@ -249,7 +250,8 @@ absl::StatusOr<Partitions> DecodeTarget(absl::string_view value) {
   return out;
 }
 
-// A state that only newer versions know is read as kUnreleased, so the next heartbeat reconciles the member again.
+// An unknown member state may come from a newer release. It is decoded as kUnreleased, which makes the next heartbeat
+// reconcile the member again.
 absl::StatusOr<MemberAssignmentValue> DecodeMemberAssignment(absl::string_view value) {
   const absl::StatusOr<AssignmentFields> fields = DecodeValue<AssignmentFields>(value, kOnlyVersion);
   if (!fields.ok()) return fields.status();

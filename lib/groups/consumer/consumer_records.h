@@ -1,10 +1,10 @@
 // File: groups/consumer/consumer_records.h
 //
-// The records of __consumer_offsets that hold a KIP-848 group, in Kafka's format: the group epoch, the members, their
-// target and current assignments, and the resolved regular expressions. "Type N" below is Kafka's record type
-// (RecordType). All keys begin with the group id. records.h has the topic's other records.
+// The records of __consumer_offsets that hold a KIP-848 group, in Kafka's format. They store the group epoch, the
+// members, their target and current assignments, and the resolved regular expressions. "Type N" below is Kafka's record
+// type (RecordType). All keys begin with the group id. The topic's other records are in records.h.
 //
-// The group keeps these same structs in memory (consumer_group.h), so nothing is translated.
+// ConsumerGroup uses the same structs for its in-memory state (consumer_group.h).
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_RECORDS_H_
@@ -66,9 +66,9 @@ struct TargetEpochValue {
 
 // The values are those that Kafka writes.
 enum class MemberState : int8_t {
-  kStable = 0,      // it has its whole assignment for its epoch
-  kUnrevoked = 1,   // it has yet to revoke some partitions
-  kUnreleased = 2,  // it waits for other members to revoke partitions
+  kStable = 0,      // the member has its whole assignment for its epoch
+  kUnrevoked = 1,   // the member has yet to revoke some partitions
+  kUnreleased = 2,  // the member waits for other members to revoke partitions
 };
 
 struct OwnedPartition {
@@ -83,21 +83,21 @@ struct MemberAssignmentValue {
   int32_t previous_epoch = 0;
   MemberState state = MemberState::kStable;
   std::vector<OwnedPartition> assigned;
-  std::vector<OwnedPartition> revoking;  // pending revocation
+  std::vector<OwnedPartition> revoking;  // the partitions that the member must give up
   friend bool operator==(const MemberAssignmentValue&, const MemberAssignmentValue&) = default;
 };
 
 // Type 16: the topics whose names match a regular expression.
 struct RegexValue {
   std::vector<std::string> topics;  // ascending
-  int64_t metadata_offset = 0;      // offset of the metadata image in which the regex was resolved
+  int64_t metadata_offset = 0;      // the metadata log offset at which the regex was resolved
   int64_t resolved_ms = 0;
   friend bool operator==(const RegexValue&, const RegexValue&) = default;
 };
 
-// Types 3, 4 and 6.
+// Encodes a key of type 3, 4 or 6. These keys name only the group.
 std::string EncodeConsumerKey(RecordType type, const std::string& group);
-// Types 5, 7, 8 and 16. `item` is a member id or a regular expression.
+// Encodes a key of type 5, 7, 8 or 16. `item` is a member id or a regular expression.
 std::string EncodeConsumerKey(RecordType type, const std::string& group, const std::string& item);
 std::string EncodeGroupEpoch(const GroupEpochValue& value);
 std::string EncodeMember(const MemberValue& value);

@@ -13,7 +13,7 @@
 namespace quorate::groups {
 namespace {
 
-// RE2's memory limit for one compiled regex. An alternation of a thousand topics fits.
+// RE2's memory limit for one compiled regex. It is enough for a regex that lists a thousand topics, as in "a|b|c".
 constexpr int64_t kMemoryMax = 1 << 20;
 // A search runs in short steps (slices). This limits the work of one slice, measured as the regex's instruction count
 // times the characters scanned. A slice takes about 1 ms, or 20 ms for a deliberately slow regex.
@@ -27,8 +27,8 @@ RE2::Options OptionsForTopics() {
   return options;
 }
 
-// A regular expression is resolved again after each metadata change. The delay before that search is this duration
-// times the number of slices of the last search, so that searches use only a small share of the coordinator's time.
+// A regular expression is resolved again after each metadata change. The next search waits this long for each slice
+// that the last search needed. The wait keeps searches to a small share of the coordinator's time.
 constexpr absl::Duration kDelayPerSlice = absl::Seconds(1);
 
 }  // namespace
@@ -42,8 +42,8 @@ struct TopicSearch::Pattern {
   }
   RE2 compiled;
   bool bounded = false;
-  std::string first;  // no name below it matches
-  std::string last;   // if `bounded`, no name above it matches
+  std::string first;  // a lower bound on the names that can match
+  std::string last;   // an upper bound on the names that can match; valid only if `bounded`
   int names_per_slice = 1;
 };
 
@@ -184,7 +184,7 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
                   .metadata_offset = search->image()->provenance().end.value(),
                   .resolved_ms = event->now.wall_ms};
   const std::string value = EncodeRegex(regex->value);
-  // An overlong list isn't logged. The next coordinator resolves it again, as it does for an outdated record.
+  // A very long list of topics isn't written to the log. The next coordinator then resolves the regex again.
   const bool fits = value.size() < event->options.batch_bytes_max / 8;
   if (fits || regex->logged) {
     event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, group_id_, text),
@@ -193,7 +193,8 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
   regex->logged = fits;
 }
 
-// Starts resolving the first regular expression right away; most groups have only one. Any others follow in OnTime.
+// Starts resolving the first regular expression right away, since most groups have only one. The group's timer resolves
+// any others later, through ContinueSearches.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (checked_at_ == newest || event->now.time < next_check_) return false;

@@ -30,10 +30,10 @@ absl::Status CheckRegex(const std::string& regex);
 // Resolves a regular expression to topics. The syntax is RE2's, as in Kafka: "(orders|mails)-.*" subscribes to all
 // topics whose whole name matches, including those created later.
 //
-// Clients can send any regular expression, and a cluster can have many topics, so two things bound the time. First, RE2
-// never backtracks: matching a name costs at most its length times the size of the regex. Second, a search runs in
-// slices of a few milliseconds, between which the coordinator does other work. Most searches need one slice, because
-// they scan only the range of names that can match.
+// Clients can send any regular expression, and a cluster can have many topics. Two things keep a search from blocking
+// the coordinator. First, RE2 never backtracks, so matching a name costs at most the name's length times the size of
+// the regex. Second, a search runs in slices of a few milliseconds, and the coordinator does other work in between.
+// Most searches need one slice, because they scan only the range of names that can match.
 //
 // Calls must come from one thread at a time.
 class TopicSearch {
@@ -74,7 +74,8 @@ class ConsumerTopics {
   void SetFilter(std::shared_ptr<const TopicFilter> filter) { filter_ = std::move(filter); }
   void Subscribe(Event* event, const MemberValue& info);
   void Unsubscribe(Event* event, const MemberValue& info);
-  // Whether the hash of the subscribed topics differs from `hash`. Rate-limited: returns false between checks.
+  // Returns true if the hash of the subscribed topics differs from `hash`. The check is rate-limited, and a call that
+  // comes too early returns false.
   bool TopicsChanged(Event* event, int64_t hash);
   void ContinueSearches(Event* event);  // runs one slice, which takes a few milliseconds
   [[nodiscard]] bool IsSearching() const;
@@ -84,7 +85,7 @@ class ConsumerTopics {
   [[nodiscard]] bool KnowsTopics() const;  // whether every regular expression is resolved
   [[nodiscard]] std::vector<TopicInfo> SubscribedTopics(const MetadataImage& image) const;  // sorted by id
   [[nodiscard]] int64_t HashTopics(const MetadataImage& image) const;
-  // The topics that match a regular expression. A member must be using it.
+  // Returns the topics that match the regular expression `text`. Some member must currently subscribe to `text`.
   [[nodiscard]] const std::vector<std::string>& Matches(const std::string& text) const {
     return regexes_.at(text).value.topics;
   }
@@ -94,8 +95,8 @@ class ConsumerTopics {
     RegexValue value;
     bool known = false;   // whether `value` is resolved
     bool logged = false;  // whether the log has `value`; a very long list of topics isn't logged
-    int32_t members = 0;  // how many members use it
-    bool is_old = false;  // it must be resolved again
+    int32_t members = 0;  // how many members subscribe to this regex
+    bool is_old = false;  // whether this regex must be resolved again
     std::unique_ptr<TopicSearch> search;
     [[nodiscard]] bool waits() const { return is_old || search != nullptr; }
   };
@@ -108,7 +109,7 @@ class ConsumerTopics {
   std::map<std::string, Regex> regexes_;
   std::shared_ptr<const TopicFilter> filter_;
   Instant next_check_;                            // the earliest time for the next check of the topics
-  std::optional<MetadataProvenance> checked_at_;  // the image of the last check
+  std::optional<MetadataProvenance> checked_at_;  // identifies the metadata version of the last check
 };
 
 }  // namespace quorate::groups
