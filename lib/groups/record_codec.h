@@ -1,13 +1,14 @@
 // File: groups/record_codec.h
 //
-// Helpers for the .cc files that encode or decode records of __consumer_offsets. One Describe function lists a struct's
-// fields for both directions, as it does for Kafka's messages (wire/describe.h):
+// Helpers for the .cc files that encode or decode records of __consumer_offsets. Each struct has a Describe function
+// that lists its fields, and the encoder and the decoder both use that list. Kafka's messages work the same way
+// (wire/describe.h). For example:
 //
 //   void Describe(wire::Fields& f, GroupKey& m) { f("group", m.group); }
 //   std::string key = EncodeKey(RecordType::kGroup, GroupKey{id});
 //
-// A key is a record type followed by fields that never change. A value is its version followed by fields. Keys have no
-// tagged fields; values have them only in "flexible" versions (KIP-482).
+// A key consists of a record type and then fields, whose layout is fixed for that type. A value consists of a version
+// and then fields. Keys have no tagged fields. Values have tagged fields only in "flexible" versions (KIP-482).
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_RECORD_CODEC_H_
@@ -25,7 +26,7 @@
 
 namespace quorate::groups {
 
-// The versions of a value that can be read.
+// The known versions of a value's format. DecodeValue accepts versions 0 to `max`.
 struct ValueVersions {
   int16_t max = 0;
   int16_t flexible_since = 0;

@@ -22,7 +22,7 @@ namespace quorate::groups {
 
 // The first two bytes of a key. Kafka uses further values for share and streams groups.
 enum class RecordType : int16_t {
-  kOffsetOfOld = 0,  // an older key version, read like kOffset
+  kOffsetOfOld = 0,  // an older form of an offset's key; decoded like kOffset
   kOffset = 1,
   kGroup = 2,
   kConsumerGroup = 3,
@@ -40,10 +40,10 @@ struct RecordHead {
   std::string group;
 };
 absl::StatusOr<RecordHead> ReadRecordHead(absl::string_view key);
-// Whether this is an offset's key, as most keys are. Reads only the type.
+// Returns whether `key` belongs to a committed offset, as most keys do. Decodes only the key's record type.
 bool IsOffsetKey(absl::string_view key);
 
-// Strings in records have a two-byte length.
+// The longest string that a record can hold, because a string's length is stored in two bytes.
 inline constexpr size_t kRecordTextMax = INT16_MAX;
 
 struct OffsetKey {

@@ -29,7 +29,8 @@ CommitResponse RefuseCommit(const CommitRequest& request, wire::ErrorCode error)
   return response;
 }
 
-// The error code is per partition in versions 0 and 1, at the top level in versions 2 to 7, and per group after that.
+// Builds an OffsetFetch response that reports `error`. Versions 0 and 1 have an error code per partition, versions 2 to
+// 7 have one for the whole response, and later versions have one per group.
 OffsetFetchResponse RefuseFetch(const OffsetFetchRequest& request, int16_t version, wire::ErrorCode error) {
   OffsetFetchResponse response;
   if (version >= 8) {

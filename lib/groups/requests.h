@@ -1,7 +1,7 @@
 // File: groups/requests.h
 //
-// A coordinator's requests and responses: Kafka's own messages, each about one group. The caller splits a request about
-// several groups, and merges the responses.
+// The requests and responses of a group coordinator. They are Kafka's own messages, but each must be about a single
+// group. If a client's request names several groups, the caller splits the request and merges the responses.
 // These types only hold data, and do no locking.
 #ifndef QUORATE_GROUPS_REQUESTS_H_
 #define QUORATE_GROUPS_REQUESTS_H_
@@ -20,13 +20,13 @@
 
 namespace quorate::groups {
 
-// Ends a producer's transaction for all groups of the coordinator, and writes its marker (K-T8).
+// Ends a producer's transaction for all groups of the coordinator, and writes the COMMIT or ABORT marker (K-T8).
 struct MarkerRequest {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
   bool commit = false;
   int32_t coordinator_epoch = -1;  // the transaction coordinator's epoch
-  bool bumps_epoch = false;        // the transaction's end bumps the producer epoch (K-T11)
+  bool bumps_epoch = false;        // whether ending the transaction bumps the producer epoch (K-T11)
 };
 struct MarkerResponse {
   wire::ErrorCode error_code = wire::kNone;
