@@ -107,8 +107,8 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
   }
 }
 
-// Reports a certificate in the last 14 days or the last fifth of its validity, whichever is shorter. So a short-lived
-// certificate is reported only after its automatic renewal was due.
+// Reports each certificate that expires within 14 days, or within a fifth of its validity period if that is shorter.
+// The second limit keeps a short-lived certificate from being reported before its automatic renewal is due.
 void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* problems) {
   constexpr absl::Duration kNoticeMax = absl::Hours(24 * 14);
   for (const CertificateFacts& certificate : facts.certificates) {

@@ -1,8 +1,8 @@
 // File: http/cluster_facts.h
 //
-// The facts from which a cluster's health is judged, and the rules that turn them into problems. A node gathers the
-// facts from its own state, and CheckHealth gathers them through an AdminClient. Both use these rules, so they report a
-// fault in the same way.
+// The facts from which a cluster's health is judged, and the rules that derive a list of problems from those facts. A
+// node gathers the facts from its own state, and CheckHealth gathers them through an AdminClient. Both use these rules,
+// so they report a fault in the same way.
 //
 // A new kind of problem needs a fact here, a name in kProblemKinds, and a rule in FindProblems.
 //
@@ -33,14 +33,15 @@ inline constexpr absl::string_view kProblemKinds[] = {
 
 enum class PartitionHealth : uint8_t { kOk, kUnderReplicated, kUnderMinIsr, kOffline };
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr);
-// Returns the topic's min.insync.replicas, or else the cluster-wide value, or else `fallback` from this node's file.
+// Returns the topic's min.insync.replicas, or else the cluster-wide value, or else `fallback`. The caller takes
+// `fallback` from this node's configuration file.
 int32_t MinIsrOf(const MetadataImage& image, const TopicId& topic, int32_t fallback);
 
 struct PartitionFacts {
   struct Tally {
     int64_t count = 0;
-    std::vector<std::string> examples = {};  // "orders-3"
-    std::set<NodeId> missing = {};           // the brokers that these partitions wait for
+    std::vector<std::string> examples = {};  // a few of the partitions, such as "orders-3"
+    std::set<NodeId> missing = {};           // the brokers whose replicas are offline or outside the ISR
   };
 
   // An under-replicated partition whose leader is alone in the ISR, so no other replica can take over.
@@ -55,7 +56,7 @@ struct PartitionFacts {
 
   Tally offline = {};
   Tally under_min_isr = {};
-  Tally under_replicated = {};                           // includes those under min.insync.replicas
+  Tally under_replicated = {};                           // includes the partitions of `under_min_isr`
   std::map<std::string, size_t> internal_replicas = {};  // each internal topic's lowest replica count
   std::vector<LoneLeader> lone_leaders = {};             // at most 1,000
 };
@@ -76,10 +77,11 @@ struct DiskFacts {
   absl::Status status = {};  // not OK if the directory is offline
   int64_t free_bytes = -1;   // -1 if unknown
   int64_t total_bytes = -1;
-  int64_t reserve_bytes = 0;  // writes of records are refused when free space falls to this
+  int64_t reserve_bytes = 0;  // records are refused when `free_bytes` falls to this value
 };
 
-// The first certificate to expire in a listener's chain, or the last to expire in its trust store.
+// The certificate that limits how long a listener's TLS keeps working. For the listener's own chain, this is the first
+// certificate to expire. For its trust store, this is the last to expire.
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};
@@ -94,17 +96,18 @@ inline constexpr absl::Duration kLongTransaction = absl::Minutes(5);
 struct ClusterFacts {
   absl::Status reached = {};                     // not OK if no node responded
   absl::Status leader = {};                      // not OK if the quorum has no leader
-  std::optional<QuorumDescription> quorum = {};  // as its leader describes it
+  std::optional<QuorumDescription> quorum = {};  // the quorum's state, as reported by its leader
   std::vector<BrokerFacts> brokers = {};
   std::vector<DiskFacts> disks = {};
   PartitionFacts partitions = {};
   std::vector<PartitionFacts::LoneLeader> damaged_leaders = {};
   // Partitions whose leader is running, but responds with NOT_LEADER_OR_FOLLOWER.
   std::vector<PartitionFacts::LoneLeader> refusing_leaders = {};
-  std::vector<std::string> long_transactions = {};  // transactional ids
+  std::vector<std::string> long_transactions = {};  // transactional ids; see kLongTransaction
   std::vector<CertificateFacts> certificates = {};
   absl::Time now = {};  // the time against which certificates are checked
-  // Partitions ("orders-3") in which a long transaction holds back consumers; each leader reports one.
+  // Partitions, such as "orders-3", in which a long transaction holds back consumers. Each broker reports at most one
+  // of the partitions that it leads.
   std::vector<std::string> held_partitions = {};
 };
 

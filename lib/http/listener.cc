@@ -49,12 +49,13 @@ struct Listener::Connection {
   int fd = -1;
   Instant deadline;
   std::atomic<State> state{State::kReading};
-  std::string bytes;  // the request, then the response; the worker owns it in kHandling
+  // Holds the request, and later the response. In state kHandling, only the worker may access this buffer.
+  std::string bytes;
   size_t sent = 0;
   std::shared_ptr<net::TlsSession> tls;  // null without TLS, or if the handshake has failed
   net::TlsSession::Step handshake = net::TlsSession::Step::kDone;
-  size_t encrypted = 0;  // response bytes that are encrypted so far
-  std::string records;   // encrypted output; with TLS, `sent` is an offset into it
+  size_t encrypted = 0;  // how many bytes of the response have been encrypted
+  std::string records;   // encrypted output; with TLS, `sent` indexes this buffer instead of `bytes`
 };
 
 Listener::Listener(ListenerOptions options, Handler handler, int socket)
@@ -130,7 +131,8 @@ void Listener::Run() {
 void Listener::Accept() {
   const int fd = ::accept4(socket_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
   if (fd < 0) {
-    // If accept fails for lack of descriptors, the port stays readable. Back off, or the loop would spin.
+    // If accept fails for lack of descriptors, poll keeps reporting the port as readable. Back off, or the loop would
+    // spin.
     if (!MayRetry()) accept_again_ = net::MonotonicNow() + kAcceptBackoff;
     return;
   }
@@ -168,8 +170,8 @@ bool Listener::Handshake(Connection* connection) {
         LogLevel::kWarning, "net",
         absl::StrCat("event=tls_handshake_failed port=", port_, " error=\"", step.status().message(), "\""));
   }
-  // Read no request after a failed handshake. Drain the connection instead of closing it, so that the client receives
-  // the TLS alert or the HTTP refusal.
+  // After a failed handshake, don't wait for a request. Discard the client's input instead of closing the connection,
+  // so that the client receives the TLS alert or the HTTP refusal.
   connection->tls = nullptr;
   if (connection->state != Connection::State::kWriting) connection->Respond("");
   return true;
@@ -324,8 +326,8 @@ class ReadOnlyServer final : public httplib::Server {
 }  // namespace
 
 Responder MakeResponder(Handler handler) {
-  // cpp-httplib's Server constructor ignores SIGPIPE for the whole process. Restore the previous action, because signal
-  // handling is up to the application.
+  // cpp-httplib's Server constructor makes the whole process ignore SIGPIPE. Restore the previous action, because
+  // signal handling is up to the application.
   struct sigaction before {};
   ::sigaction(SIGPIPE, nullptr, &before);
   const auto server = std::make_shared<ReadOnlyServer>(std::move(handler));

@@ -1,11 +1,11 @@
 // File: http/listener.h
 //
 // Serves HTTP on one port, one request per connection. A single I/O thread reads and writes all connections, so a slow
-// client ties up no thread. The I/O thread responds to health checks itself, so they never wait behind a metrics
-// scrape; an executor handles all other requests. The number of connections, the size of a request and the time for
-// each step are bounded.
+// client doesn't occupy a thread. The I/O thread responds to health checks itself, so they never wait behind a metrics
+// scrape. A worker thread handles all other requests. The number of connections, the size of a request, and the time to
+// read a request or write a response are all bounded.
 //
-// Signals are masked on the I/O thread and the executor's thread. Don't destroy the listener on either thread.
+// Signals are masked on the I/O thread and the worker thread. Don't destroy the listener on either thread.
 #ifndef QUORATE_HTTP_LISTENER_H_
 #define QUORATE_HTTP_LISTENER_H_
 
@@ -69,7 +69,7 @@ struct ListenerOptions {
   absl::Duration request_timeout = absl::Seconds(5);
   absl::Duration response_timeout = absl::Seconds(15);
   std::shared_ptr<net::TlsContext> tls = {};  // null for plain HTTP
-  std::shared_ptr<LogSink> log_sink = {};     // for failed handshakes; may be null
+  std::shared_ptr<LogSink> log_sink = {};     // failed TLS handshakes are logged here; may be null
 };
 
 class Listener {
@@ -90,7 +90,7 @@ class Listener {
   Listener(ListenerOptions options, Handler handler, int socket);
   void Run();
   void Accept();
-  // Each returns false if the connection is to be closed.
+  // Read, Handshake and Write return false if the caller must close the connection.
   bool Read(const std::shared_ptr<Connection>& connection);
   bool Handshake(Connection* connection);
   static bool Write(Connection* connection);
@@ -107,7 +107,7 @@ class Listener {
   std::unique_ptr<Executor> worker_;
   std::thread thread_;
 
-  // Only thread_ uses these.
+  // Only `thread_` uses the members below.
   std::list<std::shared_ptr<Connection>> connections_;  // oldest first
   Instant accept_again_;
   net::LogThrottle throttle_{absl::Seconds(10)};

@@ -13,7 +13,8 @@ prometheus::MetricType ToPrometheus(MetricType type) {
   return type == MetricType::kCounter ? prometheus::MetricType::Counter : prometheus::MetricType::Gauge;
 }
 
-// Fills the fields of all metric types; the serializer reads only those of the family's type.
+// Fills in the fields for a counter, a gauge and a histogram alike. This is harmless, because the serializer reads only
+// the fields for the metric's actual type.
 prometheus::ClientMetric ToPrometheus(const MetricSample& sample) {
   prometheus::ClientMetric metric;
   for (const auto& [name, value] : sample.labels) metric.label.push_back({name, value});

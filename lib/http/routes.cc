@@ -8,7 +8,7 @@
 namespace quorate::http {
 namespace {
 
-// CMake makes a string literal of status_page.html.
+// CMake generates the included file, which holds status_page.html as a string literal.
 constexpr char kStatusPage[] =
 #include "status_page.inc"
     ;

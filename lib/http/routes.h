@@ -2,7 +2,7 @@
 //
 // The paths of a node's HTTP listener: /, /status.json, /metrics, /health/live and /health/ready.
 //
-// Thread-safe if the sources are.
+// Route is thread-safe if the callbacks in Sources are thread-safe.
 #ifndef QUORATE_HTTP_ROUTES_H_
 #define QUORATE_HTTP_ROUTES_H_
 
@@ -36,12 +36,12 @@ std::string PrometheusText(const Metrics& metrics);
 
 // ---- Status JSON ----------------------------------------------------------------------------------------------------
 //
-// Builds the JSON that the status page shows. Its size is bounded, however large the cluster is: topics and partitions
-// with problems come first, and the user can find the others with a filter.
+// Builds the JSON that the status page shows. The JSON's size is bounded, however large the cluster is. Topics and
+// partitions with problems are listed first, and the user can find omitted topics with a filter.
 //
 // The functions keep no state, so any thread may call them.
 
-// Lists only the topics and groups whose names contain `filter`. The topic named `opened` also lists its partitions.
+// Lists only the topics and groups whose names contain `filter`. Partitions are listed for the topic named `opened`.
 std::string StatusJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened);
 
 }  // namespace quorate::http

@@ -21,12 +21,12 @@ struct GroupLag {
   std::string id = {};
   std::string state = {};
   NodeId coordinator = kNoNode;
-  std::map<std::string, int64_t> by_topic = {};  // lag by topic: the records after the committed offsets
+  std::map<std::string, int64_t> by_topic = {};  // for each topic, the number of records after the committed offsets
 };
 
 struct Snapshot {
   NodeId self = kNoNode;
-  std::string cluster = {};  // its id, as users write it
+  std::string cluster = {};  // the cluster id, in text form
   absl::Time time = {};
   absl::Status ready = {};  // OK, or why this node isn't ready
   MetadataImagePtr image = MetadataImage::Empty();

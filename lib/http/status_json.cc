@@ -14,9 +14,11 @@
 namespace quorate::http {
 namespace {
 
-constexpr size_t kRowsMax = 100;    // the most topics shown, and the most groups
-constexpr size_t kOpenedMax = 200;  // the most partitions shown of the opened topic
-constexpr int64_t kCellsMax = 60;   // per topic's health bar; a cell that covers several partitions shows the worst
+constexpr size_t kRowsMax = 100;    // limits the topic list and the group list
+constexpr size_t kOpenedMax = 200;  // limits the partition list of the topic that the user has opened
+// The status page draws each topic's health as a bar of at most this many cells. A cell that covers several partitions
+// shows the worst health among them.
+constexpr int64_t kCellsMax = 60;
 constexpr size_t kTextBytesMax = 1000;
 
 // ---- JSON values, as text ----
@@ -61,7 +63,7 @@ std::string ProblemsJson(const Snapshot& snapshot) {
   return Array(items);
 }
 
-// Only the leader knows the voters' progress.
+// Uses the leader's description of the quorum if there is one, because only the leader knows the voters' progress.
 std::string QuorumJson(const Snapshot& snapshot) {
   const bool from_leader = snapshot.facts.quorum.has_value();
   const QuorumDescription& quorum = from_leader ? *snapshot.facts.quorum : snapshot.own_quorum;
@@ -120,7 +122,7 @@ struct TopicRow {
   size_t replicas = 0;
   PartitionHealth worst = PartitionHealth::kOk;
   std::array<int64_t, 4> counts = {};  // partition counts, indexed by PartitionHealth
-  std::string cells = {};              // one digit per cell: its PartitionHealth
+  std::string cells = {};              // the health bar: each cell's PartitionHealth as one digit
 };
 
 TopicRow RowOf(const Snapshot& snapshot, const TopicInfo& topic) {
