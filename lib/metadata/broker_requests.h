@@ -22,12 +22,12 @@ struct BrokerRegistrationRequest {
   ClusterId cluster;
   IncarnationId incarnation;  // new in each start of the process
   std::vector<BrokerEndpoint> endpoints;
-  std::vector<FeatureRange> features;  // must name metadata.version
+  std::vector<FeatureRange> features;  // the supported features; must include metadata.version
   std::vector<DirectoryId> log_dirs;   // may be empty: a broker without data of its own
   std::optional<std::string> rack;
-  // The broker guarantees that log_dirs holds every write that it acknowledged up to and including this broker epoch.
-  // Kafka's brokers can guarantee that only after a clean shutdown. A broker that syncs each write before acknowledging
-  // it always can, so it may send the maximum epoch.
+  // The broker guarantees that `log_dirs` still holds every write that the broker acknowledged in this broker epoch or
+  // an earlier one. Kafka's brokers can give this guarantee only after a clean shutdown. A broker that syncs each write
+  // before acknowledging it never loses such a write in a crash, so it may send the maximum epoch.
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
 };
 struct BrokerRegistrationResponse {
@@ -50,7 +50,7 @@ struct BrokerHeartbeatResponse {
 
 struct IsrMember {
   NodeId broker = kNoNode;
-  BrokerEpoch epoch = kNoBrokerEpoch;  // kNoBrokerEpoch skips the check
+  BrokerEpoch epoch = kNoBrokerEpoch;  // with kNoBrokerEpoch, the controller doesn't check the broker's epoch
 };
 struct AlterPartitionRequest {
   struct Partition {
@@ -70,7 +70,8 @@ struct AlterPartitionResponse {
     absl::Status status;
     PartitionInfo info;  // the current state; set only with an OK status
   };
-  Epoch controller_epoch;             // tells whether the controller or the caller is stale (F-B05)
+  // The caller compares this epoch with the one that it knows, to find out which side has stale metadata (F-B05).
+  Epoch controller_epoch;
   std::vector<Partition> partitions;  // one for each requested partition, in request order
 };
 

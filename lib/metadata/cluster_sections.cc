@@ -88,8 +88,8 @@ void BrokersSection::Erase(NodeId id, Changes* changes) {
   }
 }
 
-// A record with the same epoch amends the registration, for example with new endpoints. A lower epoch would bring back
-// an earlier incarnation (fault F-B01).
+// A record with the broker's current epoch amends the registration, for example with new endpoints. A record with a
+// lower epoch is an error, because it would restore the registration of an earlier broker process (fault F-B01).
 absl::Status BrokersSection::Apply(const RegisterBrokerRecord& record, const ImageState&, Changes* changes) {
   const auto* registered = registrations_.Find(record.broker.id);
   if (registered != nullptr && record.broker.epoch < (*registered)->epoch) {
@@ -175,8 +175,8 @@ std::optional<Record> ProducerIdsSection::Cursor::Next(const ImageState& image) 
   return ProducerIdsRecord{kNoNode, kNoBrokerEpoch, next};
 }
 
-// An empty section adds nothing to the digest, so that nodes of release 0.1, which has no producer ids, compute the
-// same digest.
+// Until the first producer id is allocated, this section adds nothing to the metadata's digest (checksum). Release 0.1
+// has no producer ids, and its nodes must compute the same digest.
 MetadataDigest ProducerIdsSection::digest() const {
   if (next_ == 0) return {};
   return EntryHash(EntryKind::kProducerIds).Add(static_cast<uint64_t>(next_)).Finish();

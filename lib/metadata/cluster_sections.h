@@ -38,8 +38,8 @@ class FeaturesSection {
     void Describe(const ImageState& after, MetadataDelta* delta) const;
   };
 
-  // Returns metadata.version first, because a reader needs it before anything that depends on it. The other features
-  // follow, sorted by name.
+  // Returns the record for metadata.version first, because the meaning of later records may depend on that version. The
+  // other features follow, sorted by name.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);
@@ -95,7 +95,7 @@ class BrokersSection {
   [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
 
  private:
-  // The registration that a record refers to, if it is the current one.
+  // Returns the broker's current registration. Fails if the broker isn't registered, or is registered in another epoch.
   [[nodiscard]] absl::StatusOr<BrokerInfo> InForce(NodeId broker, BrokerEpoch epoch) const;
   void Put(BrokerInfo broker, Changes* changes);
   void Erase(NodeId id, Changes* changes);
@@ -108,7 +108,8 @@ MetadataDigest HashBroker(const BrokerInfo& broker);
 
 // ---- Producer ids ---------------------------------------------------------------------------------------------------
 //
-// Tracks the allocated producer ids. Brokers take them in blocks (KIP-730), and each block is allocated once.
+// Tracks which producer ids have been allocated. Brokers request ids in blocks (KIP-730), and no block is allocated
+// twice.
 //
 // Thread contract: any thread may call the const methods.
 

@@ -1,11 +1,11 @@
 // File: metadata/configs_section.h
 //
-// The dynamic configurations of topics and of single brokers, and the cluster-wide broker defaults (KIP-226). This
-// section of the metadata image holds only the values that were set explicitly, and doesn't interpret them. A topic's
-// configs are deleted with the topic. As in Kafka, an unregistered broker keeps its configs in case it registers again.
+// The dynamic configs of topics and of individual brokers, and the cluster-wide broker defaults (KIP-226). This section
+// of the metadata image holds only the values that were set explicitly, and doesn't interpret them. A topic's configs
+// are deleted with the topic. As in Kafka, an unregistered broker keeps its configs in case it registers again.
 //
-// A resource has few settings, so one small map holds them all, and a change copies that map. Topics are keyed by id,
-// so a later topic of the same name starts without configs.
+// Each topic or broker has few configs, so they are kept in one small map, which is copied when a config changes.
+// Topics are keyed by id, so a topic that is recreated under the same name starts without configs.
 //
 // Thread contract: any thread may call the const methods.
 #ifndef QUORATE_METADATA_CONFIGS_SECTION_H_
@@ -54,7 +54,7 @@ class ConfigsSection {
   absl::Status Apply(const ConfigRecord& record, const ImageState& image, Changes* changes);
   absl::Status Apply(const RemoveTopicRecord& record, const ImageState& image, Changes* changes);
 
-  // Empty when nothing is set. The references are valid as long as this section.
+  // OfTopic and OfBroker return an empty map if nothing is set. The reference stays valid as long as this section.
   [[nodiscard]] const ConfigMap& OfTopic(const TopicId& topic) const { return Of(topics_, topic); }
   // kNoNode selects the defaults for all brokers.
   [[nodiscard]] const ConfigMap& OfBroker(NodeId broker) const { return Of(brokers_, broker); }

@@ -34,7 +34,8 @@ constexpr uint8_t kIds = 0x0a;
 
 constexpr size_t kVarintBytesMax = 10;
 constexpr size_t kHeadBytes = 1 + 1 + 2;  // frame version, type, length
-// A record has at most two lists of replicas, and less than 100 bytes of other fields.
+// An upper bound on a record's size. A record has at most two replica lists, and its other fields take less than 100
+// bytes.
 constexpr size_t kRecordBytesMax = kHeadBytes + 2 * (limits::kReplicasMax * kVarintBytesMax + 8) + 100;
 
 uint32_t ZigZag(int32_t value) {
@@ -57,7 +58,7 @@ class Writer {
     WriteLittleEndian(value, bytes_ + size_);
     size_ += sizeof(value);
   }
-  // A default value isn't written.
+  // Writes nothing for 0, because protobuf omits default values.
   void Field(uint8_t tag, int32_t value) {
     if (value == 0) return;
     Byte(tag);
@@ -97,7 +98,7 @@ class Writer {
     Varint(ids->empty() ? 0 : 1 + (size < 0x80 ? 1 : 2) + size);
     List(kIds, *ids);
   }
-  // Returns the record, including the frame header before its fields.
+  // Writes the frame header in front of the fields, and returns the whole record.
   [[nodiscard]] absl::string_view Take(uint8_t type) {
     const size_t length = size_ - kHeadBytes;
     const bool is_short = length < 0x80;
@@ -114,7 +115,7 @@ class Writer {
   size_t size_ = kHeadBytes;
 };
 
-// The result points into `out`.
+// Returns a view into `out`, or an empty view if the record needs the general encoder in record_codec.cc.
 absl::string_view Encode(const PartitionRecord& record, Writer& out) {
   const PartitionInfo& info = record.info;
   if (IsExtended(info)) return {};
@@ -146,8 +147,8 @@ absl::string_view Encode(const PartitionChangeRecord& record, Writer& out) {
   return out.Take(kPartitionChange);
 }
 
-// Reads fields in the order in which Writer emits them. The reader needn't detect every irregularity, because Checked
-// encodes the record again and compares the bytes.
+// Reads fields in the order in which Writer emits them. Reader needn't detect all malformed input, because the function
+// Checked re-encodes the decoded record and compares the result with the input.
 class Reader {
  public:
   explicit Reader(absl::string_view bytes) : rest_(bytes) {}

@@ -1,9 +1,9 @@
 // File: metadata/partition_codec.h
 //
-// Encodes and decodes PartitionRecord and PartitionChangeRecord, which make up most of a large metadata log. These
-// functions don't build a protobuf object, which would cost ten times as much, but they produce the same bytes as
-// protobuf (docs/internals/formats/records.md). If they can't handle an input, the general path in record_codec.cc
-// takes over, and reports any error.
+// A fast path that encodes and decodes PartitionRecord and PartitionChangeRecord, which make up most of a large
+// metadata log. The encoder produces the same bytes as protobuf (docs/internals/formats/records.md). Neither function
+// builds a protobuf object, which would cost ten times as much. If the fast path can't handle an input, the general
+// code in record_codec.cc takes over and reports any error.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_METADATA_PARTITION_CODEC_H_
@@ -17,8 +17,9 @@
 
 namespace quorate::metadata {
 
-// Returns the encoded record, which begins with the frame version. Returns an empty string for other record types, and
-// for a record that has too many replicas or extended fields.
+// Returns the encoded record, including its frame header. Returns an empty string for other record types, and for a
+// record with too many replicas. The same goes for a record that uses the newer fields, such as eligible leader
+// replicas or a reassignment (see IsExtended).
 std::string EncodePartitionRecord(const Record& record);
 
 // Returns nullopt for other record types, and for bytes that differ from what the encoder would write.

@@ -9,8 +9,8 @@
 //   digest    the sum of the hashes of its entries, kept up to date
 //   delta     Changes: the changes that Apply recorded, and their description for publishers
 //
-// image_state.h lists the sections, and fails to compile if no section applies some record type. So the author of a new
-// record type can't forget its snapshot, digest or delta.
+// image_state.h lists the sections, and fails to compile if there is a record type that none of them applies. A new
+// record type therefore has to join a section, which takes care of snapshots, the digest and deltas.
 //
 // A section may read the other sections of its image, but changes only itself. A record may concern several sections:
 // both the topics section and the configs section apply a topic's deletion.
@@ -50,7 +50,8 @@ inline constexpr bool kAppliesAll = false;
 template <typename S, typename... Rs>
 inline constexpr bool kAppliesAll<S, RecordTypes<Rs...>> = (Applies<S, Rs> && ...);
 
-// Apply's `changes` argument is null when the caller needs no delta. An error leaves the section unchanged.
+// The interface of a section. Apply's `changes` argument is null when the caller needs no delta. If Apply fails, it
+// leaves the section unchanged.
 template <typename S>
 concept Section = kAppliesAll<S, typename S::Applied> &&
     requires(const S& section, const ImageState& image, typename S::Cursor& cursor, typename S::Changes& changes,
@@ -61,7 +62,7 @@ concept Section = kAppliesAll<S, typename S::Applied> &&
   { changes.Describe(image, delta) } -> std::same_as<void>;
 };
 
-// The error for a record that can't apply to the current state: this node and the log disagree.
+// Returns the error for a record that contradicts the current state, such as the deletion of an unknown topic.
 inline absl::Status Contradiction(absl::string_view what) {
   return MakeError(Reason::kCorruption, Outcome::kUnknown,
                    absl::StrCat("The metadata log contradicts itself: ", what, "."));

@@ -40,8 +40,9 @@ bool AclTable::ForEachCovering(AclResourceType type, absl::string_view name, Vis
   if (name != kAclWildcard && !ForEachOfPattern(type, AclPatternType::kLiteral, kAclWildcard, principal, visit)) {
     return false;
   }
-  // Seek to each prefix of the name in turn. The first stored pattern at or after a prefix shows which longer prefixes
-  // can't have a binding, and the loop skips those.
+  // Look up the prefixed patterns, starting with the shortest prefix of `name`. Each lookup finds the first stored
+  // pattern that sorts at or after the prefix. No pattern lies between the prefix and the pattern found, so the loop
+  // can skip the characters that the found pattern shares with `name`.
   for (size_t length = 1; length <= name.size();) {
     const absl::string_view prefix = name.substr(0, length);
     const AclBinding* next = nullptr;

@@ -8,7 +8,8 @@
 //   if (acls.get() != cached.get()) cached = acls;      // a new address means that the table has changed
 //   acls->ForEachCovering(AclResourceType::kTopic, "orders", [&](const AclBinding& acl) { …; return true; });
 //
-// A change costs O(log n). The public MetadataImage has no accessor for credentials, and deltas don't mention them.
+// Changing one entry of a table costs O(log n). SCRAM credentials are hidden from applications: neither MetadataImage
+// nor MetadataDelta exposes them.
 //
 // Thread contract: any thread may call the const methods of a section or a table.
 #ifndef QUORATE_METADATA_SECURITY_SECTIONS_H_
@@ -47,11 +48,12 @@ class AclTable : public RefCounted {
   [[nodiscard]] bool Contains(const AclBinding& binding) const;
 
   bool ForEach(Visitor visit) const;
-  // Visits the bindings whose pattern covers this resource: its literal name, the wildcard, and its prefixes. With a
-  // `principal`, visits only that principal's bindings, at O(log n) per pattern however many principals there are.
+  // Visits the bindings that apply to this resource, whether through its literal name, the wildcard, or a prefix of its
+  // name. If `principal` is given, visits only that principal's bindings. Finding them costs O(log n) per pattern,
+  // however many principals there are.
   bool ForEachCovering(AclResourceType type, absl::string_view name, Visitor visit,
                        std::optional<absl::string_view> principal = std::nullopt) const;
-  // A filter that names a resource visits only that resource's bindings; any other filter scans all bindings.
+  // Visits the bindings that match `filter`. Unless the filter names a resource, this scans the whole table.
   bool ForEachMatching(const AclFilter& filter, Visitor visit) const;
 
  private:
@@ -75,7 +77,7 @@ class AclTable : public RefCounted {
   bool ForEachOfPattern(AclResourceType type, AclPatternType pattern, absl::string_view name,
                         std::optional<absl::string_view> principal, Visitor visit) const;
 
-  PersistentMap<Entry, char, Less> bindings_;  // a set
+  PersistentMap<Entry, char, Less> bindings_;  // used as a set; the char values mean nothing
 };
 
 class AclsSection {
@@ -112,7 +114,7 @@ class AclsSection {
 
 class QuotaTable : public RefCounted {
  public:
-  [[nodiscard]] size_t size() const { return quotas_.size(); }  // entities
+  [[nodiscard]] size_t size() const { return quotas_.size(); }  // the number of entities that have quotas
   // Returns null for an entity without quotas. The result is valid as long as the table.
   [[nodiscard]] const ClientQuotaValues* Find(const ClientQuotaEntity& entity) const;
   // Visits the quotas in entity order, until `visit` returns false.
@@ -138,7 +140,7 @@ class QuotasSection {
     std::optional<Record> Next(const ImageState& image);
 
    private:
-    ClientQuotaEntity entity_;  // the last record's entity; initially below all entities
+    ClientQuotaEntity entity_;  // the entity of the last record returned; initially sorts before all entities
     std::string key_;
   };
 
@@ -201,8 +203,8 @@ class ScramSection {
 
 MetadataDigest HashAcl(const AclBinding& binding);
 MetadataDigest HashQuota(const ClientQuotaEntity& entity, absl::string_view key, double value);
-// Doesn't hash the stored key or the server key: digests are public, and a hash of a key would let its reader test
-// guessed passwords.
+// Leaves the stored key and the server key out of the hash. Digests are public, so an attacker could otherwise use a
+// digest to test guessed passwords.
 MetadataDigest HashScramUser(const ScramUser& user);
 
 }  // namespace quorate::metadata

@@ -29,7 +29,7 @@ PartitionInfo Changed(PartitionInfo partition, const PartitionChangeRecord& chan
 void SortUnique(std::vector<PartitionId>& partitions) {
   const auto out_of_order = [](const PartitionId& one, const PartitionId& next) { return !(one < next); };
   if (std::adjacent_find(partitions.begin(), partitions.end(), out_of_order) == partitions.end()) return;
-  // A topic's partitions usually form one sorted run. Then it suffices to put the runs in order.
+  // Each topic's partitions are usually adjacent and already sorted. In that case, sorting these groups is enough.
   std::vector<absl::Span<const PartitionId>> rows;
   for (size_t begin = 0, end = 0; begin < partitions.size(); begin = end) {
     while (end < partitions.size() && partitions[end].topic == partitions[begin].topic) ++end;
@@ -46,7 +46,7 @@ void SortUnique(std::vector<PartitionId>& partitions) {
 
 void TopicsSection::Changes::Describe(const ImageState& after, MetadataDelta* delta) {
   SortUnique(partitions);
-  // There are thousands of partitions but few topics, so each topic is looked up once.
+  // Drop the partitions of deleted topics. The list is sorted by topic, so each topic needs only one lookup.
   TopicId topic;
   bool exists = false;
   std::erase_if(partitions, [&](const PartitionId& id) {
@@ -65,7 +65,7 @@ absl::Status TopicsSection::Apply(const TopicRecord& record, const ImageState&, 
   return status;
 }
 
-// A topic that is both created and deleted within one delta is listed only as transient.
+// If a topic is created and deleted within one delta, it is listed in `transient`, and not in `created` or `deleted`.
 absl::Status TopicsSection::Apply(const RemoveTopicRecord& record, const ImageState&, Changes* changes) {
   std::optional<Slot> slot = FindTopicSlot(record.id);
   last_topic_ = TopicId();

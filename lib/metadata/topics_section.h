@@ -1,6 +1,7 @@
 // File: metadata/topics_section.h
 //
-// The topics and partitions, with their leaders and ISRs. TopicsState holds the data; this class applies records to it.
+// The part of the metadata image that holds topics and partitions, with their leaders and ISRs. The base class
+// TopicsState holds the data, and TopicsSection applies metadata records to that data.
 //
 // Thread contract: any thread may call the const methods.
 #ifndef QUORATE_METADATA_TOPICS_SECTION_H_
@@ -31,19 +32,21 @@ class TopicsSection final : public TopicsState {
     std::vector<MetadataDelta::Topic> deleted;
     std::vector<TopicId> transient;
     std::vector<PartitionId> partitions;
-    void Describe(const ImageState& after, MetadataDelta* delta);  // moves its lists out
+    void Describe(const ImageState& after, MetadataDelta* delta);  // moves the lists above into `delta`
   };
 
-  // Returns the topics in name order, each followed by its partitions. Between two records it holds only a position.
+  // Returns the records of a snapshot: the topics in name order, each followed by its partitions. The cursor stores
+  // only its position, and copies no data in advance.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);
-    // Like Next, but fills a reused record. Returns false if the next record isn't a partition's.
+    // Like Next, but overwrites `record`, so that the caller can reuse one object. Returns false if the next record
+    // isn't a PartitionRecord.
     bool NextPartition(const ImageState& image, PartitionRecord& record);
 
    private:
     std::optional<Slot> topic_;  // the last topic returned
-    int32_t partition_ = 0;      // its next partition
+    int32_t partition_ = 0;      // the next partition of `topic_` to return
   };
 
   absl::Status Apply(const TopicRecord& record, const ImageState& image, Changes* changes);
@@ -54,10 +57,10 @@ class TopicsSection final : public TopicsState {
   [[nodiscard]] const MetadataDigest& digest() const { return digest_sum; }
 
  private:
-  // Caches the last result, because the records of one topic are consecutive.
+  // Returns the topic's index in `topics`. Caches the last result, because a topic's records are usually consecutive.
   std::optional<Slot> SlotOf(const TopicId& id);
 
-  TopicId last_topic_;  // zero if there is none
+  TopicId last_topic_;  // the topic that SlotOf has cached, or zero
   Slot last_slot_ = 0;
 };
 

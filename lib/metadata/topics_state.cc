@@ -21,7 +21,8 @@ absl::Status TooMany(absl::string_view what, size_t limit) {
                    absl::StrCat("The cluster can't hold another ", what, ": the limit is ", limit, "."));
 }
 
-// The first half of a partition's hash, which a change of leader or ISR doesn't affect. HashLeadership adds the rest.
+// Begins a partition's hash with its id and replica list, which stay the same when the leader or ISR changes.
+// HashLeadership adds the remaining fields.
 EntryHash HashReplicas(const PartitionId& id, const PartitionState& partition) {
   EntryHash hash(EntryKind::kPartition);
   hash.Add(id.topic.value()).Add(static_cast<uint64_t>(id.partition)).Add(partition.replica_count());
@@ -29,8 +30,8 @@ EntryHash HashReplicas(const PartitionId& id, const PartitionState& partition) {
   return hash;
 }
 
-// Hashes the fields that release 0.2 doesn't have. Call it only if IsExtended holds, so that other partitions have the
-// same digest as in that release.
+// Hashes the fields that were added after release 0.2. Call it only for a partition that uses those fields
+// (IsExtended). All other partitions must hash to the same value as in release 0.2.
 void HashExtension(EntryHash& hash, const PartitionInfo& info) {
   for (const ReplicaList* members : {&info.elr, &info.adding_replicas, &info.removing_replicas}) {
     hash.Add(members->size());
@@ -204,7 +205,8 @@ absl::Status TopicsState::ChangePartition(const PartitionId& id, const Partition
   return absl::OkStatus();
 }
 
-// Updates `holdings` only for the replicas whose role changes. There are usually just one or two.
+// Updates the per-broker counts in `holdings` only for replicas that join or leave the ISR, or that gain or lose the
+// leadership. A change usually affects just one or two replicas.
 void TopicsState::ReplacePartition(Slot slot, const PartitionState& now) {
   PartitionState& place = partitions.Mutable(slot);
   const PartitionState old = std::exchange(place, now);

@@ -1,17 +1,18 @@
 // File: metadata/topics_state.h
 //
-// All topics and partitions of an image, their indexes, and the operations that change them. Copying costs a few
-// reference counts; changing the copy costs time in proportion to the change.
+// All topics and partitions of a metadata image, their indexes, and the operations that change them. Copies share their
+// data, so making a copy only increments a few reference counts. Changing a copy takes time in proportion to the size
+// of the change.
 //
 // Topics and partitions live in two vectors. A slot is a 4-byte position in one of them, and the indexes refer to
 // entries by slot. A topic's partitions lie side by side, in one extent if they were created at once. Slots of deleted
 // topics are used again, lowest first. Slots never leave this node: two nodes with equal contents may number them
 // differently, and nothing that is decided, listed or digested depends on them.
 //
-// Each broker has one index, `replicates`, which lists the partitions of which it has a replica. Queries for its ISR
-// memberships and leaderships filter that index, which takes nanoseconds per partition. Separate indexes for those two
-// would triple the memory without noticeably speeding up fencing. Their counts are stored, though, because every
-// heartbeat needs them.
+// Each broker has one index, `replicates`, which lists the partitions that have a replica on that broker. To find the
+// partitions that a broker leads or is in sync for, a query filters this index, which takes nanoseconds per partition.
+// Separate indexes for leaders and ISRs would triple the memory without noticeably speeding up fencing. Only the number
+// of leaderships and ISR memberships is stored, because every heartbeat needs these counts.
 //
 // Thread contract: a value; const methods from any thread.
 #ifndef QUORATE_METADATA_TOPICS_STATE_H_
@@ -35,8 +36,8 @@
 
 namespace quorate::metadata {
 
-// A run of a topic's partitions in consecutive slots. It begins with partition `first` in `slot`, and ends where the
-// next extent begins.
+// A range of one topic's partitions that occupy consecutive slots. Partition number `first` is stored in `slot`. The
+// range ends where the topic's next extent begins.
 struct Extent {
   int32_t first = 0;
   Slot slot = 0;
@@ -48,7 +49,7 @@ struct TopicState {
   int32_t partition_count = 0;
   Slot home = 0;             // the slot of partition 0
   std::vector<Extent> more;  // further extents; hardly ever any
-  MetadataDigest digest;     // the sum of its partitions' hashes, subtracted at once on deletion
+  MetadataDigest digest;     // the sum of the partitions' hashes, so that a deletion needn't rehash them
 
   [[nodiscard]] Slot SlotOf(int32_t partition) const;  // 0 <= partition < partition_count
 };
@@ -73,13 +74,13 @@ struct NameLess {
 static_assert(limits::kTopicsMax <= SlotSet::kSlotEnd && limits::kPartitionsMax <= SlotSet::kSlotEnd);
 
 struct TopicsState {
-  PersistentVector<TopicState> topics;          // by topic slot
-  PersistentVector<PartitionState> partitions;  // by partition slot
+  PersistentVector<TopicState> topics;          // indexed by topic slot
+  PersistentVector<PartitionState> partitions;  // indexed by partition slot
   SlotSet free_topics;
   SlotSet free_partitions;
   PersistentMap<TopicId, Slot> topic_by_id;
   PersistentMap<SharedString, Slot, NameLess> topic_by_name;
-  // The topics whose name has a '.' or '_', by CollisionKey.
+  // Maps CollisionKey(name) to the topic's slot, for each topic whose name contains '.' or '_'.
   PersistentMap<SharedString, Slot, NameLess> topic_by_collision;
   PersistentMap<NodeId, Holdings> holdings;
   SlotSet leaderless;
@@ -96,20 +97,19 @@ struct TopicsState {
   absl::Status RemoveTopic(const TopicId& id);
   absl::Status AddPartition(Slot topic, const PartitionId& id, const PartitionInfo& info);
   absl::Status ChangePartition(const PartitionId& id, const PartitionInfo& info);
-  // Replaces a partition's state, keeping its replicas. `now` must be for this slot.
+  // Replaces the state of the partition in `slot`. `now` must describe the same partition, with the same replica list.
   void ReplacePartition(Slot slot, const PartitionState& now);
 
  private:
   absl::StatusOr<Slot> TakePartitionSlot(TopicState& topic);
-  // Join and Leave update a partition's entries in `replicates`. Count and Discount update its share of the other
-  // derived data: counts, leaderless, digest. A change of leader or ISR, the common case, needs only Count and
-  // Discount.
+  // Join adds a partition to its brokers' `replicates` indexes, and Leave removes it. Count adds the partition to the
+  // other derived data (the per-broker counts, `leaderless` and the digests), and Discount removes it.
   void Join(Slot slot, const PartitionState& partition);
   void Leave(Slot slot, const PartitionState& partition);
   void RemovePartitions(Slot first, Slot end);  // the slots must belong to one topic
   void Count(Slot slot, const PartitionState& partition);
   void Discount(Slot slot, const PartitionState& partition);
-  // Replaces the hash of one of the topic's partitions.
+  // Replaces one partition's hash in the topic's digest and in `digest_sum`.
   void Rehash(Slot topic, const MetadataDigest& old, const MetadataDigest& now);
 };
 

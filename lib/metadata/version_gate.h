@@ -1,7 +1,7 @@
 // File: metadata/version_gate.h
 //
-// Gates the features that a cluster can't use while some of its nodes may still run the previous release. If that
-// release doesn't know a record, message or request, code must check here before it uses one:
+// Keeps a cluster from using a new feature while some of its nodes may still run the previous release. Before code uses
+// a record, message or request that the previous release doesn't know, it must check the cluster's quorate.version:
 //
 //   absl::Status status = metadata::RequireQuorateVersion(image, 1, "changing configs");
 //   if (!status.ok()) return status;
@@ -21,9 +21,9 @@
 
 namespace quorate::metadata {
 
-// The first level that supports manual reassignments, replication throttles and cordoned brokers.
+// The lowest quorate.version that supports manual reassignments, replication throttles and cordoned brokers.
 inline constexpr int16_t kQuorateVersionReassignments = 4;
-// The first level at which a broker may report to the controller that a replica's directory has failed.
+// The lowest quorate.version at which a broker may report to the controller that a replica's directory has failed.
 inline constexpr int16_t kQuorateVersionOfflineReplicas = 5;
 
 // Returns OK if the cluster's quorate.version is at least `level`. Otherwise returns UNSUPPORTED_VERSION, with a
