@@ -24,8 +24,8 @@ std::optional<double> ConnectionRateMax(const NodeOptions& options) {
   return static_cast<double>(rate);
 }
 
-// Returns the listeners that are exempt from connection rate limits. As in Kafka, the inter-broker listener is exempt
-// only if clients have another listener.
+// Returns the listeners that are exempt from connection rate limits. Controller listeners are always exempt. As in
+// Kafka, the inter-broker listener is exempt only if clients have another listener.
 std::set<std::string> ListenersOfNodes(const NodeOptions& options) {
   std::set<std::string> names(options.controller_listener_names.begin(), options.controller_listener_names.end());
   const auto is_of_broker = [&](const Endpoint& endpoint) { return !options.IsControllerListener(endpoint.listener); };
@@ -90,8 +90,8 @@ bool IsLoopbackHost(const std::string& host) {
          (absl::StartsWith(host, "127.") && config::IsIpv4Literal(host));
 }
 
-// Without an authorizer, every SCRAM user can act as a node. As in Kafka, SCRAM users belong to the cluster and not to
-// a listener, so only ACLs tell clients from nodes.
+// Warns if a controller listener accepts SCRAM logins and there is no authorizer. As in Kafka, a SCRAM user is valid on
+// every SCRAM listener of the cluster. Without ACLs, any client with a SCRAM login can therefore act as a node.
 void WarnOfScramPeers(const NodeOptions& options, LogSink& sink) {
   if (options.security.authorizer.enabled) return;
   const auto is_scram = [](SaslMechanism mechanism) { return mechanism != SaslMechanism::kPlain; };
@@ -112,8 +112,8 @@ AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& clu
   AccountsByListener accounts;
   for (const auto& [name, listener] : options.security.listeners) {
     if (!listener.sasl.has_value()) continue;
-    // The fake salts of unknown users are derived from the cluster id, because all nodes know it and a SASL listener
-    // doesn't reveal it before the login.
+    // An unknown user gets a fake salt, so that a login attempt doesn't reveal which users exist. The fake salt is
+    // derived from the cluster id, which all nodes share and which a SASL listener doesn't reveal before the login.
     accounts[name] = std::make_shared<security::SaslAccounts>(*listener.sasl, lookup, cluster.ToString());
   }
   return accounts;

@@ -1,8 +1,8 @@
 // File: node/access_control.h
 //
-// A node's authorizer and quotas, kept current with its metadata.
+// Owns a node's authorizer and quotas, and updates them when the ACLs or client quotas in the metadata change.
 //
-// Thread-safe, but OnImage is called by one thread at a time.
+// Thread-safe, except that only one thread at a time may call OnImage.
 #ifndef QUORATE_NODE_ACCESS_CONTROL_H_
 #define QUORATE_NODE_ACCESS_CONTROL_H_
 
@@ -32,11 +32,11 @@ class AccessControl {
   void OnCaughtUp();
   void CollectMetrics(MetricsBuilder* out) const;
 
-  // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
-  // connection.
+  // Applies the connection rate limits to a new connection. Returns how long the server must wait before handling the
+  // connection's first request, or nullopt if it must refuse the connection.
   [[nodiscard]] std::optional<absl::Duration> AdmitConnection(const std::string& listener,
                                                               const std::string& peer) const;
-  // Returns a check that admits only peers with CLUSTER_ACTION; null without an authorizer.
+  // Returns a function that admits another node only if it has CLUSTER_ACTION. Returns null if there is no authorizer.
   [[nodiscard]] PeerAuthorizer peer_authorizer() const;
   [[nodiscard]] const std::shared_ptr<security::Authorizer>& authorizer() const { return authorizer_; }  // may be null
   [[nodiscard]] const std::shared_ptr<security::Quotas>& quotas() const { return quotas_; }

@@ -55,8 +55,9 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
     parts_.executor->Post([this] { TellWhoKeepsIsrs(); });
   }
-  // The controller lets a broker shut down when all others have seen its controlled shutdown (KIP-500). Waiting for
-  // their next heartbeats, as Kafka does, would cost every graceful shutdown up to one interval.
+  // The controller lets a broker shut down only after all other brokers have seen the metadata record of its controlled
+  // shutdown (KIP-500). So send a heartbeat as soon as such a record arrives. Kafka waits for the next regular
+  // heartbeat, which can delay each graceful shutdown by a whole heartbeat interval.
   const auto others_wait = [this](const BrokerInfo& broker) {
     return broker.id != options_.id && broker.in_controlled_shutdown && !broker.fenced;
   };
@@ -105,9 +106,9 @@ void BrokerRole::LeaveBecause(absl::Status cause) {
       [this, cause = std::move(cause)](const absl::Status& /*result*/) mutable { parts_.halt(std::move(cause)); });
 }
 
-// Chooses which part maintains the ISRs. Below quorate.version 1, some brokers may run a release that stores no
-// records, so IsrKeeper counts every live replica as in sync. From level 1 on, the data plane requires a replica to
-// have the records.
+// Chooses whether IsrKeeper or DataPlane maintains the ISRs. Below quorate.version 1, some brokers may run a release
+// that stores no records. IsrKeeper is in charge then, and treats every live replica as in sync. From version 1 on,
+// DataPlane is in charge, and treats a replica as in sync only if it has the leader's records.
 void BrokerRole::TellWhoKeepsIsrs() {
   const bool has_records = parts_.image->Load()->quorate_version() >= 1;
   isr_keeper_->SetBrokerEpoch(has_records ? kNoBrokerEpoch : leading_epoch_);

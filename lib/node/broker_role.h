@@ -1,8 +1,8 @@
 // File: node/broker_role.h
 //
-// The part of a node that makes it a broker. It connects the broker's lifecycle (broker/lifecycle/lifecycle.h) with the
-// data plane, and passes metadata updates and controller changes to both. It shuts the broker down when the disk has
-// failed.
+// The part of a node that makes it a broker. BrokerRole connects broker::Lifecycle (broker/lifecycle/lifecycle.h),
+// which registers and sends heartbeats, with DataPlane, which stores and serves records. It passes metadata updates and
+// controller changes to both. It also shuts the broker down when the disk has failed.
 //
 // Threads: call OnMetadata and OnControllerChanged on the Raft engine's strand (its serial executor), LeaveBecause on
 // Parts::executor, and the others on any thread.
@@ -66,8 +66,9 @@ class BrokerRole {
   std::shared_ptr<broker::Lifecycle> lifecycle_;
   std::shared_ptr<broker::IsrKeeper> isr_keeper_;
   std::shared_ptr<BrokerProbes> probes_;
-  int16_t noted_version_ = 0;  // the last quorate.version level seen; used only on the strand
-  // The broker epoch in which this broker may lead, and the reason why it shuts down. Used only on Parts::executor.
+  int16_t noted_version_ = 0;  // the last quorate.version that OnMetadata saw; used only by OnMetadata
+  // The next two members are used only on Parts::executor. `leading_epoch_` is the broker epoch in which this broker
+  // may lead partitions. `leaves_because_` is the cause that was passed to LeaveBecause.
   BrokerEpoch leading_epoch_ = kNoBrokerEpoch;
   absl::Status leaves_because_;
 };

@@ -22,8 +22,8 @@ namespace quorate::node {
 
 // ---- Error responses ------------------------------------------------------------------------------------------------
 //
-// Builds the responses for a TestCluster's injected errors. The error code goes where a broker would put it, because
-// clients look nowhere else: for Produce, for example, in each partition.
+// Builds the responses for the errors that a TestCluster injects. The error code goes into the field where a broker
+// would put it, because clients look nowhere else. A Produce response, for example, has the code in each partition.
 // Calls may come from any thread.
 
 namespace {
@@ -34,7 +34,8 @@ absl::Status FailRequest(kafka::Exchange* exchange, wire::ErrorCode error) {
   const absl::StatusOr<Request> request = wire::Decode<Request>(call.body, call.version());
   if (!request.ok()) return request.status();
   if constexpr (Request::kKey == wire::ApiKey::kProduce) {
-    // A broker has no other way to report an error to a producer that expects no response (K-P1).
+    // A producer with acks=0 expects no response, so a broker can report an error only by closing the connection
+    // (K-P1). Returning an error status closes the connection.
     if (request->acks == 0) return absl::AbortedError("the test has failed a Produce with acks=0");
   }
   Response response;
@@ -55,8 +56,8 @@ absl::Status FailGroupRequest(kafka::Exchange* exchange, wire::ErrorCode error) 
 
 }  // namespace
 
-// Responds to the request with `error`. It supports every KafkaApi except Metadata. Like a handler, it leaves the
-// exchange untouched if it returns an error status.
+// Responds to the request with `error`. Supports every KafkaApi except Metadata. If this function returns an error
+// status, it has sent no response, as is the rule for all request handlers.
 absl::Status RespondWithError(kafka::Exchange* exchange, wire::ErrorCode error) {
 #define QUORATE_FAIL_WITH(Function, Api) \
   case wire::ApiKey::k##Api:             \
@@ -87,7 +88,7 @@ absl::Status RespondWithError(kafka::Exchange* exchange, wire::ErrorCode error) 
 #undef QUORATE_FAIL_WITH
 }
 
-// The Metadata response in `frame`, with `error` in place of each topic's partitions.
+// Returns a copy of the Metadata response in `frame`, in which each topic has `error` and no partitions.
 std::vector<BufferSlice> WithTopicErrors(const kafka::Call& call, const std::vector<BufferSlice>& frame,
                                          wire::ErrorCode error) {
   const std::string bytes = wire::Join(frame);
@@ -302,7 +303,8 @@ void ClusterFaults::Install(NodeId node, kafka::ApiTable* table) {
       const RequestFailure failure =
           (IsFromClient(inner->call) ? TakeFailure(node, api) : std::nullopt).value_or(RequestFailure());
       const std::shared_ptr<kafka::Exchange> exchange = std::make_shared<FaultyExchange>(this, node, inner, failure);
-      // A Metadata response must list the brokers even if its topics fail.
+      // Run the real handler for a Metadata request, because the response must still list the brokers. FaultyExchange
+      // then adds the error to the topics.
       if (failure.error == 0 || failure.api == KafkaApi::kMetadata) return handle(exchange);
       return RespondWithError(exchange.get(), static_cast<wire::ErrorCode>(failure.error));
     };

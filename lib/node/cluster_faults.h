@@ -1,10 +1,11 @@
 // File: node/cluster_faults.h
 //
-// The faults that a TestCluster injects, and the wrappers that apply them: around each node's Kafka handlers, and
+// The faults that a TestCluster injects. They are applied by wrappers around each node's Kafka request handlers and
 // around its network. Nodes outside a TestCluster have no such wrappers.
 //
-// An isolated node keeps its ports open, so that the other nodes don't conclude that it has died. Its quorum messages
-// are dropped, its RPCs fail, and its Kafka connections break at their next request or response, in both directions.
+// An isolated node keeps its ports open, so that the other nodes don't conclude that it has died. Its Raft messages are
+// dropped and its RPCs fail. Its Kafka connections, both incoming and outgoing, break at their next request or
+// response.
 //
 // Thread-safe. The ClusterFaults object must outlive the nodes.
 #ifndef QUORATE_NODE_CLUSTER_FAULTS_H_
@@ -35,7 +36,7 @@ class ClusterFaults {
   void AddFailure(const RequestFailure& failure);
   int PendingFailures();
   void ClearFailures();
-  // Also sends the node's responses that are currently delayed.
+  // Sets the delay for the node's future responses to clients. Responses that are already waiting are sent at once.
   void SetDelay(NodeId node, absl::Duration delay);
   void SetIsolated(NodeId node, bool isolated);
   bool IsIsolated(NodeId node);
@@ -67,7 +68,9 @@ class ClusterFaults {
   uint64_t last_delayed_ QUORATE_GUARDED_BY(mutex_) = 0;
   Mutex listeners_mutex_;  // a separate lock, because stopping a listener waits for its handlers, which take mutex_
   std::multimap<NodeId, NodeListener*> listeners_ QUORATE_GUARDED_BY(listeners_mutex_);
-  std::unique_ptr<Executor> timers_ QUORATE_GUARDED_BY(mutex_);  // null until the first delay; destroyed first
+  // Sends the delayed responses; null until a response is first delayed. Declared last, so that it is destroyed before
+  // the members that its tasks use.
+  std::unique_ptr<Executor> timers_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::node

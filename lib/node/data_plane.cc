@@ -65,7 +65,7 @@ void WaitFor(absl::Duration limit, Begin begin) {
   auto through = std::make_shared<std::promise<void>>();
   std::future<void> future = through->get_future();
   begin([through] { through->set_value(); });
-  // An application may pass any timeout, and the clock's type can't hold an infinite one.
+  // Cap the wait, because an application may pass an infinite timeout, which would overflow std::chrono's clock.
   future.wait_for(absl::ToChronoMilliseconds(std::min(limit, absl::Hours(24))));
 }
 
@@ -130,9 +130,9 @@ void DataPlane::Fail(absl::Status why) {
   if (!failed_.exchange(true) && given_.on_disk_failed) given_.on_disk_failed(std::move(why));
 }
 
-// While quorate.version is below kQuorateVersionOfflineReplicas, one failed directory fails the whole broker. An older
-// controller would leave the directory's idle replicas in their ISRs, and a reassignment could then count them as good
-// copies.
+// While quorate.version is below kQuorateVersionOfflineReplicas, one failed directory fails the whole broker. At those
+// versions the controller isn't told of the failure, so it would leave the directory's idle replicas in their ISRs. A
+// reassignment could then count those replicas as good copies.
 void DataPlane::OnDirectoryFailed(absl::Status why) {
   const size_t failed = ++failed_directories_;
   if (quorate_version_ < metadata::kQuorateVersionOfflineReplicas || failed == directories_.size()) {
@@ -155,8 +155,9 @@ absl::Status DataPlane::OpenJournal() {
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
-  // A new journal reports no epoch, so this start counts as unclean. That is necessary, because an empty disk may have
-  // been formatted with the directory id of a disk that held records.
+  // A newly created journal (write-ahead log) has no broker epoch, so the controller treats this start as unclean. The
+  // directory id alone wouldn't prove that the records are still there, because an empty disk may have been formatted
+  // with the id of the disk that it replaces.
   proven_epoch_ = BrokerEpoch(journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
   return absl::OkStatus();
 }
@@ -194,7 +195,7 @@ void DataPlane::MakeReplicas() {
   producer_ids_ = std::make_unique<ProducerIds>(given_.requests, given_.clock);
   broker::ReplicasOptions replicas;
   replicas.self = options.id;
-  // Validation allows only the rack-aware selector, so any non-empty value enables it.
+  // Config validation accepts no selector other than the rack-aware one, so any non-empty value means that selector.
   const auto selector = properties_.find("replica.selector.class");
   replicas.rack_aware_reads = selector != properties_.end() && !selector->second.empty();
   replicas.response_budget = response_budget_;
@@ -299,7 +300,8 @@ void DataPlane::MakeServer() {
                   .supported_features = given_.features,
                   .image = [requests = given_.requests] { return requests->Image(); }};
   server.request_bytes_max = static_cast<size_t>(options.broker.request_bytes_max);
-  // Allow at least a second: a client needs time to send its first request, and a parked fetch causes no traffic.
+  // Allow an idle time of at least a second. A client needs time to send its first request, and a connection is silent
+  // while its fetch waits for records.
   server.idle_max = std::max(options.broker.connection_idle_max, absl::Seconds(1));
   if (options.connections_max > 0) server.connections_max = options.connections_max;
   server.listener_connections_max = options.listener_connections_max;
@@ -317,9 +319,9 @@ void DataPlane::MakeServer() {
   server_ = kafka::Server::Make(threads_.get(), MakeTable(), std::move(server));
 }
 
-// Whether the caller may be another node. With an authorizer, that takes CLUSTER_ACTION. Without one, the users of a
-// secured listener can't be told apart, so a secured listener qualifies only if it is a controller listener or the
-// inter-broker listener.
+// Returns whether the caller may be another node. With an authorizer, the caller needs CLUSTER_ACTION. Without an
+// authorizer, only the listener decides. Controller listeners, the inter-broker listener and all PLAINTEXT listeners
+// qualify.
 bool DataPlane::MayBeNode(const CallContext& context) const {
   if (const std::shared_ptr<security::Authorizer>& authorizer = given_.access->authorizer(); authorizer != nullptr) {
     return authorizer->AccessOf(context, "Connect").Allows(AclOperation::kClusterAction, security::Resource::Cluster());
@@ -337,10 +339,11 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
                        .path = path,
                        .free_bytes = known(given_.files->FreeBytes(path)),
                        .total_bytes = known(given_.files->TotalBytes(path))};
-  // Read from the disk, because the journal doesn't notice when an idle disk fails.
+  // Probe the disk by reading the directory's identity file. The journal notices a failure only when it uses the disk.
   const absl::StatusOr<std::optional<DirectoryIdentity>> read = ReadDirectoryIdentity(given_.files, path);
   if (ErrnoOf(read.status()) == EIO) disk.status = read.status();
-  // Only a directory with a journal must exist on disk. An application may keep the metadata log in memory.
+  // A missing directory is an error only if it is one of log.dirs. The metadata directory needn't exist, because an
+  // application may keep the metadata log in memory.
   const bool has_journal = std::ranges::count(directories_, path, &LogDirs::Directory::path) > 0;
   if (has_journal && read.ok() && !read->has_value()) {
     disk.status = MakeError(Reason::kStorage, Outcome::kNotApplied, "it is missing, or its disk isn't mounted");
@@ -404,8 +407,8 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
     for (const journal::KnownPartition& known : state.partitions) {
       listed.insert({TopicId(known.key.topic), known.key.partition});
       if (!state.status.ok()) continue;  // as in Kafka, a directory that is offline lists nothing
-      // For a damaged replica, report the number of offsets from the first damage to the log end as its lag. The health
-      // check uses that to find damaged leaders.
+      // For a damaged replica, the reported lag is the number of offsets from the first corrupt record to the log end.
+      // The health check finds damaged leaders by this lag.
       const int64_t lag = known.damaged ? std::max<int64_t>(known.end - known.undamaged_end, 0) : 0;
       directory.partitions.push_back({known.topic, known.key.partition, static_cast<int64_t>(known.bytes), lag});
     }
@@ -420,7 +423,8 @@ std::vector<kafka::LogDir> DataPlane::DescribeDirectories() const {
   }
   const auto online = std::find_if(all.begin(), all.end(), [](const kafka::LogDir& one) { return one.status.ok(); });
   if (online == all.end()) return all;
-  // Add the assigned partitions that the journal doesn't know yet; it learns of a partition only with its first record.
+  // Add the partitions that are assigned to this broker but still empty. The journal doesn't list a partition until its
+  // first record is written.
   const MetadataImagePtr image = given_.requests->Image();
   image->ForEachReplicaOf(given_.options->id, [&](const PartitionId& id, const PartitionInfo&) {
     const std::optional<TopicInfo> topic = image->FindTopic(id.topic);
@@ -472,13 +476,14 @@ void DataPlane::SetLeadingEpoch(BrokerEpoch epoch) {
   if (replicas_ != nullptr) replicas_->SetBrokerEpoch(epoch);
 }
 
-// The controller unfences a broker once the broker has replayed its own registration. The ports must listen before
-// that, because other brokers treat a refused connection to an unfenced broker as its death.
+// Starts listening once this broker has replayed its own registration, because the controller unfences the broker soon
+// after. If an unfenced broker refused a connection, the other brokers would report it as dead.
 void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);
   if (self == nullptr || self->epoch.value() != epoch_) return;
-  // A directory that was offline at startup is checked only now, because quorate.version wasn't known then.
+  // Running with an offline directory needs a minimum quorate.version. That version wasn't known at startup, so check
+  // it now.
   if (failed_directories_ > 0 && image.quorate_version() < metadata::kQuorateVersionOfflineReplicas) {
     return Fail(MakeError(Reason::kStorage, Outcome::kNotApplied,
                           absl::StrCat("one of log.dirs is offline, which needs level ",

@@ -1,8 +1,8 @@
 // File: node/data_plane.h
 //
-// Assembles the part of a node that handles records and Kafka clients: the journal (the write-ahead log that the
-// partitions of a data directory share), the replicas on top of it, the Kafka protocol on the node's ports, and the
-// followers' connections to other brokers. A node that is only a controller has just the ports. NodeImpl owns the
+// Assembles the part of a node that handles records and Kafka clients. That part consists of the journal, the replicas,
+// the Kafka server, and the followers' connections to other brokers. The journal is the write-ahead log that all
+// partitions of a data directory share. A node that is only a controller has just the Kafka server. NodeImpl owns the
 // DataPlane, and calls it in this order:
 //
 //   Open          reads the journal; nothing is reachable yet
@@ -56,15 +56,15 @@ struct DataPlaneDependencies {
   requests::Requests* requests = nullptr;
   AccessControl* access = nullptr;
   broker::ControllerChannel* controller = nullptr;
-  bool has_sockets = false;     // there is a port that can speak Kafka's protocol
-  RpcClient* client = nullptr;  // followers use it to reach their leaders if there are no sockets
+  bool has_sockets = false;     // whether some listener can serve Kafka's protocol over sockets
+  RpcClient* client = nullptr;  // if `has_sockets` is false, followers reach their leaders through this client
   std::vector<FeatureRange> features;
   AccountsByListener accounts;
   kafka::OwnConfigs own_configs;
   std::shared_ptr<broker::BrokerMetrics> metrics;
   ClusterFaults* faults = nullptr;  // null outside a TestCluster
-  // Called when the last disk has failed or an invariant is broken; the broker then accepts no records until it
-  // restarts. Called once, on any thread; must not block.
+  // Called when the last working disk fails or an invariant is broken. The broker then accepts no records until it
+  // restarts. The callback runs at most once, on any thread, and must not block.
   std::function<void(absl::Status)> on_disk_failed;
 };
 
@@ -74,7 +74,7 @@ class DataPlane {
   static absl::StatusOr<std::unique_ptr<DataPlane>> Open(DataPlaneDependencies dependencies);
   ~DataPlane();  // Call Stop first, unless nothing was served.
 
-  // Serves Kafka's protocol on this port: over sockets if its network supports that, and otherwise over RPCs.
+  // Serves Kafka's protocol on `listener`. If the listener has no sockets, Kafka requests are carried inside RPCs.
   absl::Status Serve(NodeListener* listener, const std::string& name, bool is_controller);
 
   // The ids of the directories that hold the records (log.dirs).
@@ -82,12 +82,13 @@ class DataPlane {
   // The epoch of this broker's last registration, if the journal proves that no acknowledged record was lost (K-R6).
   // Otherwise kNoBrokerEpoch.
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
-  // For a broker only. The caller must stop the reporter before this object is destroyed.
+  // Only a broker may call this method. The caller must stop the reporter before the DataPlane is destroyed.
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnRegistered(BrokerEpoch epoch);
-  // The controller refuses to register this broker, because it still considers the previous incarnation alive.
+  // Called when the controller refuses to register this broker, because it considers the broker's previous process to
+  // be alive.
   void OnFormerLifeInTheWay() {
     if (watch_ != nullptr) watch_->OnFormerLifeInTheWay();
   }
@@ -97,8 +98,8 @@ class DataPlane {
   void SetLeadingEpoch(BrokerEpoch epoch);
   void OnControllerChanged();
 
-  // Completes pending requests, flushes everything to disk and closes connections, within `limit`. With a limit of 0 it
-  // waits for nothing. Only the first call acts; others return when it has finished.
+  // Completes pending requests, flushes everything to disk and closes connections, within `limit`. A limit of 0 means
+  // no waiting at all. Only the first call does the work, and later calls block until the first has finished.
   void Stop(absl::Duration limit);
 
   // Describes each directory in log.dirs, and the metadata directory if it isn't one of them.
@@ -112,7 +113,7 @@ class DataPlane {
     if (replica_client_ != nullptr) return replica_client_.get();
     return rpc_channel_.get();
   }
-  // The channel of in-process consumers to other brokers; null if this node isn't a broker.
+  // The channel through which in-process consumers reach other brokers; null if this node isn't a broker.
   [[nodiscard]] broker::ConsumerChannel* consumers();
   [[nodiscard]] const std::shared_ptr<broker::PeerContact>& contact() const { return contact_; }
   [[nodiscard]] absl::Duration JournalWriteAge() const;
@@ -139,7 +140,7 @@ class DataPlane {
   const config::Values properties_;
   const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
   std::vector<LogDirs::Directory> directories_;            // the directories that hold records
-  std::vector<journal::UnlistedPartition> unlisted_;       // on disk, but unknown to the journal
+  std::vector<journal::UnlistedPartition> unlisted_;       // partitions found on disk that the journal doesn't list
   bool refuses_directories_ = false;                       // CheckUnlisted failed; used only by OnMetadata
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // the epoch of this broker's registration
@@ -147,7 +148,7 @@ class DataPlane {
   std::shared_ptr<broker::DamageRelay> damage_;
   const std::shared_ptr<broker::PeerContact> contact_ = std::make_shared<broker::PeerContact>();
   const std::shared_ptr<broker::BrokerMetrics> metrics_ = given_.metrics;
-  std::weak_ptr<LogReporter> log_reporter_;  // set before the first metadata
+  std::weak_ptr<LogReporter> log_reporter_;  // set before the first call to OnMetadata
   std::atomic<int16_t> quorate_version_{0};
   std::atomic<size_t> failed_directories_{0};
   std::unique_ptr<journal::Journal> journal_;

@@ -14,10 +14,10 @@ namespace quorate::node {
 
 namespace {
 
-// The dead broker may have been the active controller. So if a report's connection breaks, the report is resent at
-// once, and waits for the next controller. Each attempt says how long ago the broker refused the connection.
+// How often a report of a dead broker is resent at once if the connection to the controller breaks. The dead broker may
+// have been the active controller, in which case the resent report waits for the next controller.
 constexpr int kReportRepeatsMax = 2;
-// After other failures, the broker's port is probed again before the next report.
+// If a report fails in any other way, BrokerWatch waits this long and checks the broker's port before reporting again.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 
 }  // namespace
@@ -101,15 +101,15 @@ void BrokerWatch::Report(controller::BrokerGoneRequest request, Instant refused_
 
 namespace {
 
-// Each broker probes this many others, and so is probed by as many. If a broker and two of its probers fail together,
-// two probers are still left to report it.
+// Each broker probes this many other brokers, and is probed by the same number. The controller needs two reports, so a
+// failure is still detected if two of the probing brokers fail at the same time.
 constexpr size_t kProbeTargetsMax = 4;
 // The timeout is short, because the controller that gets the report may hang, too.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
 constexpr absl::Duration kShortLagTimeMax = absl::Seconds(5);
-// A broker considers itself isolated after this many checks in a row in which no peer responded. The second check gives
-// the controller one interval to respond to the first check's reports.
+// A broker considers itself isolated after this many consecutive checks in which no peer responded. Waiting for a
+// second check gives the controller time to respond to the reports that the first check sent.
 constexpr int kLonelyChecksUntilIsolated = 2;
 
 }  // namespace
@@ -156,16 +156,18 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   return others;
 }
 
-// Whether to leave a silent broker unreported. If the silent broker's own probes still arrive here, it is alive. As a
-// leader, it then drops the followers that can't reach it after replica.lag.time.max.ms, as in Kafka. If that timeout
-// is short, no report is needed. A broker that hangs or is fully cut off sends no probes, so it is always reported.
+// Returns true if a broker that doesn't respond needn't be reported. A broker whose own probes still arrive here is
+// alive. As in Kafka, it will remove the followers that can't reach it from its ISRs after replica.lag.time.max.ms. If
+// that timeout is short, a report is unnecessary. A broker that hangs or is fully cut off sends no probes, so it is
+// always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();
 }
 
-// Returns false if this broker's disk hangs. The broker must check that itself. Leaders notice a follower's hung disk
-// only while a partition has records in flight, and they never notice that it has stopped applying the metadata.
+// Returns false if this broker's disk hangs. The broker must check its own disk, because other brokers may not notice.
+// A leader notices a follower's hung disk only while records are in flight. It never notices that the follower has
+// stopped applying metadata.
 bool BrokerProbes::CheckOwnDisk(bool has_witnesses) {
   const bool hangs = has_witnesses && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
@@ -178,14 +180,16 @@ bool BrokerProbes::CheckOwnDisk(bool has_witnesses) {
 void BrokerProbes::Check(Instant due) {
   const MetadataImagePtr image = parts_.requests->Image();
   std::vector<const BrokerInfo*> chosen = ChooseTargets(*image);
-  if (!CheckOwnDisk(!chosen.empty())) chosen.clear();  // before locking, as it enters the quorum's strand
+  // Check the disk before taking `mutex_`, because the check calls into the Raft engine's serial executor.
+  if (!CheckOwnDisk(!chosen.empty())) chosen.clear();
   std::unique_lock<std::mutex> lock(mutex_);
   scheduled_ = false;
   if (stopped_ || epoch_ == kNoBrokerEpoch) return parts_.contact->SetIsolated(false);
   const Instant now = parts_.clock->Now();
   ScheduleCheck(now);
-  // A check that runs late means that this process was paused. Repeated pauses raise the timeout step by step. The cap
-  // keeps one long pause from delaying later detection.
+  // If this check runs late, this process was paused, and the peers aren't to blame for their silence. So each pause
+  // raises the timeout. The increase is capped, so that one long pause doesn't slow down the detection of later
+  // failures.
   own_timeout_.Observe(now, std::min(now - due, own_timeout_.Get(now, parts_.bounds) / 2));
   std::erase_if(targets_, [&](const auto& target) {
     return std::none_of(chosen.begin(), chosen.end(), [&](const BrokerInfo* broker) {

@@ -27,19 +27,19 @@ namespace quorate::node {
 
 // ---- Broker watch ---------------------------------------------------------------------------------------------------
 //
-// Detects at once when another broker dies: the connections to it break, and a new connection is refused. This node
-// then reports the dead broker to the active controller. Its partitions thus get new leaders within milliseconds, and
-// no ISR waits for its session to expire. This node usually fetches from only a few brokers, so BrokerWatch keeps a
-// connection open to every unfenced broker. BrokerProbes handles a broker that is silent but doesn't refuse
-// connections.
+// Detects another broker's death at once, when the connections to that broker break and a new connection is refused.
+// This node then reports the dead broker to the active controller. The dead broker's partitions get new leaders within
+// milliseconds, without waiting for its session to expire. This node usually fetches from only a few brokers, so
+// BrokerWatch keeps a connection open to every unfenced broker. A broker that is silent but doesn't refuse connections
+// is left to BrokerProbes.
 //
-// If the controller doesn't fence the broker, this class tries to connect again after a third of the session timeout,
-// for as long as the broker is unfenced and unreachable. A report that gets no response is repeated within moments,
-// because the dead broker may have been the active controller itself.
+// If the controller doesn't fence the reported broker, BrokerWatch tries to connect again after a third of the session
+// timeout. It keeps trying for as long as the broker is unfenced and unreachable. A report that gets no response is
+// repeated within moments, because the dead broker may have been the active controller itself.
 //
-// After all brokers lose power, no registered broker is left to report the dead ones. Yet a restarted broker can't
-// register while its previous incarnation counts as alive (F-B06). So a broker that is refused for this reason checks
-// the other brokers, and sends its reports with the epoch of its previous incarnation.
+// After all brokers lose power, no registered broker is left to report the dead brokers. Yet a restarted broker can't
+// register while the controller considers its previous process alive (F-B06). So a broker whose registration is refused
+// for this reason still checks the other brokers. Its reports carry the broker epoch of its previous process.
 //
 // Thread-safe.
 
@@ -83,18 +83,19 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
 //
 // A broker whose own disk hangs neither responds to probes in time nor sends any, so the others report it as silent.
 //
-// Each broker probes the few active brokers whose ids follow its own, so the idle cost grows neither with the cluster
-// nor with the number of partitions. At most one probe and one report are in flight per probed broker.
+// Each broker probes only the few active brokers whose ids follow its own. A broker's probing cost is therefore
+// independent of the number of brokers and partitions. At most one probe and one report are in flight per probed
+// broker.
 //
-// Thread-safe. Checks run on the executor; responses only update the state.
+// Thread-safe. The periodic checks, which send all probes and reports, run on Parts::executor.
 
 // Reads quorate.broker.silence.min.ms and quorate.broker.silence.max.ms, the bounds of the failure-detection timeout.
 partition::SilenceBounds SilenceBoundsOf(const NodeOptions& options);
 
 class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
  public:
-  // The raw pointers must stay valid until the executor's last task has run, and `clock` until the last response
-  // arrives.
+  // The raw pointers must stay valid until the executor's last task has run. `clock` must also stay valid until the
+  // last response arrives.
   struct Parts {
     NodeId self = kNoNode;
     partition::SilenceBounds bounds;
@@ -127,7 +128,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   [[nodiscard]] std::vector<const BrokerInfo*> ChooseTargets(const MetadataImage& image) const;
   [[nodiscard]] bool IsLeftToLagTimeout(NodeId broker, Instant now) const;
   bool CheckOwnDisk(bool has_witnesses);  // returns false if this broker's disk hangs
-  void ScheduleCheck(Instant now);        // with mutex_ held
+  void ScheduleCheck(Instant now);        // the caller must hold mutex_
   void Check(Instant due);
   void SendProbe(const BrokerInfo& broker);
   void OnProbed(NodeId broker, Instant sent_at, bool responded);
@@ -139,7 +140,8 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   BrokerEpoch epoch_ = kNoBrokerEpoch;
   bool scheduled_ = false;
   bool stopped_ = false;
-  int lonely_checks_ = 0;                   // consecutive checks in which neither a target nor the controller responded
+  // The number of consecutive checks in which neither a probed broker nor the controller responded.
+  int lonely_checks_ = 0;
   partition::AdaptiveTimeout own_timeout_;  // grows when this node itself is paused
   std::map<NodeId, Target> targets_;
 };

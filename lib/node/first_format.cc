@@ -17,7 +17,7 @@ namespace quorate::node {
 namespace {
 
 struct DirectorySurvey {
-  std::vector<std::string> unformatted = {};  // absolute; the metadata directory is the last
+  std::vector<std::string> unformatted = {};  // absolute paths; the metadata directory, if listed, comes last
   std::string cluster_name = {};              // from a directory that is already formatted, or empty
   bool is_used = false;
 };
@@ -43,12 +43,14 @@ absl::StatusOr<DirectorySurvey> SurveyDirectories(const NodeOptions& options, Fi
       survey.is_used = survey.is_used || used.value_or(false);
     }
   }
-  // On a node that has run before, ignore unreadable directories: nothing is formatted, and startup deals with them.
+  // A node that has run before formats nothing, so it can ignore unreadable directories here. Startup deals with them
+  // later.
   if (!unreadable.ok() && !survey.is_used) return unreadable;
   return survey;
 }
 
-// An endpoint with port 0 is provisional: the voter updates its own entry once it listens.
+// Describes this node as the only voter of a new quorum. An endpoint may still have port 0, because the voter updates
+// its endpoints once it listens.
 Voter FoundingVoter(const NodeOptions& options, DirectoryId directory, NodeNetwork* network) {
   Voter voter{.key = {options.id, directory}};
   for (const std::string& name : options.controller_listener_names) {

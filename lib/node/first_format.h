@@ -2,7 +2,7 @@
 //
 // Formats the directories of a node that has never run (NodeOptions::format_if_empty).
 //
-// Calls block, and any thread may make them.
+// FormatIfEmpty blocks. Any thread may call it.
 #ifndef QUORATE_NODE_FIRST_FORMAT_H_
 #define QUORATE_NODE_FIRST_FORMAT_H_
 
@@ -11,9 +11,9 @@
 
 namespace quorate::node {
 
-// Does nothing once any of the directories has been used. A missing directory next to a used one means an unmounted or
-// lost disk, and the node reports that when it opens the directory. The caller must fill in the defaults of
-// `dependencies`.
+// Formats nothing if any of the node's directories has been used before. A directory that is missing then indicates an
+// unmounted or lost disk, which the node reports when it opens that directory. The caller must already have replaced
+// the unset fields of `dependencies` with their defaults.
 absl::Status FormatIfEmpty(const NodeOptions& options, const NodeDependencies& dependencies);
 
 }  // namespace quorate::node

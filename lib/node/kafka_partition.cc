@@ -22,7 +22,7 @@
 namespace quorate::node {
 namespace {
 
-// Replays a log's transactions, and encodes them as Kafka's files.
+// Tracks the transactions in a log's batches, and encodes them as Kafka's .txnindex and producer snapshot files.
 class KafkaTransactionFiles {
  public:
   void Observe(const wire::Batch& batch) {
@@ -37,7 +37,7 @@ class KafkaTransactionFiles {
     if (info.marker == partition::Marker::kAbort) last_stable_[info.base] = producers_.LastStable(info.end());
   }
 
-  // Returns the contents of the files by their names, and counts the transactions in `result`.
+  // Returns a map from file name to file content. Also adds the numbers of aborted and open transactions to `result`.
   std::map<std::string, std::string> Encode(const journal::CopiedLog& log, ExportedPartition* result) const {
     std::map<std::string, std::string> files;
     for (const partition::Producers::Aborted& aborted : producers_.AbortedIn(log.start, log.end)) {
@@ -59,8 +59,8 @@ class KafkaTransactionFiles {
   }
 
  private:
-  // No Kafka client uses the producer ids of the copied log. So the snapshot lists only producers with an open
-  // transaction, and omits their sequence numbers.
+  // The snapshot lists only producers with an open transaction, and omits their sequence numbers. That is enough,
+  // because no client of the Kafka cluster will write with the copied log's producer ids.
   std::string EncodeSnapshot(ExportedPartition* result) const {
     wire::Writer body;
     body.Int(int32_t{0});  // the number of producers, patched below
@@ -69,10 +69,10 @@ class KafkaTransactionFiles {
       body.Int(producer.id);
       body.Int(producer.epoch);
       body.Int(int32_t{-1});  // the last batch's sequence
-      body.Int(int64_t{-1});  // its offset
-      body.Int(int32_t{0});   // its offset delta
+      body.Int(int64_t{-1});  // the last batch's offset
+      body.Int(int32_t{0});   // the last batch's offset delta
       body.Int(producer.timestamp_ms);
-      body.Int(int32_t{-1});  // the coordinator epoch; Kafka's coordinators start their own count
+      body.Int(int32_t{-1});  // the coordinator epoch; -1, because Kafka's coordinators have their own epochs
       body.Int(producer.transaction.value());
       ++result->open_transactions;
     }
@@ -123,7 +123,8 @@ absl::StatusOr<std::vector<std::string>> FilesToReplace(FileSystem* files, const
   return paths;
 }
 
-// The log start offset may lie inside a segment, so Kafka keeps it in a file beside the partitions' directories.
+// Writes the log start offset to Kafka's log-start-offset-checkpoint file. Segment names can't convey that offset,
+// because it may lie inside a segment.
 absl::Status SetKafkaLogStart(FileSystem* files, const std::string& directory, Offset start) {
   const size_t slash = directory.rfind('/');
   const size_t dash = directory.rfind('-');
@@ -152,7 +153,8 @@ absl::Status SetKafkaLogStart(FileSystem* files, const std::string& directory, O
 absl::Status PlaceKafkaFiles(FileSystem* files, const std::string& directory, const journal::CopiedLog& log,
                              std::map<std::string, std::string> small_files) {
   const auto suffixes = {journal::kIndexSuffix, journal::kTimeIndexSuffix, journal::kLogSuffix};
-  // An empty segment marks the log end offset, because compaction or deletion may have removed the last records.
+  // Add an empty segment, whose name tells Kafka the log end offset. Kafka can't derive that offset from the records,
+  // because compaction or deletion may have removed the last ones.
   for (const absl::string_view suffix : suffixes) small_files[journal::OffsetFileName(log.end, suffix)] = "";
   absl::Status status = SetKafkaLogStart(files, directory, log.start);
   for (const auto& [name, bytes] : small_files) {

@@ -1,10 +1,10 @@
 // File: node/kafka_partition.h
 //
-// Copies a partition's log into its directory on a stopped Kafka broker. It also writes Kafka's transaction state: a
-// .txnindex for each segment with an abort marker, and a producer snapshot with the open transactions. Without them,
-// Kafka would serve the records of aborted and open transactions as committed.
+// Copies a partition's log into that partition's directory on a stopped Kafka broker. The copy includes Kafka's
+// transaction state: a .txnindex for each segment with an abort marker, and a producer snapshot with the open
+// transactions. Without these files, Kafka would serve the records of aborted and open transactions as committed.
 //
-// Calls block, and any thread may make them.
+// WriteKafkaPartition blocks. Any thread may call it.
 #ifndef QUORATE_NODE_KAFKA_PARTITION_H_
 #define QUORATE_NODE_KAFKA_PARTITION_H_
 
@@ -16,8 +16,9 @@
 
 namespace quorate::node {
 
-// `from` is the directory of `partition`. All of the partition's batches must already be in its segments there, not
-// only in the journal. `job.files` must be set, and `job.directory` must be the destination's absolute path.
+// `from` is the source directory of `partition`. All of the partition's batches must already have been moved from the
+// journal (the write-ahead log) into the segments in `from`. `job.files` must be set, and `job.directory` must be the
+// destination's absolute path.
 absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, const journal::KnownPartition& partition,
                                                       const PartitionExport& job);
 

@@ -1,8 +1,9 @@
 // File: node/leader_mover.h
 //
-// The admin requests with which a TestCluster moves leaders. It sends them to one broker, as Kafka's tools would.
+// Sends the admin requests that a TestCluster needs to move partition leaders. All requests go to one broker, as they
+// would from Kafka's tools.
 //
-// Calls must come from one thread at a time. Each call blocks until its response.
+// Only one thread at a time may call a LeaderMover. Each call blocks until the broker responds.
 #ifndef QUORATE_NODE_LEADER_MOVER_H_
 #define QUORATE_NODE_LEADER_MOVER_H_
 
@@ -28,7 +29,7 @@ class LeaderMover {
 
   // Takes the next step towards making `leader` the partition's leader. `info` is the partition's current state.
   absl::Status Advance(const TopicPartition& partition, const PartitionInfo& info, NodeId leader);
-  // Sends FindCoordinator, which makes the broker create the coordinators' topic if it is missing.
+  // Sends FindCoordinator, which makes the broker create __consumer_offsets or __transaction_state if it is missing.
   absl::Status FindCoordinator(KeyType type, const std::string& key);
 
  private:

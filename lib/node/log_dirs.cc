@@ -46,8 +46,9 @@ absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::s
   return files->List(path);
 }
 
-// Kafka's meta.properties looks like quorate's, so a Kafka directory is recognized by its other files. quorate writes
-// some of those files too, so a directory counts as Kafka's only if it also lacks quorate's own files.
+// Fails if `path` is a directory of Apache Kafka. meta.properties looks the same in both systems, so the check looks
+// for Kafka's other files. quorate writes some of those files too, so a directory with quorate's own files always
+// passes.
 absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -84,7 +85,7 @@ absl::StatusOr<DirectoryId> CheckLogDir(FileSystem* files, const std::string& pa
 }
 
 // A directory has records if it has a catalog file (the manifest of its partitions), or if its meta.properties says
-// that it had a journal. Either is enough, because the other may have been lost.
+// that it had a journal (a write-ahead log). One of these signs is enough, because the other file may have been lost.
 absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -134,7 +135,7 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
     }
     absl::StatusOr<DirectoryId> id = metadata_directory;
     if (*place != *metadata_place) {
-      // Check first, so that a foreign directory gets no lock file.
+      // Check the directory before locking it, so that no lock file is created in another node's directory.
       id = CheckLogDir(files, path, cluster, options.id);
       if (skip_if_unavailable(id.status())) continue;
       if (!id.ok()) return id.status();
@@ -176,13 +177,14 @@ absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, Fi
   if (used->empty()) return named;
   const absl::StatusOr<std::optional<DirectoryIdentity>> identity = ReadDirectoryIdentity(files, named);
   if (!identity.ok()) return identity.status();
-  if (!identity->has_value()) return named;  // opening it reports that it isn't formatted
+  if (!identity->has_value()) return named;  // the caller fails to open it, and reports it as unformatted
   if (options.metadata_log_dir.empty()) {
     if (used->size() == 1) return used->front();
     return node::RefuseDirectory(Reason::kInvalidArgument, "several of log.dirs have a metadata log (",
                                  absl::StrJoin(*used, ", "), "): name this node's in metadata.log.dir");
   }
-  // An empty metadata directory is fine, because the node fetches the log from the voters. Only a sole voter can't.
+  // An empty metadata directory is fine, because the node fetches the log from the voters. The exception is a quorum's
+  // only voter, which has no other node to fetch from.
   const std::vector<Voter> voters = (*identity)->initial_voters.value_or(options.static_voters);
   if (voters.size() != 1 || voters.front().key.id != options.id) return named;
   return node::RefuseDirectory(Reason::kInvalidArgument, "metadata.log.dir (", named, ") is empty, and ", used->front(),
@@ -209,8 +211,8 @@ absl::Status OpenJournals(const std::vector<journal::JournalOptions>& journals, 
   absl::StatusOr<std::unique_ptr<journal::RoutingJournal>> opened =
       journal::RoutingJournal::Open(journals, std::move(routing));
   if (!opened.ok()) return opened.status();
-  // The broker registers the ids of its offline directories too. If one of them is missing at a later start, that start
-  // then counts as unclean.
+  // List the offline directories too, so that the broker registers their ids with the controller. If a later
+  // registration lacks one of these ids, the controller treats that start as unclean.
   for (const journal::UnavailableDirectory& directory : (*opened)->unavailable()) {
     std::erase_if(records->directories, [&](const LogDirs::Directory& other) { return other.path == directory.path; });
     records->directories.push_back({directory.path, directory.id});

@@ -2,7 +2,7 @@
 //
 // Checks and locks a broker's log.dirs.
 //
-// Blocks. Call it once for each start of the node, while holding the metadata directory's lock.
+// LockLogDirs blocks. Call it once for each start of the node, while holding the metadata directory's lock.
 #ifndef QUORATE_NODE_LOG_DIRS_H_
 #define QUORATE_NODE_LOG_DIRS_H_
 
@@ -29,10 +29,10 @@ struct LogDirs {
   };
   struct Unavailable {
     std::string path;
-    absl::Status cause;  // its message includes a remedy
+    absl::Status cause;  // the error message includes a remedy
   };
   std::vector<Directory> directories;        // never empty
-  std::vector<Unavailable> unavailable;      // missing, unformatted, or on a disk that fails
+  std::vector<Unavailable> unavailable;      // directories that are missing, unformatted, or on a failing disk
   std::vector<std::unique_ptr<File>> locks;  // one per directory, except the metadata directory
 };
 
@@ -45,7 +45,7 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
 // Opens a broker's log.dirs and their journal, the write-ahead log that the partitions share. One of the directories
 // may also hold the metadata log.
 //
-// Blocks. Call it once for each start of the node, while holding the metadata directory's lock.
+// OpenRecords blocks. Call it once for each start of the node, while holding the metadata directory's lock.
 
 struct RecordsDirectory {
   std::vector<LogDirs::Directory> directories;
@@ -68,12 +68,12 @@ struct RecordsEnvironment {
   bool allows_offline = false;  // tolerate unavailable directories, except the metadata directory
 };
 
-// `metadata_directory`: the id of options.metadata_dir().
+// `metadata_directory` is the directory id of options.metadata_dir().
 absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, ClusterId cluster,
                                              DirectoryId metadata_directory, const RecordsEnvironment& environment);
 
-// `unlisted` holds the partition directories that exist on disk but that the journal doesn't know. Fails if one belongs
-// to a topic in `image`, because the broker would start that partition empty and overwrite the records.
+// `unlisted` holds the partition directories that exist on disk but are unknown to the journal. Fails if any of them
+// belongs to a topic in `image`. The broker would otherwise treat that partition as empty, and overwrite its records.
 absl::Status CheckUnlisted(const std::vector<journal::UnlistedPartition>& unlisted, const MetadataImage& image);
 
 }  // namespace quorate::node

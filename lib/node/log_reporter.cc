@@ -25,12 +25,13 @@ bool HasRoleOrMayGetOne(const PartitionInfo& partition, NodeId self) {
 
 controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
   controller::ReplicaLog log{-1, state.end.value(), state.end.value()};
-  // Skip an epoch that has no records, because a later leader may have committed older records that this log lacks.
+  // Report the last leader epoch that has records. An epoch without records would make this log look more recent than
+  // another log that holds committed records which this log lacks.
   for (const journal::EpochStart& epoch : state.epochs) {
     if (epoch.start < state.end) log.last_epoch = epoch.epoch.value();
   }
-  // If retention has emptied the log, still report an epoch, so that this replica ranks above a stale replica that
-  // still holds the deleted records.
+  // If retention has emptied the log, report an epoch anyway. The controller could otherwise prefer a stale replica
+  // that still holds the deleted records.
   if (log.last_epoch < 0 && state.end > Offset(0) && !state.epochs.empty())
     log.last_epoch = state.epochs.front().epoch.value();
   if (!state.damaged.empty()) {
@@ -48,7 +49,7 @@ LogReporter::LogReporter(NodeId self, Clock* clock, Executor* executor, journal:
 void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   const metadata::TopicsState& topics = image->state().topics();
   const std::lock_guard<std::mutex> lock(mutex_);
-  // A new epoch of the metadata log means a new controller, which has no reports.
+  // A new epoch of the metadata log means a new active controller, which hasn't received the earlier reports.
   bool changed = delta.everything || delta.features_changed || !delta.brokers.empty() ||
                  image->provenance().epoch != image_->provenance().epoch;
   image_ = image;
@@ -130,7 +131,8 @@ void LogReporter::ScheduleRoundLocked(absl::Duration delay) {
 
 void LogReporter::ReadBatchLocked(const PartitionId& from) {
   batch_.reset();
-  // It is safe to end the round here, because any event that changes one of these conditions starts a new round.
+  // Stop if this broker can't report yet. No retry is needed, because a change in any of these conditions triggers a
+  // new round of reports.
   const BrokerInfo* broker = image_->FindBroker(self_);
   if (broker == nullptr || broker->epoch != epoch_ || image_->quorate_version() < kQuorateVersionElr) return;
   batch_ = Batch{{self_, epoch_}, std::nullopt, 1};
@@ -159,7 +161,7 @@ void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partitio
                             const absl::StatusOr<journal::PartitionState>& state) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (stopped_) return;
-  // Leave out a log that can't be read. Reporting it as empty could hide the best replica.
+  // Don't report a log that can't be read. If it were reported as empty, the controller could elect a worse replica.
   if (state.ok()) {
     const controller::ReplicaLog log = DescribeLog(*state);
     if (partition.leader == kNoNode || log.intact_end < log.end)

@@ -1,12 +1,12 @@
 // File: node/log_reporter.h
 //
-// Reports the state of this broker's logs to the active controller (controller/log_recovery.h). It reports the logs of
-// leaderless partitions, damaged logs for which this broker is an eligible leader replica (ELR), and the logs in a
-// failed directory. The state comes from the journal (the shared write-ahead log), so no replica has to be opened for a
-// report.
+// Reports the state of this broker's logs to the active controller, which uses it to choose leaders
+// (controller/log_recovery.h). Three kinds of log are reported: logs of leaderless partitions, damaged logs of eligible
+// leader replicas (ELR), and logs in a failed directory. The state comes from the journal (the shared write-ahead log),
+// so no replica has to be opened for a report.
 //
-// A round covers all such partitions, one request at a time. Rounds repeat with a backoff for as long as such
-// partitions exist, because the controller keeps reports in memory only.
+// One round reports all these logs, in as many consecutive requests as it takes. The controller keeps reports only in
+// memory, so the rounds repeat, with a backoff, while there is anything to report.
 //
 // Thread-safe. The work runs on the executor.
 #ifndef QUORATE_NODE_LOG_REPORTER_H_
@@ -33,7 +33,7 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state);
 
 class LogReporter : public std::enable_shared_from_this<LogReporter> {
  public:
-  // The pointers are used until Stop has returned and the executor has finished its current task.
+  // The pointers must stay valid until Stop has returned and the executor has finished its current task.
   LogReporter(NodeId self, Clock* clock, Executor* executor, journal::Journal* journal, requests::Requests* requests);
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
@@ -42,7 +42,7 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   void Stop();
 
  private:
-  // One request of a round. The round continues with the watched partitions from `next` on.
+  // One request of a round. If `next` is set, the round's next request begins with that partition.
   struct Batch {
     controller::ReportLogsRequest request;
     std::optional<PartitionId> next;
@@ -68,7 +68,9 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   std::mutex mutex_;  // guards all below
   MetadataImagePtr image_ = MetadataImage::Empty();
   BrokerEpoch epoch_ = kNoBrokerEpoch;
-  absl::btree_set<PartitionId> watched_;  // leaderless, offline, or with this broker in their ELR
+  // The partitions that may need a report: those that are leaderless, in a failed directory, or have this broker in
+  // their ELR.
+  absl::btree_set<PartitionId> watched_;
   // The replicas in failed directories. They stay in watched_, because each new controller needs the report again.
   absl::btree_set<PartitionId> offline_;
   std::optional<Batch> batch_;  // set during a round

@@ -29,11 +29,13 @@ constexpr absl::Duration kWatchInterval = absl::Seconds(2);
 // A problem is logged once this many checks in a row have found it, so that a normal start or failover logs nothing.
 constexpr int kChecksBeforeLogging = 2;
 constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
-constexpr absl::Duration kSurveyWait = absl::Seconds(1);     // also the minimum time between two surveys
-constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // for each request of a survey
+// A survey is a round of admin requests that gathers facts about the cluster. A snapshot waits this long for a new
+// survey. This is also the minimum time between two surveys.
+constexpr absl::Duration kSurveyWait = absl::Seconds(1);
+constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // the timeout of each request in a survey
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(10);
-// Long enough for a survey that is delayed by a hanging broker, but shorter than the ten-second timeout of Prometheus
-// and the status page.
+// How long an HTTP request waits if there is no recent survey. This is enough for a survey that a hanging broker
+// delays. It is below the ten-second timeout of Prometheus and of the status page.
 constexpr absl::Duration kScrapeWaitMax = absl::Seconds(6);
 constexpr size_t kLagSeriesMax = 2000;
 
@@ -46,7 +48,8 @@ std::vector<http::BrokerFacts> BrokersOf(const MetadataImage& image) {
   return brokers;
 }
 
-// Returns this node's own broker if it serves clients, or else all brokers that do.
+// Returns the bootstrap servers for a survey. If this node is an unfenced broker, that is only this node. Otherwise it
+// is all unfenced brokers.
 std::vector<Endpoint> SurveyServers(const MetadataImage& image, const NodeOptions& options) {
   const std::string listener = config::InterBrokerListener(options);
   std::vector<Endpoint> servers;
@@ -244,7 +247,7 @@ void Monitor::AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot) {
   }
 }
 
-// Publishes the health facts before it surveys the groups, because the groups may take much longer.
+// Publishes the health facts before querying the consumer groups, because those queries may take much longer.
 void Monitor::Survey() {
   const MetadataImagePtr image = sources_.node->image();
   if (std::vector<Endpoint> servers = SurveyServers(*image, options_); servers != admin_servers_) {
@@ -273,7 +276,8 @@ void Monitor::Survey() {
   const bool has_groups = admin_ != nullptr && !stopped_ && image->FindTopic("__consumer_offsets").has_value();
   std::optional<GroupSurvey> groups = has_groups ? SurveyGroups(*admin_, stopped_) : GroupSurvey();
   const MutexLock lock(mutex_);
-  // If the survey failed, count its groups as omitted. Keeping their old lag would make it look current.
+  // If the groups couldn't be queried, count the previous survey's groups as omitted. Their old lag would otherwise
+  // look current.
   groups_ =
       groups.has_value() ? *std::move(groups) : GroupSurvey{.omitted = groups_.omitted + std::ssize(groups_.groups)};
   surveying_ = false;
@@ -336,7 +340,7 @@ void Monitor::WatchAfter(absl::Duration delay) {
 
 // Each node reports its own disks. Only the active controller reports brokers and partitions.
 void Monitor::Watch() {
-  constexpr int kIdleFactor = 20;  // wait this many times as long as a scan took, to limit the CPU use
+  constexpr int kIdleFactor = 20;  // pause for this multiple of the scan's duration, to limit CPU use
   const NodeStatus status = sources_.node->status();
   http::ClusterFacts facts = OwnFacts(status, sources_.node->DescribeQuorum());
   const Instant began = dependencies_.clock->Now();
@@ -352,7 +356,8 @@ void Monitor::Watch() {
 
 void Monitor::LogProblems(const std::vector<HealthProblem>& problems, bool is_active) {
   const Instant now = dependencies_.clock->Now();
-  // A node that has just stopped being the active controller doesn't know whether the problems have ended.
+  // A node that has just stopped being the active controller no longer checks brokers and partitions. So it must not
+  // log that their problems have ended.
   const bool resigned = std::exchange(was_active_, is_active) && !is_active;
   for (const absl::string_view name : http::kProblemKinds) {
     const std::string kind(name);
@@ -387,8 +392,8 @@ namespace {
 
 constexpr size_t kSurveyedGroupsMax = 1000;
 
-// Adds the broker's certificates and the value of its kHeldPartitionKey to `facts`, and returns its
-// quorate.data.reserve.bytes. Apache Kafka has none of these configs.
+// Reads the broker's configs. Adds to `facts` the broker's certificates, and the partition that it reports as held back
+// by a long transaction. Returns the broker's quorate.data.reserve.bytes. An Apache Kafka broker reports none of these.
 int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
   const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
   if (!described.ok() || described->empty()) return 0;
@@ -430,9 +435,9 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
   }
 }
 
-// Among the leaders that are alone in their ISR, finds those that have a damaged log or refuse to lead. Sends
-// ListOffsets only for partitions of which a running follower has records, so that brokers needn't open unused
-// partitions.
+// Among the leaders that are alone in their ISR, finds those that have a damaged log or refuse to lead. A refusal is
+// detected with ListOffsets, which makes the leader open the partition. To leave unused partitions closed, the request
+// covers only partitions for which a running follower has records.
 void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
   std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
   for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;
@@ -473,7 +478,7 @@ std::vector<std::string> GroupsToSurvey(std::vector<GroupListing> listed) {
   return names;
 }
 
-// A partition without a leader is left out.
+// Returns each partition's log end offset. Partitions without a leader are left out.
 std::map<TopicPartition, int64_t> LogEnds(AdminClient& admin, const std::set<TopicPartition>& partitions) {
   std::map<TopicPartition, int64_t> ends;
   const auto offsets = admin.ListOffsets({partitions.begin(), partitions.end()}, PartitionOffset::kLatest);
@@ -501,7 +506,8 @@ void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts) {
     }
   }
   SurveyLeaders(admin, *described, facts);
-  // Skip ListTransactions if a broker is unreachable: it asks every broker, and would wait for its timeout.
+  // Skip ListTransactions if a broker is unreachable. The request goes to every broker, and would block until it times
+  // out.
   if (!std::ranges::all_of(*described, [](const BrokerLogDirs& broker) { return broker.status.ok(); })) return;
   const auto open = admin.ListTransactions({{"Ongoing", "PrepareCommit", "PrepareAbort"}, http::kLongTransaction});
   if (!open.ok()) return;
@@ -517,7 +523,7 @@ std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bo
   GroupSurvey survey;
   std::vector<std::vector<PartitionOffset>> commits;  // one entry for each of survey.groups
   std::set<TopicPartition> partitions;
-  std::set<NodeId> failed;  // coordinators to skip, because each group would time out
+  std::set<NodeId> failed;  // coordinators that failed once; each further request would time out too
   for (const GroupDescription& group : *described) {
     if (stop) return std::nullopt;
     if (!group.status.ok() || failed.contains(group.coordinator)) continue;

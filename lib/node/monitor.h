@@ -3,9 +3,9 @@
 // Watches a node for its operator. It takes status snapshots for the HTTP listener and for Node::CollectMetrics, and
 // logs the problems that persist (http/cluster_facts.h).
 //
-// Other brokers' disks, the voters' progress and the groups' lag come from a survey: a round of admin requests to the
-// cluster. A survey runs on its own thread, and only when a snapshot is requested, so an unmonitored node sends no such
-// requests.
+// Some facts aren't available locally: other brokers' disks, the voters' progress and the consumer groups' lag. The
+// monitor gets them from a survey, which is a round of admin requests to the cluster. A survey runs on its own thread,
+// and only when a snapshot is requested. An unmonitored node therefore sends no such requests.
 //
 // Thread-safe. Call Start first.
 #ifndef QUORATE_NODE_MONITOR_H_
@@ -37,8 +37,9 @@ namespace quorate::node {
 //
 // Calls block, and any thread may make them.
 
-// A read-only broker config. Its value names a partition that the broker leads and that has a long-running open
-// transaction. It also reveals hanging transactions, which no coordinator knows about.
+// The key of a read-only broker config. The value names a partition that the broker leads and that has a long-running
+// open transaction. Because the leader reports it, this config also reveals hanging transactions, which no coordinator
+// knows about.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 
 // Adds the disks of the unfenced brokers to `facts`, and marks the brokers that don't respond. Also checks whether the
@@ -56,7 +57,8 @@ std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bo
 
 class Monitor {
  public:
-  // The monitor calls these from any thread until Stop has returned, also while the node starts.
+  // The monitor uses these sources from any thread until Stop has returned. They must work even while the node is still
+  // starting.
   struct Sources {
     const Node* node = nullptr;
     std::function<std::vector<http::DiskFacts>()> disks = {};
@@ -69,10 +71,10 @@ class Monitor {
       : options_(options), dependencies_(dependencies), sources_(std::move(sources)) {}
   ~Monitor() { Stop(); }
 
-  // Opens the HTTP listener, if the options have one. Without sockets, as in a simulation, the monitor neither surveys
-  // nor logs.
+  // Opens the HTTP listener, if one is configured. If `has_sockets` is false, as in a simulation, the monitor runs no
+  // surveys and logs no problems.
   absl::Status Start(bool has_sockets);
-  // Calling it again has no effect.
+  // A second call to Stop has no effect.
   void Stop();
 
   // Waits up to a second for a new survey. If there is still no recent survey, waits up to `wait_max` more for the
@@ -121,7 +123,7 @@ class Monitor {
   std::vector<Endpoint> admin_servers_;
   std::unique_ptr<AdminClient> admin_;
   // Used only on watcher_.
-  std::map<std::string, LoggedProblem> logged_;  // by kind
+  std::map<std::string, LoggedProblem> logged_;  // keyed by the kind of problem
   bool was_active_ = false;
 };
 

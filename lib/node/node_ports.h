@@ -2,7 +2,7 @@
 //
 // The ports of a node: each listener's bound address and advertised address.
 //
-// Not thread-safe: the node guards it.
+// Not thread-safe. The node that owns the ports must serialize access to them.
 #ifndef QUORATE_NODE_NODE_PORTS_H_
 #define QUORATE_NODE_NODE_PORTS_H_
 
@@ -35,8 +35,9 @@ struct NetworkContext {
   // The accounts by listener name. Each SASL listener has an entry.
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
   PeerAuthorizer authorize_peer = {};
-  // The quorum accepts peers on every controller listener, because peers change listeners while a cluster is being
-  // secured. Each such listener adds its PeerDoor, which hands incoming peer connections to the transport.
+  // One entry per controller listener. A PeerDoor hands the listener's incoming Raft connections to the transport.
+  // Every controller listener accepts such connections, because nodes move from one listener to another when security
+  // is enabled on a running cluster.
   std::vector<std::shared_ptr<transport::PeerDoor>> doors = {};
 };
 
@@ -48,15 +49,16 @@ struct BoundListener {
 };
 
 struct NodePorts {
-  // Binds every port before anything else starts, so that a port in use fails without side effects.
+  // Binds all ports. The node calls this before it starts anything else, so that a port conflict has no side effects.
   static absl::StatusOr<NodePorts> Bind(const NodeOptions& options, NodeNetwork* network);
 
   // Passes the accounts to the listeners, and returns the network for the node's outgoing connections. Fails if the
   // options restrict access in a way that the network can't enforce.
   absl::StatusOr<std::shared_ptr<NodeNetwork>> Configure(NetworkContext context, std::shared_ptr<NodeNetwork> network);
 
-  // Makes the quorum's transport. It uses the first controller listener, or all of them on real sockets. A node without
-  // a controller listener only makes outgoing connections.
+  // Makes the transport for Raft messages. Over real sockets, the transport accepts connections on all controller
+  // listeners. On other networks it uses only the first. A node without a controller listener only makes outgoing
+  // connections.
   [[nodiscard]] std::unique_ptr<Transport> MakeTransport(const NodeOptions& options, NodeNetwork* network) const;
   // The endpoints at which other quorum members reach this node, in the order of controller.listener.names.
   [[nodiscard]] std::vector<Endpoint> ControllerEndpoints(const NodeOptions& options) const;

@@ -44,7 +44,8 @@ std::map<std::string, TlsOptions> TlsListenersOf(const NodeOptions& options) {
     if (security.tls.has_value()) listeners.emplace(name, *security.tls);
   }
   if (options.security.http_tls.has_value()) listeners.emplace(config::kHttpListenerName, *options.security.http_tls);
-  // Skip listeners without a context: a test that constructs NodeImpl directly doesn't call LoadListenerTls.
+  // Skip listeners that have no TlsContext. They occur only in tests that construct NodeImpl directly, without calling
+  // LoadListenerTls.
   std::erase_if(listeners, [](const auto& each) { return each.second.context == nullptr; });
   return listeners;
 }
@@ -86,8 +87,8 @@ absl::Status LoadListenerTls(NodeOptions* options, const std::shared_ptr<LogSink
 struct NodeTls::Alteration {
   requests::Requests* requests = nullptr;
   CallContext context;
-  AlterConfigsRequest request;  // without the ssl.* changes that must not enter the metadata
-  // All ssl.* changes of the resources that affect this node's TLS, by resource index.
+  AlterConfigsRequest request;  // the request for the controller; its only ssl.* changes are store locations
+  // The listeners' ssl.* changes for this node, keyed by the index of their resource in the request.
   std::map<size_t, std::vector<AlterConfigsRequest::Change>> changes;
   AlterConfigsResponse response;
   AlterDone done;
@@ -100,7 +101,7 @@ NodeTls::NodeTls(const NodeOptions& options, const NodeDependencies& dependencie
       loader_(listeners_.empty() ? nullptr : dependencies.executors->MakeSerial("quorate-tls")) {}
 
 void NodeTls::Stop() {
-  std::unique_ptr<Executor> loader;  // destroyed without the lock, which its tasks take
+  std::unique_ptr<Executor> loader;  // declared first, so it is destroyed after unlocking; its tasks take mutex_
   const MutexLock lock(mutex_);
   loader = std::move(loader_);
 }
@@ -197,8 +198,8 @@ absl::Status NodeTls::Check(const Alteration& alteration, size_t resource) const
     }
     changed.insert(parts.listener);
     if (is_location && !deletes) locations[change.key] = change.value.value_or("");
-    // Accept a store's type and an unchanged password, because tools send them along with the store's location. The
-    // type is ignored, since the file's content shows the format.
+    // Kafka's tools send a store's type and password along with its location, so accept any type and an unchanged
+    // password. The type is ignored, because the format is detected from the file's content.
     if (is_location || deletes || absl::EndsWith(parts.key, "store.type")) continue;
     TlsOptions present = listener->second;
     if (present.key_password.empty()) present.key_password = present.key_store_password;
@@ -234,8 +235,8 @@ void NodeTls::Commit(const std::shared_ptr<Alteration>& alteration) {
                              });
 }
 
-// The metadata has the change by now. Reload the stores before responding, so that they are in effect when the client
-// gets the response.
+// Runs after the controller has committed the change. Reloads the stores before responding, so that the new stores are
+// in effect when the client gets the response.
 void NodeTls::Finish(const std::shared_ptr<Alteration>& alteration, const AlterConfigsResponse& committed) {
   std::vector<AlterConfigsResponse::Resource>& results = alteration->response.resources;
   std::set<std::string> named;
