@@ -4,9 +4,9 @@
 // certificates expire.
 //
 // The location of a key store or trust store may be set for one broker, and is kept in the metadata. If that broker
-// receives the request, it checks that the store loads before it forwards the change to the controller. A change made
-// through another node is loaded when it appears in the metadata image; if loading fails, the old certificate stays.
-// Passwords and keys never enter the metadata, where they would be readable.
+// receives the request, it checks that the store loads before it forwards the change to the controller. If another node
+// receives the request, the broker loads the store once the change appears in its metadata. If loading fails then, the
+// broker keeps its old certificate. Passwords and keys never enter the metadata, where they would be readable.
 //
 // Thread-safe. Files are read on a dedicated thread, which exists only if the node uses TLS.
 #ifndef QUORATE_NODE_NODE_TLS_H_
@@ -47,8 +47,9 @@ class NodeTls {
   void AlterConfigs(requests::Requests* requests, controller::AlterConfigsRequest request, const CallContext& context,
                     AlterDone done);
 
-  // Reloads the stores whose files have changed. A listening port does that by itself, so this call matters only for
-  // TLS contexts that just make outgoing connections. It may read files on the calling thread.
+  // Reloads the stores whose files have changed. Listening ports reload their own stores. This call is therefore needed
+  // only for TLS contexts that have no listening port and only make outgoing connections. The call may read files on
+  // the calling thread.
   void ReloadChangedFiles() const;
   [[nodiscard]] std::vector<http::CertificateFacts> Certificates() const;
   // Returns Certificates() as read-only broker configs, so that CheckHealth can read them remotely.
@@ -67,14 +68,14 @@ class NodeTls {
 
   const NodeId self_;
   const std::shared_ptr<LogSink> log_sink_;
-  const std::map<std::string, TlsOptions> listeners_;  // the static configuration, with each TLS context
+  const std::map<std::string, TlsOptions> listeners_;  // each listener's static options and TLS context
 
   Mutex mutex_;
-  config::Values locations_ QUORATE_GUARDED_BY(mutex_);  // the store locations in the newest image
+  config::Values locations_ QUORATE_GUARDED_BY(mutex_);  // the store locations in the newest metadata
   std::unique_ptr<Executor> loader_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Reads one entry of DescribeCertificates; nullopt for any other config.
+// Parses one of the configs that DescribeCertificates returns. Returns nullopt for any other config.
 std::optional<http::CertificateFacts> ParseCertificateConfig(NodeId node, absl::string_view key,
                                                              absl::string_view value);
 

@@ -151,7 +151,8 @@ absl::Status Transfer::CheckOutside() const {
 
 absl::Status Transfer::CheckPlaces() {
   for (const journal::DirectoryState& directory : records_.journal->Directories()) {
-    // The journal doesn't know quorate.version during an import, so it creates a new partition in its first directory.
+    // Use the directory that already holds the partition, or else the first directory. During an import the journal
+    // (the node's write-ahead log) creates every new partition there, because it doesn't know quorate.version.
     const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
                                     [&](const journal::KnownPartition& known) { return known.key == key_; });
     if (target_.empty() || has_it) target_ = directory.path;
@@ -206,10 +207,11 @@ absl::Status Transfer::CopyAndImport() {
     journal::RemoveCopy(import_.files, target_).IgnoreError();
     return status;
   }
-  // Drop the idle producers. No client uses their ids in this cluster, so only open and aborted transactions matter.
+  // Drop the idle producers. No client of this cluster uses the imported producer ids. The producer snapshot therefore
+  // needs only the open and aborted transactions.
   producers.Expire(/*now_ms=*/INT64_MAX, /*after_ms=*/0);
   const std::string note = producers.Encode(journal::kProducerSnapshotBytesMax);
-  if (note.size() <= journal::kProducerSnapshotBytesMax) {  // if it is too large, the first use replays the log instead
+  if (note.size() <= journal::kProducerSnapshotBytesMax) {  // without a snapshot, the broker replays the log
     status = Wait([&](auto done) { journal->SaveProducerSnapshot(key_, copy->end, note, std::move(done)); });
     if (!status.ok()) return status;
   }
@@ -232,8 +234,8 @@ absl::Status Transfer::CloseRecords() {
   return status;
 }
 
-// First opens the journal and writes its batches back into the partitions' segments, so that the segments are complete
-// even if the node has crashed.
+// After a crash, some batches may exist only in the journal, the write-ahead log that the partitions share. The export
+// therefore first opens the journal and writes those batches to the partitions' segments.
 absl::StatusOr<ExportedPartition> Transfer::Export() {
   is_export_ = true;
   absl::StatusOr<std::string> destination = import_.files->AbsolutePath(import_.directory);

@@ -20,16 +20,16 @@ constexpr int16_t kLocalProduceVersion = 12;  // the last version with topic nam
 constexpr int16_t kLocalFetchVersion = 13;    // uses topic ids, so a re-created topic is noticed
 constexpr int16_t kLocalListOffsetsVersion = 9;
 constexpr int16_t kLocalInitProducerIdVersion = 4;
-constexpr char kLocalClientId[] = "in-process";  // member ids begin with it
+constexpr char kLocalClientId[] = "in-process";  // also the prefix of group member ids
 
-// Adapts a client's callback to this node's broker.
+// Adapts a client's callback for a request to this node's own broker.
 template <typename Response>
 auto FromThisBroker(client::LocalNode::Done<Response>* done) {
   return [done = std::move(*done)](Response response) mutable { std::move(done)(std::move(response)); };
 }
 
-// Adapts a client's callback for a request to another broker. The frame needn't be kept, because the response's records
-// own their bytes.
+// Adapts a client's callback for a request to another broker. The adapter drops the response's frame. That is safe
+// because the decoded records share ownership of their bytes.
 template <typename Response>
 auto FromOtherBroker(client::LocalNode::Done<Response>* done) {
   return [done = std::move(*done)](const absl::StatusOr<broker::Received<Response>>& received) mutable {
@@ -73,7 +73,7 @@ void RecordAccess::Close(const absl::Status& cause) {
     while (users_ > 0) unused_.Wait(mutex_);
     worker = std::move(worker_);
   }
-  worker.reset();  // runs the posted tasks, which find the node stopped
+  worker.reset();  // runs the remaining tasks; WithNode returns false in them
 }
 
 absl::Status RecordAccess::Register(const std::shared_ptr<Client>& client) {
@@ -232,7 +232,7 @@ void RecordAccess::RouteToCoordinator(const std::string& key, const Request& req
     }
     const std::optional<TopicInfo> topic = image->FindTopic(name);
     if (!topic.has_value()) {
-      // Respond with a retriable error whatever the outcome: the topic may exist by the time of the client's retry.
+      // Respond with a retriable error even if the creation succeeds. The client's retry then looks the topic up again.
       return parts_.create_internal_topic(name, [name, done = std::move(*done)]() mutable {
         std::move(done)(NoCoordinator(absl::StrCat(name, " couldn't be created")));
       });

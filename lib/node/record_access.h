@@ -1,7 +1,8 @@
 // File: node/record_access.h
 //
-// Connects in-process producers and consumers to their node: the implementation of client::LocalNode. Producers and
-// consumers may outlive the node, so they share ownership of this object, which uses the node's parts only until Close.
+// Implements client::LocalNode, which connects in-process producers and consumers to their node. These clients may
+// outlive the node, so they share ownership of this object. After Close, this object no longer uses anything that the
+// node owns.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_RECORD_ACCESS_H_
@@ -34,15 +35,15 @@ class RecordAccess final : public client::LocalNode {
     Random* random = nullptr;
     ExecutorFactory* executors = nullptr;
     std::function<MetadataImagePtr()> image;
-    // `run_on_apply` runs a task on the thread that calls the application's code. `is_in_host` returns whether the
-    // caller is inside the application's code.
+    // `run_on_apply` runs a task on the thread that calls the application's callbacks. `is_in_host` returns true if the
+    // calling thread is inside such a callback.
     std::function<void(Task)> run_on_apply;
     std::function<bool()> is_in_host;
     // Receives the exceptions that application code throws.
     std::function<void(absl::Status)> on_exception;
     // Auto-creates a topic, as for a Kafka client that names a missing one. It is null if auto-creation is disabled.
     std::function<void(std::string topic, absl::AnyInvocable<void(absl::Status) &&> done)> create_topic;
-    // Creates one of the two internal topics, and calls back when the attempt has ended, whatever its outcome.
+    // Creates __consumer_offsets or __transaction_state. Calls `done` when the attempt has ended, even if it failed.
     std::function<void(absl::string_view name, Task done)> create_internal_topic;
   };
 
@@ -105,8 +106,8 @@ class RecordAccess final : public client::LocalNode {
     broker::ConsumerChannel* consumers = nullptr;
   };
 
-  // Runs `use` and keeps the node's parts alive meanwhile. Returns false without running it if the node is closed or no
-  // client has registered. `use` must not block, or call the application.
+  // Runs `use` and keeps the node's parts alive meanwhile. Returns false without running `use` if the node is closed or
+  // no client has registered. `use` must not block, or call the application.
   bool WithNode(absl::FunctionRef<void(const Running&)> use) QUORATE_EXCLUDES(mutex_);
   // Like WithNode, for a request. Fails `done` if the broker isn't running.
   template <typename Response>

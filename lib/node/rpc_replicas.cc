@@ -23,8 +23,9 @@ namespace {
 constexpr char kFetch[] = "/quorate.v1.Replicas/Fetch";
 constexpr char kListOffsets[] = "/quorate.v1.Replicas/ListOffsets";
 constexpr char kProduce[] = "/quorate.v1.Replicas/Produce";
-// The API versions that this channel sends. Release 0.2.0 serves them too, through the kKafkaCall method. Its kFetch
-// method uses Fetch version 17, which differs from 18 only by a tagged field.
+// The API versions that this channel sends. Release 0.2.0 serves them too, through the kKafkaCall method. Followers of
+// that release send Fetch version 17 to the kFetch method. This node can decode those requests as version 18, because
+// the two versions differ only by a tagged field.
 constexpr int16_t kFetchVersion = 18;
 constexpr int16_t kListOffsetsVersion = 9;
 constexpr int16_t kJoinGroupVersion = 9;
@@ -33,7 +34,7 @@ constexpr int16_t kHeartbeatVersion = 4;
 constexpr int16_t kLeaveGroupVersion = 5;
 constexpr int16_t kProduceVersion = 12;
 constexpr int16_t kOffsetsVersion = 10;
-// These need level 4 of quorate.version.
+// The transaction APIs below need level 4 of the quorate.version feature.
 constexpr int16_t kAddPartitionsVersion = 5;
 constexpr int16_t kMarkersVersion = 2;
 constexpr int16_t kTransactionsVersion = 5;
@@ -69,7 +70,7 @@ class ForNodes final : public RpcServer {
   const std::shared_ptr<security::Authorizer> authorizer_;
 };
 
-// `serve` handles a decoded request.
+// Registers an RPC method that decodes the request, passes it to `serve`, and encodes the response.
 template <typename Request, typename Response, typename Serve>
 void Handle(RpcServer* server, const char* method, int16_t version, Serve serve) {
   server->Handle(method, [version, serve](RpcRequest call, RpcReply reply) {
@@ -226,7 +227,7 @@ void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
                    const std::shared_ptr<security::Authorizer>& authorizer) {
   ForNodes guarded(server, authorizer);
   guarded.Handle(kProduce, [replicas](RpcRequest call, RpcReply reply) {
-    // The records are stored in place, so the frame must stay alive.
+    // The decoded records point into the frame, so the frame must stay alive while the broker uses them.
     const auto frame = std::make_shared<const std::string>(std::move(call.payload));
     absl::StatusOr<wire::ProduceRequest> request = wire::Decode<wire::ProduceRequest>(*frame, kProduceVersion, frame);
     if (!request.ok()) return std::move(reply)(request.status());

@@ -1,8 +1,8 @@
 // File: node/rpc_replicas.h
 //
-// Replication over the node's own RPCs, for networks whose ports don't carry Kafka's protocol: the in-process network,
-// and networks that applications supply. Followers and leaders exchange the same Kafka messages as over sockets, each
-// in one fixed version.
+// Replicates partitions over the node's own RPCs. This is needed on networks that can't carry Kafka's protocol
+// directly: the in-process network, and networks that applications supply. Followers and leaders exchange the same
+// Kafka messages as over sockets. Each API uses one fixed version.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_RPC_REPLICAS_H_
@@ -27,7 +27,8 @@
 
 namespace quorate::node {
 
-// The client side, for followers and for consumers in this process. `client` must stay valid until Stop has returned.
+// Sends the requests of this node's followers and in-process clients to other brokers. `client` must stay valid until
+// Stop has returned.
 class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::ConsumerChannel {
  public:
   RpcReplicaChannel(RpcClient* client, std::string listener, std::function<MetadataImagePtr()> image)
@@ -85,7 +86,7 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
   std::condition_variable client_unused_;
 };
 
-// Concatenates buffer slices, including those in files.
+// Concatenates buffer slices, and reads from disk the slices that refer to a file.
 absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices);
 
 // Serves the three methods that nodes of release 0.2.0 call instead of kKafkaCall. `replicas` must outlive the server.
@@ -96,16 +97,18 @@ void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
 // ---- Kafka's protocol over RPCs -------------------------------------------------------------------------------------
 //
 // Carries Kafka's protocol over the node's own RPCs, for networks without byte streams: the in-process network, and
-// networks that applications supply. Each call holds one request frame and each reply one response frame, both without
-// the length prefix. This lets producers, consumers and groups run under virtual time, too.
+// networks that applications supply. An RPC request holds one Kafka request frame, and its reply holds one response
+// frame. Neither frame has the length prefix. This lets producers, consumers and groups run in tests with a simulated
+// clock, too.
 //
 // Thread-safe.
 
 inline constexpr char kKafkaCall[] = "/quorate.v1.Kafka/Ask";
 
-// `listener` is the port's name. A request that would close a real connection gets an error; a request that expects no
-// response gets an empty reply. All calls fail once `is_stopped` returns true, because a halted node keeps its
-// listeners open. If it still responded to liveness probes, it would keep its partitions until its session expired.
+// `listener` is the port's name. Where a broker would close a real connection, the call gets an error. A request that
+// expects no response gets an empty reply. A halted node keeps its listeners open, so all calls must fail once
+// `is_stopped` returns true. Otherwise the node would pass liveness probes and keep leading its partitions until its
+// broker session expired.
 void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
                      Clock* clock, std::function<bool()> is_stopped = nullptr);
 

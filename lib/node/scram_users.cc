@@ -26,10 +26,11 @@ namespace {
 constexpr absl::string_view kScramUsersName = "scram-users";
 constexpr absl::string_view kScramUsersMagic = "QSCRAM01";
 constexpr uint32_t kUserRecordBytesMax = 8192;
-// The users given when formatting must fit into the first batch of the cluster's metadata log.
+// The users passed to `storage format` must fit into the first batch of the cluster's metadata log.
 constexpr size_t kFormattedUsersMax = 1000;
 
-// `end` is the end offset of the image that has these users, or 0 for the users given when formatting.
+// `end` is the metadata log offset up to which the file's users are current. It is 0 in the file that `storage format`
+// writes.
 std::string UsersFileHeader(Offset end) {
   std::string bytes(kScramUsersMagic);
   AppendLittleEndian(end.value(), &bytes);
@@ -61,7 +62,7 @@ absl::Status ReplaceUsersFile(FileSystem* files, const std::string& directory, s
   return files->SyncDirectory(directory);
 }
 
-// Null if the bytes are damaged.
+// Returns null if the bytes are damaged.
 MetadataImagePtr ParseUsersFile(absl::string_view bytes) {
   if (bytes.size() < sizeof(uint32_t)) return nullptr;
   bytes.remove_suffix(sizeof(uint32_t));
@@ -78,8 +79,8 @@ MetadataImagePtr ParseUsersFile(absl::string_view bytes) {
   return std::move(builder).Build({end, Epoch()}).image;
 }
 
-// Whether the image has the cluster's first batch, which sets metadata.version and holds the users given when
-// formatting.
+// Returns whether `image` includes the first batch of the metadata log. That batch sets metadata.version and holds the
+// users that were passed to `storage format`.
 bool HasFirstBatch(const MetadataImage& image) { return image.FeatureLevel(kMetadataVersionFeature) != 0; }
 
 }  // namespace
@@ -117,8 +118,9 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
 
 std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
                                                 absl::string_view name) const {
-  // Use the file until the image reaches the file's offset or catches up with the log. The second condition is needed
-  // because, after a forced recovery, the log may never reach that offset.
+  // Use the file's users until the node's metadata reaches the file's offset, or until the node has caught up with the
+  // log. The second condition is needed because a forced recovery of the quorum can leave the log shorter than the
+  // file's offset.
   const bool is_behind = stored_ != nullptr && !caught_up_.load() &&
                          (!HasFirstBatch(image) || image.provenance().end < stored_->provenance().end);
   const MetadataImage& source = is_behind ? *stored_ : image;

@@ -1,14 +1,15 @@
 // File: node/scram_users.h
 //
-// The SCRAM credentials against which a node checks logins. They are stored in the metadata log, but controllers need
-// them to form the quorum that commits that log. So a node keeps a copy in the file `scram-users` of its metadata
-// directory, and uses the copy until the node has caught up with the log. `storage format --add-scram` writes the first
-// copy. The node rewrites the file whenever the users change, so a deleted user doesn't come back with a restart.
+// The SCRAM credentials against which a node checks logins. They are stored in the metadata log. However, controllers
+// must log in to each other before they can form the quorum that commits that log. So a node keeps a copy in the file
+// `scram-users` of its metadata directory, and uses the copy until the node has caught up with the log. `storage format
+// --add-scram` writes the first copy. The node rewrites the file whenever the users change, so a deleted user doesn't
+// come back with a restart.
 //
 // A cluster that never had a SCRAM user has no such file. docs/internals/formats/records.md has its format.
 //
-// Find is thread-safe and doesn't block. OnMetadata writes the file on the MetadataPublishers' thread, where a burst of
-// changes arrives as one call.
+// Find is thread-safe and doesn't block. OnMetadata runs on the thread that calls all MetadataPublishers, and writes
+// the file there. A burst of changes arrives as one call, so it causes only one write.
 #ifndef QUORATE_NODE_SCRAM_USERS_H_
 #define QUORATE_NODE_SCRAM_USERS_H_
 
@@ -41,17 +42,18 @@ class ScramUsers final : public MetadataPublisher {
   // The users that the directory was formatted with. Empty if an earlier run has rewritten the file from the log.
   [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
 
-  // Call it on the quorum's strand (its serial executor) for each new image. If it returns true, the caller must add
-  // this object as a publisher. That happens at most once, and never in a cluster without SCRAM users.
+  // Call it on the quorum's strand (its serial executor) for each new image. If it returns true, the caller must
+  // register this object as a MetadataPublisher. It returns true at most once, and never in a cluster without SCRAM
+  // users.
   [[nodiscard]] bool BeginsPublishing(const MetadataImage& image);
-  // Publishers see only images that have caught up with the log.
+  // The node calls this method only after its metadata has caught up with the log.
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;
 
  private:
   FileSystem* const files_;
   const std::string directory_;
   const std::shared_ptr<LogSink> log_sink_;
-  MetadataImagePtr stored_;  // the file's users at the start; null if there was no file
+  MetadataImagePtr stored_;  // the users that Open read from the file; null if there was no file
   std::vector<ScramUser> formatted_;
   std::atomic<bool> caught_up_{false};
   bool is_publisher_ = false;  // used on the strand only

@@ -10,7 +10,8 @@
 namespace quorate::node {
 namespace {
 
-// Converts a timeout for std::condition_variable. It is capped at a year, so that it can't overflow the clock's type.
+// Converts a timeout for std::condition_variable. The result is capped at a year, so that computing the deadline can't
+// overflow.
 std::chrono::nanoseconds WaitFor(absl::Duration timeout) {
   return absl::ToChronoNanoseconds(std::clamp(timeout, absl::ZeroDuration(), absl::Hours(24 * 365)));
 }
@@ -61,8 +62,8 @@ absl::Status StatusBoard::WaitUntilQuorumUsable(absl::Duration timeout,
                                                 absl::FunctionRef<std::string()> why_no_leader) {
   {
     std::unique_lock<std::mutex> lock(mutex_);
-    // The quorum is usable once this node has applied a record of the leader's epoch, which proves that the leader has
-    // a majority.
+    // The quorum is usable once this node has applied a record of the leader's epoch. Only committed records are
+    // applied, so that record proves that a majority follows the leader.
     const auto settled = [this] {
       return (state_.leadership.leader != kNoNode && metadata_epoch_ >= state_.leadership.epoch) ||
              !state_.fault.ok() || ends_;

@@ -1,6 +1,6 @@
 // File: node/status_board.h
 //
-// Holds a node's status as its parts report it, and lets the application's threads wait for it to change.
+// Holds a node's status. The node's components update the status, and the application's threads can wait for changes.
 //
 // Thread-safe.
 #ifndef QUORATE_NODE_STATUS_BOARD_H_
@@ -28,7 +28,7 @@ class StatusBoard {
 
   [[nodiscard]] NodeStatus Get() const;
   absl::Status WaitUntilBrokerRunning(absl::Duration timeout);
-  // `why_no_leader` is called on timeout, without the lock.
+  // On a timeout, `why_no_leader` supplies the error message. It is called without the lock.
   absl::Status WaitUntilQuorumUsable(absl::Duration timeout, absl::FunctionRef<std::string()> why_no_leader);
 
  private:

@@ -16,11 +16,12 @@
 
 namespace quorate::node {
 
-// Applies a batch's records to `builder`, and stops early once builder->work() exceeds `work_max`. Fails with
-// kCorruption if a record can't be applied.
+// Applies a batch's records to `builder`. Skips the remaining records once the builder's cost so far, work(), exceeds
+// `work_max`. Fails with kCorruption if a record can't be applied.
 absl::Status ReplayBatch(const Batch& batch, metadata::ImageBuilder* builder, size_t work_max = SIZE_MAX);
 
-// `directory` must be open, and none of its Make…Store methods may have been called yet.
+// `directory` must be open. This function creates the directory's log, election and snapshot stores, so the caller must
+// not have created any of them.
 absl::StatusOr<MetadataImagePtr> ReadStoredMetadata(DataDirectory* directory, LogSink* log_sink);
 
 }  // namespace quorate::node

@@ -27,8 +27,8 @@
 namespace quorate {
 namespace {
 
-// A file system whose files are real but never synced, for data that must survive a crash of the process but not of the
-// machine. It also skips filling new files with zeros.
+// A file system that writes real files but never syncs them. The data survives a crash of the process, but not a crash
+// of the machine. New files are extended without writing zeros.
 class UnsyncedFiles final : public FileSystem {
  public:
   // `files` must outlive this object, and this object must outlive the files that it opens.
@@ -106,7 +106,8 @@ void RemoveAll(FileSystem* files, const std::string& path) {
   files->Remove(path).IgnoreError();
 }
 
-// Returns the id of the cluster in `directory`, or a new one. The number of voters can't change between two starts.
+// Returns the id of the cluster in `directory`, or a new id if the directory holds no cluster. The number of voters
+// can't change between two starts.
 absl::StatusOr<std::string> FindKeptCluster(const std::string& directory, int nodes) {
   const auto cluster_of = [&](int id) { return ReadClusterName(PosixFileSystem(), absl::StrCat(directory, "/", id)); };
   int kept = 0;
@@ -118,8 +119,8 @@ absl::StatusOr<std::string> FindKeptCluster(const std::string& directory, int no
                                 nodes, ": keep that number, or use another directory"));
 }
 
-// Binds a node's ports before the node exists, because the other nodes need the port numbers. Each bound listener is
-// handed to the node once; after a crash the node binds the same port again.
+// Binds a node's ports before the node exists, because the other nodes need the port numbers. The node takes over the
+// bound listeners at its first start. At a later start it binds the same ports itself.
 class HeldPorts final : public NodeNetwork {
  public:
   explicit HeldPorts(std::shared_ptr<NodeNetwork> network) : network_(std::move(network)) {}
@@ -200,10 +201,10 @@ absl::Status TookTooLong(absl::string_view what, absl::Duration limit) {
                    absl::StrCat(what, " after ", absl::FormatDuration(limit)));
 }
 
-// The metadata of the nodes that run and aren't isolated.
+// The metadata of the nodes that are running and aren't isolated.
 using ReachableImages = std::map<NodeId, MetadataImagePtr>;
 
-// Describes what is still out of sync; empty if the reachable nodes are in sync.
+// Describes the first thing that is still out of sync. Returns an empty string if the reachable nodes are in sync.
 std::string WhatIsOutOfSync(const ReachableImages& images) {
   if (images.empty()) return "all nodes are down or isolated";
   const MetadataImage& image = *images.begin()->second;
@@ -292,7 +293,7 @@ class Cluster final : public TestCluster {
     std::shared_ptr<HeldPorts> network;
     std::unique_ptr<Node> node;  // guarded by mutex_
     ClusterId cluster;           // guarded by mutex_; set at the node's first start
-    bool is_wiped = false;       // guarded by mutex_; set until the node is a voter again
+    bool is_wiped = false;       // guarded by mutex_; true from WipeDisk until the node is a voter again
   };
 
   [[nodiscard]] bool IsMember(int id) const { return id >= 1 && id <= given_.nodes; }
@@ -368,11 +369,11 @@ absl::Status Cluster::Prepare() {
     options.broker.transaction_log_replication_factor = replicas;
     options.broker.group_initial_rebalance_delay = absl::ZeroDuration();
     options.metadata_segment_bytes = 8u << 20;
-    // Keep the interval short: a broker that restarts at once is admitted only after the other brokers' next
-    // heartbeats.
+    // Keep the interval short. If a broker restarts immediately, the controller admits it only after the other brokers'
+    // next heartbeats.
     options.broker_heartbeat_interval = absl::Milliseconds(100);
     if (!kept_cluster.empty()) {
-      // A static quorum stores no addresses, so the kept cluster can restart on different ports.
+      // A static quorum stores no addresses, so a cluster in the caller's directory can restart on different ports.
       for (const Voter& voter : voters)
         options.static_voters.push_back({{voter.key.id, DirectoryId()}, voter.endpoints});
       options.format_if_empty = NodeFormat{.cluster_id = kept_cluster};
@@ -464,8 +465,8 @@ std::unique_ptr<Node> Cluster::TakeNode(int id) {
 void Cluster::Kill(int id) {
   std::unique_ptr<Node> killed = TakeNode(id);
   if (killed == nullptr) return;
-  // Close the ports first. Destroying a node takes a while, and the others must find its ports closed when their
-  // connections break.
+  // Close the ports first. Destroying a node takes a while, and its ports must already be closed when the other nodes
+  // see their connections break.
   faults_.ClosePorts(NodeId(id));
   faults_.SetIsolated(NodeId(id), true);
   faults_.SetDelay(NodeId(id), absl::ZeroDuration());

@@ -97,7 +97,7 @@ absl::StatusOr<ClientSecurity> TestSecurity::NewUser(const std::string& name) co
   return user;
 }
 
-// The file for Java clients holds the PEM texts themselves, so that it can be copied anywhere.
+// The file for Java clients embeds the certificates and the key. It names no paths, so it can be copied anywhere.
 absl::Status TestSecurity::WriteClientFiles() const {
   std::string java = absl::StrCat("security.protocol=", ToString(admin_.protocol()), "\n");
   std::string librdkafka = java;

@@ -21,8 +21,8 @@ absl::Duration Millis(int64_t value) {
   return value < 0 || value == INT64_MAX ? absl::InfiniteDuration() : absl::Milliseconds(value);
 }
 
-// Returns a duration that is set dynamically, for this broker or for all brokers. The static value is ignored here,
-// because ReplicasOptions already has it.
+// Returns the dynamic value of a duration config, set either for this broker or for all brokers. Returns nullopt if
+// there is no dynamic value. The broker then uses the static value in ReplicasOptions.
 std::optional<absl::Duration> TimeSetSince(absl::string_view key, std::initializer_list<const config::Values*> layers) {
   for (const config::Values* values : layers) {
     const auto set = values->find(key);
@@ -34,7 +34,7 @@ std::optional<absl::Duration> TimeSetSince(absl::string_view key, std::initializ
   return std::nullopt;
 }
 
-// The value of a broker config from the first layer that sets it, or else its default.
+// Returns a broker config's value from the first of `layers` that sets it. Returns the default if none does.
 int64_t BrokerNumber(absl::string_view name, std::initializer_list<const config::Values*> layers) {
   const config::Key& key = *config::FindKey(config::Resource::kBroker, name);
   for (const config::Values* values : layers) {
@@ -72,8 +72,8 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   partition::Settings settings;
   settings.min_insync_replicas = now.min_insync_replicas;
   if (image.quorate_version() >= kQuorateVersionElr) {
-    // Never go below the controller's min ISR. Otherwise the high watermark could advance past the eligible leader
-    // replicas (ELR), and electing one of them would lose committed records.
+    // Never go below the controller's min ISR. Otherwise the high watermark could advance past the logs of the eligible
+    // leader replicas (ELR). Electing such a replica would then lose committed records.
     settings.min_insync_replicas =
         std::max(now.min_insync_replicas, static_cast<int32_t>(controller::MinIsrOf(image, topic.id)));
   }

@@ -14,7 +14,7 @@
 
 namespace quorate::node {
 
-// `file`: NodeOptions::properties.
+// `file` holds the configs of this node's properties file (NodeOptions::properties).
 partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo& topic, NodeId broker,
                                     const config::Values& file);
 
