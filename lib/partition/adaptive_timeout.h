@@ -1,8 +1,8 @@
 // File: partition/adaptive_timeout.h
 //
-// A failure-detection timeout that follows recent latencies. It is the lower bound plus twice the highest recent
-// latency, capped at the upper bound. A latency peak halves every five seconds, so a busy cluster gets more time and a
-// calm one fails over quickly.
+// A failure-detection timeout that adapts to recent latencies. The timeout is the lower bound plus twice the highest
+// recent latency, capped at the upper bound. The remembered latency is halved every five seconds. A busy cluster
+// therefore gets a long timeout, and a calm cluster fails over quickly.
 // Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_ADAPTIVE_TIMEOUT_H_
 #define QUORATE_PARTITION_ADAPTIVE_TIMEOUT_H_
@@ -20,8 +20,8 @@ struct SilenceBounds {
   absl::Duration max = absl::InfiniteDuration();  // the timeout never exceeds this, even if `min` does
 
   [[nodiscard]] bool enabled() const { return min != absl::InfiniteDuration(); }
-  // Failure detectors measure time by counting checks, not by the clock, so that a pause of their own process counts as
-  // only one interval.
+  // Failure detectors measure time by counting their periodic checks, not by reading the clock. If a detector's own
+  // process pauses, the pause counts as only one interval, so the detector doesn't blame its peers.
   [[nodiscard]] absl::Duration check_interval() const {
     return std::clamp(std::min(min, max) / 4, absl::Milliseconds(10), absl::Milliseconds(250));
   }

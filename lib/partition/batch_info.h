@@ -20,7 +20,8 @@ constexpr int32_t SequenceAfter(int32_t sequence, int32_t steps) {
   return static_cast<int32_t>((int64_t{sequence} + steps) & INT32_MAX);
 }
 
-// Whether `sequence` comes after `other`, by less than half of all sequence numbers.
+// Returns whether `sequence` comes after `other`. Sequence numbers wrap around, so "after" means ahead by less than
+// half of their range.
 constexpr bool IsSequenceAhead(int32_t sequence, int32_t other) {
   const int64_t distance = (int64_t{sequence} - other) & INT32_MAX;
   return distance > 0 && distance <= INT32_MAX / 2;
@@ -37,8 +38,8 @@ struct BatchInfo {
   Marker marker = Marker::kNone;
   int32_t coordinator_epoch = -1;  // set only for a marker
   int64_t max_timestamp = -1;
-  // The producer uses a new epoch for each transaction, and the transaction's marker has the next epoch (K-T11). Only
-  // the leader knows this, because it comes from the request and isn't stored in the batch.
+  // True if the producer uses a new epoch for each transaction. The transaction's marker then has the next epoch
+  // (K-T11). Only the leader knows this flag, because it comes from the request and isn't stored in the batch.
   bool bumps_epoch = false;
 
   [[nodiscard]] Offset last() const { return base + last_delta; }

@@ -1,8 +1,8 @@
 // File: partition/epoch_list.h
 //
-// The start offset of each leader epoch in a log, like Kafka's leader epoch cache. If two logs have an epoch with the
-// same start offset, they agree up to where that epoch ends first. A follower finds its truncation point this way
-// (KIP-101, KIP-279).
+// The start offset of each leader epoch in a log, like Kafka's leader epoch cache. If an epoch starts at the same
+// offset in two logs, the logs agree up to the lower of their two end offsets for that epoch. A follower uses this rule
+// to find where to truncate (KIP-101, KIP-279).
 // Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_EPOCH_LIST_H_
 #define QUORATE_PARTITION_EPOCH_LIST_H_
@@ -44,8 +44,8 @@ class EpochList {
                       " of=", entries_.size());
   }
 
-  // Begins `epoch` at offset `start`. The epoch must be higher than all known epochs. An epoch that began at or after
-  // `start` is dropped, because it has no record (K-L27).
+  // Begins `epoch` at offset `start`. The epoch must be higher than all known epochs. An older epoch that began at or
+  // after `start` has no records, so it is dropped (K-L27).
   void Begin(int32_t epoch, Offset start) {
     QUORATE_INVARIANT(epoch > last_epoch(), "epoch=", epoch, " at=", start.value(), " after=", last_epoch());
     while (!entries_.empty() && entries_.back().start >= start) entries_.pop_back();
@@ -71,8 +71,9 @@ class EpochList {
     return std::nullopt;
   }
 
-  // Returns the largest known epoch up to `epoch`, and its end offset. Returns (-1, -1) if `epoch` is newer than all
-  // known epochs (K-O5). An epoch older than all of them ends where the first known epoch begins.
+  // Returns the largest known epoch that is at most `epoch`, together with that epoch's end offset. Returns (-1, -1) if
+  // `epoch` is newer than all known epochs (K-O5). An epoch older than all of them ends where the first known epoch
+  // begins.
   [[nodiscard]] EpochEnd EndOf(int32_t epoch, Offset log_end) const {
     if (epoch < 0 || epoch > last_epoch()) return {};
     if (epoch == last_epoch()) return {epoch, log_end};

@@ -26,9 +26,9 @@ struct ReplicaOptions {
   absl::Duration lag_time_max = absl::Seconds(30);
   int32_t min_insync_replicas = 1;
   SilenceBounds silence = {};
-  bool compacted = false;              // gaps between batches are normal
+  bool compacted = false;              // the topic is compacted, so gaps between batches are normal
   bool knows_lossy_elections = false;  // the metadata keeps PartitionInfo::lossy_leader_epoch
-  bool isolated = false;               // this broker reaches neither other brokers nor the controller
+  bool isolated = false;               // this broker can't reach other brokers or the controller
 };
 
 struct OffsetRange {
@@ -59,7 +59,8 @@ struct Placement {
   std::vector<Peer> peers;  // the registered brokers of the other replicas
 };
 
-// A change of the stored log, besides appends.
+// A change to the stored log, other than an append. The replica's owner makes the change, and then calls the Replica
+// method that is named below.
 struct LogChange {
   enum class Kind : uint8_t {
     kStartEpoch,  // `epoch` begins at `offset`. Report with OnEpochDurable
@@ -84,8 +85,8 @@ struct Finished {
 // How far a reader may read: followers to the log end, consumers to the high watermark or the last stable offset.
 enum class ReadLimit : uint8_t { kEnd, kHighWatermark, kLastStable };
 
-// The work that the replica's owner must do after an event. The owner applies the changes in `log` first, in order, and
-// before any later append.
+// The work that the replica's owner must do after an event. The owner must start with the changes in `log`. It must
+// apply them in order, and before any later append.
 struct Effects {
   std::vector<LogChange> log;
   std::vector<Finished> finished;  // writes and deletions of records
@@ -107,7 +108,7 @@ struct Effects {
   }
 };
 
-// A log as its store knows it when it is opened.
+// The state of a log, as read from disk when the log is opened.
 struct StoredLog {
   Offset start;
   Offset high_watermark;  // a lower bound
@@ -116,11 +117,11 @@ struct StoredLog {
   Producers producers;
   uint64_t replayed_bytes = 0;            // size of the batches replayed after the producer snapshot
   std::vector<OffsetRange> damaged = {};  // offsets whose records are lost, in order
-  bool producers_partial = false;         // damage hid some batches, so `producers` is incomplete
+  bool producers_partial = false;         // some batches were unreadable, so `producers` is incomplete
 };
 
-// The partition's state at the moment when the leader asked the transaction coordinator whether a transaction includes
-// this partition (K-T10).
+// Before a leader appends a transactional batch, it asks the transaction coordinator whether the transaction includes
+// this partition. This struct holds the partition's state at the time of that request (K-T10).
 struct Verification {
   int32_t leader_epoch = -1;
   Offset log_end = kNoOffset;
@@ -133,13 +134,13 @@ struct Write {
   Instant deadline = Instant::Infinite();
   wire::ErrorCode refused =
       wire::kNone;      // the error from validating the batch; matters only if this replica leads (K-P8)
-  int64_t wall_ms = 0;  // the time for producer expiry
-  // A write that waits for no follower times out at the later of `flush_deadline` and `deadline`, because a client's
-  // timeout limits only the wait for followers, not the wait for the disk.
+  int64_t wall_ms = 0;  // the wall-clock time, used to expire idle producers
+  // A client's timeout (`deadline`) limits only the wait for followers, not the wait for the disk. A write that waits
+  // for no follower therefore times out at the later of `flush_deadline` and `deadline`.
   Instant flush_deadline = {};
   bool follows_refusal = false;  // this broker may just have refused an earlier batch of the producer (K-I5)
   size_t producers_max = Producers::kProducersMax;
-  std::optional<Verification> verification = std::nullopt;  // if set, the batch is refused once this is outdated
+  std::optional<Verification> verification = std::nullopt;  // if this is outdated, the batch is refused
   // Set only for a write by a group or transaction coordinator. It is the leader epoch in which that coordinator loaded
   // the log. A coordinator's batches have no sequence numbers.
   std::optional<int32_t> coordinator_of_epoch = std::nullopt;
@@ -165,7 +166,7 @@ struct IsrProposal {
 
 struct ReadPlan {
   wire::ErrorCode error = wire::kNone;
-  std::optional<EpochEnd> diverging = std::nullopt;  // the reader's log diverges from there on
+  std::optional<EpochEnd> diverging = std::nullopt;  // the point where the reader's log diverges from this log
   Offset limit = kNoOffset;                          // the read must stop below this offset
   Offset high_watermark = kNoOffset;
   Offset last_stable = kNoOffset;
@@ -185,7 +186,7 @@ struct ClientRead {
 };
 
 // A follower sends this as its last fetched epoch to repair a damaged range. The fetch's high watermark field then
-// carries the end of that range. Earlier releases treat it as a fetch without an epoch.
+// carries the end of that range. Leaders of earlier releases treat such a request as a fetch without an epoch.
 inline constexpr int32_t kRepairEpoch = -2;
 
 struct FollowerFetch {
@@ -195,7 +196,7 @@ struct FollowerFetch {
   Offset start = kNoOffset;  // kNoOffset while the follower checks or repairs its log, and so must not join the ISR
   int32_t leader_epoch = -1;
   int32_t last_epoch = -1;
-  Offset high_watermark = kNoOffset;  // the follower's, if it sends one
+  Offset high_watermark = kNoOffset;  // the follower's high watermark, if the fetch carries it
 };
 
 struct FetchPosition {
@@ -205,8 +206,8 @@ struct FetchPosition {
   Offset from;
   Offset start;
   bool request_offsets = false;  // first request the leader's start and end offsets (K-R32)
-  // When this changes, the follower lists the partition in its fetch again, so that it rejoins the ISR even if the
-  // partition is idle.
+  // A change of this flag makes the follower list the partition in its next incremental fetch. Otherwise the follower
+  // of an idle partition couldn't rejoin the ISR.
   bool in_isr = true;
   Offset repair_end = kNoOffset;  // end of the damaged range, if last_epoch is kRepairEpoch
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;

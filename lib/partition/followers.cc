@@ -10,7 +10,8 @@
 namespace quorate::partition {
 namespace {
 
-// A stalled follower rejoins the ISR only after a backoff, because each new stall delays producers by a timeout.
+// A follower has stalled if it held up the high watermark for a whole timeout. Every stall delays producers, so such a
+// follower may rejoin the ISR only after a backoff.
 constexpr absl::Duration kRejoinBackoffMin = absl::Seconds(1);
 constexpr absl::Duration kRejoinBackoffMax = absl::Seconds(64);
 constexpr absl::Duration kStallsForgottenAfter = absl::Minutes(2);
@@ -51,15 +52,15 @@ void Followers::OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, 
                     " leader_end=", leader_end.value());
   Follower& follower = *found;
   if (from < follower.end) {
-    // The follower lost records that it had acknowledged, because it runs on an old copy of its disk or the disk
-    // ignores fsync. It has to catch up again.
+    // The follower has lost records that it had acknowledged, and must catch up again. This happens if it was restored
+    // from an old copy of its disk, or if its disk ignores fsync.
     follower.caught_up.reset();
   } else if (from >= leader_end) {
     follower.caught_up = now;
   } else if (follower.leader_end_at_last_fetch != kNoOffset && from >= follower.leader_end_at_last_fetch) {
     follower.caught_up = std::max(follower.caught_up.value_or(follower.last_fetch), follower.last_fetch);
   }
-  if (epoch != follower.epoch && follower.epoch != kNoBrokerEpoch) {  // a new process starts without a backoff
+  if (epoch != follower.epoch && follower.epoch != kNoBrokerEpoch) {  // a restarted broker has no backoff
     follower.stalls = 0;
     follower.rejoin_at = Instant();
   }

@@ -29,11 +29,11 @@ struct Peer {
 
 struct Follower {
   NodeId id = kNoNode;
-  Offset end = kNoOffset;              // its durable end; unknown until its first fetch in this leader epoch
+  Offset end = kNoOffset;              // its log end on disk; unknown until it fetches in this leader epoch
   Offset start = kNoOffset;            // its log start offset
   BrokerEpoch epoch = kNoBrokerEpoch;  // the broker epoch in its last fetch
-  // When the follower was last caught up. A follower that is always one record behind is in sync, too: it only has to
-  // reach the end that the leader's log had at its previous fetch (K-R12).
+  // When the follower was last caught up. Under steady load a follower may never be at the log end. It therefore also
+  // counts as caught up if it reaches the leader's log end as of the follower's previous fetch (K-R12).
   std::optional<Instant> caught_up;
   Offset leader_end_at_last_fetch = kNoOffset;
   Instant last_fetch;
@@ -54,8 +54,8 @@ class Followers {
   // Replicas may come and go within a leader epoch.
   void SetReplicas(const PartitionInfo& partition, NodeId self, Offset leader_end);
   void OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, Offset start, Offset leader_end);
-  // The log grows past `end`. A follower that had reached `end` was caught up until now, even though an idle follower
-  // doesn't keep fetching to show it.
+  // Call it before an append at `end`. Followers that have reached `end` count as caught up at `now`. Their last fetch
+  // may be much older, because the followers of an idle partition don't keep fetching it.
   void OnAppend(Instant now, Offset end);
   // The follower has lost records that it had acknowledged.
   void MarkBehind(NodeId id);

@@ -40,7 +40,7 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
   return position;
 }
 
-// Whether a response to `requested` still applies. It doesn't if, for example, the leader has changed since.
+// Returns whether the response to `requested` still applies. A leader change, for example, makes the response obsolete.
 bool Following::IsCurrent(Instant now, const FetchPosition& requested) const {
   const std::optional<FetchPosition> next = NextFetch(now);
   return next.has_value() && next->leader_epoch == requested.leader_epoch && next->from == requested.from &&
@@ -86,8 +86,9 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   return !log_.open() || NextRepair().has_value() ? 0 : AppendBatches(now, response, wall_ms, out);
 }
 
-// Whether this log is empty and may start above records that an uncleanly elected leader still has. The usual
-// divergence check can't detect that, because it compares leader epochs and this log has none.
+// Returns whether this log is empty and may start too high. After an unclean election, the leader may still have
+// records below this log's start offset. The usual divergence check can't detect that, because it compares leader
+// epochs and an empty log has none.
 bool Following::MayHideRecords() const {
   const bool is_blank = log_.epochs().last_epoch() < 0 && log_.start() == log_.end();
   return !history_matches_ && is_blank && log_.start() > Offset(0) && !Contains(assignment_.isr, options_.self) &&
@@ -100,7 +101,8 @@ size_t Following::AppendBatches(Instant now, const Fetched& response, int64_t wa
   for (const BatchInfo& batch : response.batches) {
     if (batch.leader_epoch > assignment_.leader_epoch) break;  // not written by this leader (K-R34)
     if (batch.base < log_.end()) {
-      // A batch may begin below our end only if our log is empty and starts inside it. Then take the whole batch.
+      // A batch may begin below this log's end only if the log is empty and its start offset lies inside the batch. In
+      // that case, restart the log at the batch's base offset.
       if (taken > 0 || log_.start() != log_.end() || batch.end() <= log_.end()) {
         BackOff(now + kBackoff);
         break;
@@ -187,8 +189,8 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   // the batch, so truncate the damaged range and fetch it normally.
   const auto holds_end = [this](const BatchInfo& batch) { return batch.base < log_.end() && batch.end() > log_.end(); };
   if (end == log_.end() && std::ranges::any_of(response.batches, holds_end)) {
-    // Members of the ISR and the ELR must not truncate: the controller relies on them to know where the committed
-    // records end.
+    // Members of the ISR and eligible leader replicas (ELR) must not truncate. The controller may elect them, so their
+    // logs must still show where the committed records end.
     if (Contains(assignment_.isr, options_.self) || Contains(assignment_.elr, options_.self))
       return BackOff(now + kBackoff);
     repaired_ = {};
@@ -209,7 +211,8 @@ void Following::OnRepaired(Instant now, const FetchPosition& requested, std::opt
     return BackOff(now + kBackoff);
   }
   repaired_ = {repaired_.end == requested.from ? repaired_.begin : requested.from, *reached};
-  // If the store no longer lists the range as damaged, forget it, so that new damage there is repaired again.
+  // Clear repaired_ once the store no longer lists the range as damaged. Otherwise NextRepair would skip new damage in
+  // the same range.
   if (log_.SkipDamage(requested.from) == requested.from) repaired_ = {};
   ReloadIfDue(out);
 }

@@ -1,13 +1,15 @@
 // File: partition/following.h
 //
-// A replica while it follows the leader of one leader epoch. It chooses the fetch offset, appends the fetched batches,
-// and truncates records that the leader never had. Only a follower truncates; the leader's log is authoritative.
+// The follower role of a replica, for one leader epoch. The follower chooses the fetch offset, appends the fetched
+// batches, and truncates records that the leader never had. Only a follower truncates; the leader's log is
+// authoritative.
 //
 // A follower never discards records that may be the last copy of committed data:
-//   - It refuses to truncate below its own high watermark, unless an election after its last epoch may have lost
-//     committed records, as an unclean election does.
-//   - With a damaged log it fetches only the damaged ranges, and its store patches them in. It stays out of the ISR
-//     meanwhile. A range that is damaged on the leader, too, waits for the next leader.
+//   - It refuses to truncate below its own high watermark. The exception is when an election since the log's last epoch
+//     may have lost committed records, as an unclean election can.
+//   - If its log is damaged, it fetches only the damaged ranges, and its store writes them into the log. The follower
+//     stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the next
+//     leader.
 //
 // replica.h documents the events. Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_FOLLOWING_H_
@@ -37,7 +39,8 @@ class Following {
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
   void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
-  // Makes the owner reopen the log if repaired batches are missing from the producer state.
+  // Asks the replica's owner to reopen the log if the producer state doesn't cover the repaired batches. Reopening
+  // rebuilds that state.
   void ReloadIfDue(Effects* out);
   void BackOff(Instant until) { backoff_until_ = until; }
   [[nodiscard]] Instant backoff_until() const { return backoff_until_; }
@@ -48,7 +51,7 @@ class Following {
   [[nodiscard]] bool MayHideRecords() const;
   size_t AppendBatches(Instant now, const Fetched& response, int64_t wall_ms, Effects* out);
   void TakeLeaderStart(Offset leader_start, Effects* out);
-  // Drops the records from `offset` on, which the leader lacks. Refuses to if they may be the last copy of committed
+  // Drops the records from `offset` on, which the leader lacks. Keeps them if they may be the last copy of committed
   // data.
   void Discard(Instant now, Offset offset, Offset leader_start, Effects* out);
 
@@ -64,8 +67,8 @@ class Following {
   bool refusal_reported_ = false;
   bool repair_reported_ = false;
   bool repair_in_flight_ = false;
-  OffsetRange repaired_;                    // the store has taken these offsets, but may still list them as damaged
-  std::vector<OffsetRange> leader_damage_;  // sorted; a leader repairs none of its own damage while it leads
+  OffsetRange repaired_;                    // offsets already repaired, which the store may still list as damaged
+  std::vector<OffsetRange> leader_damage_;  // the leader's damaged ranges, sorted; they last as long as it leads
   bool request_offsets_ = false;
   bool stands_still_ = false;  // fetching is suspended until the next leader epoch (K-R36)
   Instant backoff_until_;

@@ -47,8 +47,8 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
     epoch_durable_ = false;
     out->log.push_back(
         {.kind = LogChange::Kind::kStartEpoch, .epoch = assignment_.leader_epoch, .offset = epoch_start_});
-    // Until this epoch began, batches were refused, perhaps by this broker. Record a refusal, so that a producer's
-    // following batches get a retriable error too.
+    // This broker or the previous leader may have refused a producer's batch just before this epoch began. Remember a
+    // refusal, so that the producer's following batches get a retriable error too.
     if (assignment_.leader_epoch > 0) refusal_.Remember(now, wire::kNotLeaderOrFollower);
   }
   AdvanceWatermark(now, out);
@@ -107,8 +107,9 @@ void Leading::CheckInvariants() const {
 // ---- Writing ----
 
 bool Leading::HasMinIsr() const {
-  // min.insync.replicas is capped at the number of replicas (K-P11). Replicas that a reassignment is adding count only
-  // while there are eligible leader replicas (ELR), because an older controller counts them when it maintains the ELR.
+  // min.insync.replicas is capped at the number of replicas (K-P11). That number normally leaves out the replicas that
+  // a reassignment is adding. It includes them while the partition has eligible leader replicas (ELR), because a
+  // controller of an older release includes them when it maintains the ELR.
   const size_t adding = assignment_.elr.empty() ? assignment_.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(options_.min_insync_replicas, 1)),
                               std::max<size_t>(assignment_.replicas.size() - adding, 1));
@@ -146,9 +147,9 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
   const Producers::Verdict verdict = CheckProducer(batch, write);
   // If the producer's previous batch was just refused and will be retried, refuse this batch with a retriable error
-  // too. OUT_OF_ORDER_SEQUENCE_NUMBER might make the client assume that records are lost, and give up. And if this is a
-  // new producer's second batch, accepting it would put the retry of the first batch out of order, and lose that batch
-  // (K-I5).
+  // too. OUT_OF_ORDER_SEQUENCE_NUMBER might make the client assume that records are lost, and give up. A new producer's
+  // second batch must be refused as well. If it were accepted, the retry of the first batch would be out of order and
+  // would be lost (K-I5).
   const bool is_early = verdict.error == wire::kOutOfOrderSequenceNumber || verdict.begins_late;
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
   if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
@@ -167,9 +168,9 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
     QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
                       " log_end=", log_.end().value());
     if (!round_.has_value() && end > log_.high_watermark()) {
-      last_round_end_ = log_.high_watermark();  // start a round (see TrackRound) for the previous leader's batch
+      last_round_end_ = log_.high_watermark();  // time the replication of the previous leader's batch
       TrackRound(now);
-      TrackRound(now);  // update the new round: the healthy replicas may already have the batch
+      TrackRound(now);  // the first call starts the timing; this one counts replicas that already have the batch
     }
   } else {
     BatchInfo appended = batch;
@@ -289,9 +290,9 @@ Offset Leading::DamageEndOf(NodeId follower, Offset offset) const {
   return end;
 }
 
-// A follower may join the ISR once it has all records that consumers may have seen. It must reach the high watermark,
-// and also the start of this leader's epoch, because earlier records may be committed without this leader knowing
-// (K-R21).
+// A follower may join the ISR once it has all records that consumers may have seen. It must reach the high watermark.
+// It must also reach the start of this leader's epoch, because the previous leader may have committed records above
+// this leader's high watermark (K-R21).
 bool Leading::MayJoinIsr(const Follower& follower) const {
   const auto peer =
       std::find_if(peers_.begin(), peers_.end(), [&](const Peer& other) { return other.id == follower.id; });
@@ -301,8 +302,9 @@ bool Leading::MayJoinIsr(const Follower& follower) const {
   return is_eligible && follower.end >= epoch_start_ && follower.start >= log_.durable_start();
 }
 
-// A joining follower must also have caught up recently. While the ISR is below min.insync.replicas the high watermark
-// doesn't advance, so even a follower that has stopped fetching seems to have reached it.
+// A joining follower must also have caught up recently. Reaching the high watermark isn't enough, because the high
+// watermark stands still while the ISR is below min.insync.replicas. Even a follower that has stopped fetching may then
+// have reached it.
 bool Leading::IsJoining(const Follower& follower, Instant now) const {
   return MayJoinIsr(follower) && !follower.stalled && now >= follower.rejoin_at &&
          follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
@@ -418,13 +420,13 @@ ReplicaList Leading::FollowersToWake() const {
 // ---- Replicas that hold up the others ----
 //
 // The leader detects a stalled replica by timing rounds. A round begins with an append, and ends when every replica
-// that counts for the high watermark has that append. Replicas are judged against each other: the timeout starts only
-// once enough of them have the records, so no replica is dropped while all disks are slow. An idle partition has no
-// round and no timer.
+// that counts for the high watermark has that append. Replicas are judged against each other. The timeout starts only
+// once enough of them have the records, so no replica is dropped if all disks are slow. An idle partition has no round
+// and no timer.
 
 size_t Leading::EarlyIsrFloor() const { return static_cast<size_t>(std::max(options_.min_insync_replicas, 2)); }
 
-// Whether the follower has the round's records, not counting those that the leader doesn't serve yet.
+// Returns whether the follower has the round's records. Records that the leader doesn't serve yet are ignored.
 bool Leading::HasRound(const Follower& follower) const {
   return follower.end >= std::min(round_->end, FollowerLimit());
 }
@@ -530,10 +532,10 @@ void Leading::FinishDeletions(Effects* out) {
   for (const Follower& follower : followers_.all()) {
     const bool is_live = std::any_of(peers_.begin(), peers_.end(),
                                      [&](const Peer& peer) { return peer.id == follower.id && peer.active; });
-    // A follower that may lead next needs the new start, even if it is fenced.
+    // A follower that may become the next leader needs the new log start offset, even if it is fenced.
     const bool may_lead = Contains(assignment_.isr, follower.id) || Contains(assignment_.elr, follower.id);
-    // Don't wait for a follower that repairs its log: it sends no log start offset, perhaps for hours. It can't rejoin
-    // the ISR without the new start anyway.
+    // Don't wait for a follower that is repairing its log, because it may report no log start offset for hours. Such a
+    // follower can't rejoin the ISR until it has the new log start offset.
     const bool repairs = follower.end != kNoOffset && follower.start == kNoOffset;
     if ((is_live && !repairs) || may_lead) everywhere = std::min(everywhere, follower.start);
   }

@@ -1,19 +1,19 @@
 // File: partition/leading.h
 //
-// A replica while it leads one leader epoch: it assigns offsets to batches, acknowledges them, advances the high
-// watermark, and decides which followers are in sync.
+// The leader role of a replica, for one leader epoch. The leader assigns offsets to batches, acknowledges them,
+// advances the high watermark, and decides which followers are in sync.
 //
 // Followers may fetch all records up to the log end, even those that aren't on the leader's disk yet. But the high
-// watermark counts each replica, the leader included, only up to its durable end. So the records that consumers see are
-// on the disks of all in-sync replicas (K-R24).
+// watermark counts only the records that are on a replica's disk, and that applies to the leader too. So the records
+// that consumers see are on the disks of all in-sync replicas (K-R24).
 //
-// Only one incarnation of a broker may lead a given leader epoch. A crash may lose records that the leader had already
-// sent to followers. If the restarted leader reused their offsets in the same epoch, the two versions could never be
-// told apart. So a replica that finds the epoch already in its log waits for the next epoch (K-R6). For the same
-// reason, followers get no records of an epoch until the epoch's start is durable.
+// A broker that restarts must not go on leading in the same leader epoch. A crash may lose records that the leader had
+// already sent to followers. If the restarted leader reused their offsets in the same epoch, the two versions could
+// never be told apart. So a replica that finds the epoch already in its log waits for the next epoch (K-R6). For the
+// same reason, followers get no records of an epoch until the epoch's start is durable.
 //
-// A replica that holds up the others is removed from the ISR before replica.lag.time.max.ms has passed. That includes
-// the leader.
+// A replica that holds up the others is removed from the ISR early, before replica.lag.time.max.ms has passed. A leader
+// whose own disk stalls removes itself in the same way.
 //
 // replica.h documents the events. Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_LEADING_H_
@@ -29,8 +29,8 @@
 
 namespace quorate::partition {
 
-// The last retriable error with which a batch was refused. The batches that the producer had already sent after the
-// refused batch get the same error, even if this replica has become the leader meanwhile.
+// The last retriable error with which a batch was refused. The producer may already have sent further batches. Until
+// `successors_until`, they get the same error, even if this replica has become the leader meanwhile.
 struct LastRefusal {
   wire::ErrorCode error = wire::kNone;
   Instant successors_until;
@@ -40,7 +40,7 @@ struct LastRefusal {
 
 class Leading {
  public:
-  // Whether the log lets this replica lead the epoch for which the metadata names it.
+  // The metadata names this replica as the leader. Returns whether the epochs in its log allow it to take that role.
   [[nodiscard]] static bool MayBegin(const LogState& log, const PartitionInfo& assignment);
 
   // The arguments belong to the replica, and must outlive this object.
@@ -48,7 +48,7 @@ class Leading {
       : options_(options), assignment_(placement.partition), peers_(placement.peers), log_(*log), refusal_(*refusal) {}
 
   void Begin(Instant now, std::optional<IsrProposal> inherited, Effects* out);
-  // The placement has changed within the leader epoch.
+  // Call it when the partition's metadata has changed but its leader epoch hasn't.
   void OnPlacement(Instant now, Effects* out);
   // Ends all waits with `error`.
   void End(wire::ErrorCode error, Effects* out);
@@ -121,9 +121,9 @@ class Leading {
   LastRefusal& refusal_;
 
   Followers followers_;
-  std::vector<FollowerDamage> shared_damage_;  // followers' damaged ranges that begin where this log is damaged too
+  std::vector<FollowerDamage> shared_damage_;  // followers' damaged ranges that start in this log's own damage
   Offset first_end_;                           // the log end when this role began
-  Offset epoch_start_;                         // the end when this leader epoch began
+  Offset epoch_start_;                         // the log end when this leader epoch began
   bool epoch_durable_ = true;                  // whether the epoch's start is on disk
   std::optional<IsrProposal> proposal_;
   WaitingWrites committed_writes_;  // acks=all

@@ -13,7 +13,7 @@ void WaitingWrites::Add(uint64_t token, Offset needed, Offset reported, Instant 
   QUORATE_COSTLY_INVARIANT(std::none_of(writes_.begin() + static_cast<ptrdiff_t>(first_), writes_.end(),
                                         [token](const Write& write) { return write.token == token; }),
                            "token=", token);
-  // The position is almost always the end; only a retried write waits for an older offset.
+  // A new write almost always goes at the end of writes_. Only a retried write waits for an older offset.
   const auto place = std::upper_bound(writes_.begin() + static_cast<ptrdiff_t>(first_), writes_.end(), needed,
                                       [](Offset offset, const Write& write) { return offset < write.needed; });
   writes_.insert(place, {token, needed, reported, deadline});
@@ -137,7 +137,7 @@ void LogState::RaiseStart(Offset offset, Effects* out) {
 }
 
 void LogState::OnStartDurable(Offset start) {
-  // A log that was reset meanwhile may start lower, and the old log's start doesn't apply to it.
+  // The log may have been reset to a lower offset while `start` was being written. Cap `start` at start_ for that case.
   durable_start_ = std::max(durable_start_, std::min(start, start_));
   // Drop old epochs only now, when other replicas begin to see the new log start offset. If they were dropped earlier,
   // a follower's diverging records below the start would go unnoticed, and the follower would briefly serve them.
@@ -198,8 +198,8 @@ std::optional<ReadPlan> LogState::CheckHistory(Offset from, int32_t last_epoch) 
   return std::nullopt;
 }
 
-// A log with inconsistent offsets loses records or gives two records the same offset, perhaps unnoticed for days. It is
-// better to stop the broker.
+// A failed check stops the broker. That is safer than going on: inconsistent offsets could lose records or give two
+// records the same offset, perhaps unnoticed for days.
 void LogState::CheckInvariants() const {
   QUORATE_INVARIANT(start_ <= high_watermark_, "start=", start_.value(), " high_watermark=", high_watermark_.value());
   QUORATE_INVARIANT(high_watermark_ <= end_, "high_watermark=", high_watermark_.value(), " end=", end_.value());

@@ -1,7 +1,7 @@
 // File: partition/log_state.h
 //
-// The log of one replica without its bytes: offsets, leader epochs, producers, and the readers that wait for more. It
-// outlives the replica's roles.
+// The in-memory state of one replica's log: its offsets, leader epochs, producers, and waiting readers. It holds no
+// records. The state is kept when the replica changes between leader and follower.
 //
 // The offsets always satisfy start <= last stable <= high watermark <= end, and durable <= end. This replica's log is
 // on disk up to `durable`.
@@ -56,7 +56,7 @@ class WaitingWrites {
 
 class WaitingReaders {
  public:
-  // Wakes `token` once, as soon as the limit lies above `after`.
+  // Wakes the reader `token` once, as soon as the offset that `limit` selects exceeds `after`.
   void Add(uint64_t token, ReadLimit limit, Offset after);
   void Remove(uint64_t token);
   void Reach(ReadLimit limit, Offset reached, std::vector<uint64_t>* out);
@@ -87,14 +87,14 @@ class LogState {
   void Truncate(Offset offset, Effects* out);
   void Reset(Offset offset, Effects* out);
 
-  // Replaces the known damage. Only the part between start and end counts.
+  // Replaces the list of damaged offset ranges. The ranges are clipped to the log's start and end.
   void SetDamage(std::vector<OffsetRange> damaged);
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return damaged_; }
   // The first offset from `offset` on that lies in no damaged range.
   [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
-  // The producer state is partial if it was built while damage hid some batches. It is outdated if some of those
-  // batches are readable again.
+  // The producer state is partial if some batches were damaged, and so unreadable, when it was built. The state is
+  // outdated if some of those batches have been repaired since.
   [[nodiscard]] bool producers_partial() const { return producers_partial_; }
   [[nodiscard]] bool producers_outdated() const { return producers_outdated_; }
   [[nodiscard]] bool IsStillDamaged(const Producers::Hole& hole) const {

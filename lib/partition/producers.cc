@@ -17,9 +17,9 @@
 namespace quorate::partition {
 namespace {
 
-// Writes and reads the integer fields of a producer snapshot (docs/internals/formats/producer-note.md): little endian,
-// or as zigzag varints. If `previous` is given, the varint holds the difference from `*previous`, which is then set to
-// the field's value.
+// Writes and reads the integer fields of a producer snapshot (docs/internals/formats/producer-note.md). A field is
+// either little endian or a zigzag varint. If `previous` is given, the varint holds the difference from `*previous`,
+// which is then set to the field's value.
 //
 // Calls must come from one thread at a time.
 
@@ -70,15 +70,15 @@ constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
 constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": with holes or forgotten transactions
 
-// A snapshot must record whether a producer's next batch may skip sequence numbers. It does so by storing the
-// producer's coordinator epoch as a value below -1. This function converts in both directions.
+// Maps a coordinator epoch to a value below -1, or such a value back to the epoch. A snapshot stores the mapped value
+// as a flag: it means that the producer's next batch may skip sequence numbers.
 int32_t MirrorEpoch(int32_t epoch) { return static_cast<int32_t>(std::max<int64_t>(-3 - int64_t{epoch}, INT32_MIN)); }
 
 absl::Status Damaged(absl::string_view what) {
   return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat("the producer snapshot ", what));
 }
 
-// The last values of the fields whose varints are differences.
+// The previous value of each delta-encoded field.
 struct PreviousFields {
   int64_t id = 0;
   int64_t time = 0;
@@ -196,8 +196,8 @@ void Producers::EndTransaction(int64_t producer_id, Producer& producer, Offset l
   QUORATE_INVARIANT(closed == 1, "producer=", producer_id, " began_at=", producer.transaction.value());
   producer.transaction = kNoOffset;
   if (aborted_.size() <= aborted_max_) return;
-  // Keep the newest aborted transactions, for readers at the log end. Of the older ones, forget at least half, choosing
-  // those that span the fewest offsets.
+  // Too many aborted transactions are remembered. Keep the newest ones, which readers near the log end need. Forget at
+  // least half of the older ones, starting with those that span the fewest offsets.
   std::vector<int64_t> lengths(aborted_.size() - aborted_max_ / 4);
   for (size_t i = 0; i < lengths.size(); ++i) lengths[i] = aborted_[i].last - aborted_[i].first;
   const auto median = lengths.begin() + static_cast<std::ptrdiff_t>(lengths.size() / 2);
@@ -309,8 +309,8 @@ void Producers::RaiseStart(Offset start) {
 std::string Producers::Encode(size_t bytes_max) const {
   std::string bytes = EncodeAs(false, kBatchesKept);
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, kBatchesKept);
-  // If the snapshot keeps only each producer's last batch, a retry of an earlier batch is refused as out of order, as
-  // in Kafka. So no batch is stored twice.
+  // Keeping only each producer's last batch can't cause duplicates. A retry of an earlier batch is then refused as out
+  // of order, as in Kafka.
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, 1);
   if (bytes.size() <= bytes_max || aborted_.empty()) return bytes;
   Producers smaller = *this;

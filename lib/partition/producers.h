@@ -5,8 +5,8 @@
 //
 // The table keeps each producer's epoch and last five batches, which is as many as a client has in flight. All five
 // survive a restart and a leader change, because each replica learns them from the log (Observe) and keeps them in a
-// producer snapshot (Encode). The table is bounded: at its limit a leader refuses new producers, and it never forgets a
-// producer that hasn't expired.
+// producer snapshot (Encode). The table has a size limit. At that limit a leader refuses new producers instead of
+// forgetting unexpired ones.
 // Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_PRODUCERS_H_
 #define QUORATE_PARTITION_PRODUCERS_H_
@@ -71,14 +71,14 @@ class Producers {
     Offset last;  // the marker's offset; if the marker is lost, an offset before the producer's next batch
     friend bool operator==(const Aborted&, const Aborted&) = default;
   };
-  // Offsets that were damaged when this state was built. Any open transaction may have ended there.
+  // A range of the log that was unreadable when this state was built. Any open transaction may have ended there.
   struct Hole {
     Offset undecided_from;  // first offset of the oldest transaction open at `begin`, or else `begin`
     Offset begin;
     Offset end;
   };
-  // Summarizes the aborted transactions that were dropped to stay within the limit, the short ones first. A reader must
-  // find their markers in the log.
+  // At most kAbortedMax aborted transactions are remembered, and the shortest are dropped first. This struct summarizes
+  // the dropped transactions. A reader must search the log for their markers.
   struct Forgotten {
     Offset below = kNoOffset;  // their markers lie below this offset
     int64_t length = 0;        // each marker is at most this many offsets after its transaction's first record
@@ -87,8 +87,8 @@ class Producers {
   void OnHole(Offset begin, Offset end);
   [[nodiscard]] const std::vector<Hole>& holes() const { return holes_; }
   [[nodiscard]] const Forgotten& forgotten() const { return forgotten_; }
-  // The first offset of the oldest transaction that is open, or whose marker isn't below `high_watermark` (K-T2). If
-  // there is none, `high_watermark`.
+  // Returns the last stable offset: the first offset of the oldest undecided transaction (K-T2). A transaction is
+  // undecided until its marker is below `high_watermark`. If no transaction is undecided, returns `high_watermark`.
   [[nodiscard]] Offset LastStable(Offset high_watermark) const;
   void OnHighWatermark(Offset high_watermark);
   // The aborted transactions that overlap [from, to), and aren't forgotten.
@@ -120,8 +120,8 @@ class Producers {
   [[nodiscard]] size_t size() const { return producers_.size(); }
 
   // Encode and Decode convert to and from a producer snapshot (docs/internals/formats/producer-note.md). Decode fails
-  // on invalid bytes. Encode uses the first of these forms that fits into `bytes_max`: fixed-size fields; varints;
-  // varints with only each producer's last batch; the same without aborted transactions.
+  // on invalid bytes. Encode tries fixed-size fields first, and then varints. If the result still exceeds `bytes_max`,
+  // Encode keeps only each producer's last batch. As a last resort it also drops the aborted transactions.
   [[nodiscard]] std::string Encode(size_t bytes_max) const;
   static absl::StatusOr<Producers> Decode(absl::string_view snapshot);
 
@@ -158,7 +158,7 @@ class Producers {
   std::set<std::pair<Offset, int64_t>> open_;  // open transactions: first offset and producer id
   std::vector<Ended> ended_;                   // sorted by marker offset
   std::vector<Aborted> aborted_;               // sorted by marker offset
-  int64_t longest_aborted_ = 0;                // in offsets; it bounds the search of AbortedIn
+  int64_t longest_aborted_ = 0;                // the longest span in aborted_; limits AbortedIn's search
   uint64_t gaps_ = 0;                          // counts the calls of OnGap
   size_t aborted_max_ = kAbortedMax;
   Forgotten forgotten_;

@@ -55,7 +55,7 @@ void Replica::OnAssignment(Instant now, const PartitionInfo& partition, std::vec
     if (open()) BeginRole(now, out);
     if (failed_) Resign(now, out);
   } else if (following() != nullptr) {
-    out->fetch = true;  // it may have joined or left the ISR
+    out->fetch = true;  // this follower may have joined or left the ISR
   } else if (leading() != nullptr) {
     leading()->OnPlacement(now, out);
   } else if (resigns_from_ == partition.leader_epoch) {
@@ -324,8 +324,8 @@ bool Replica::LeadsWithOutdatedProducers() const {
 
 bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }
 
-// Returns the end of the range that begins at the fetch offset and that no registered replica has. A follower proves
-// that it lacks offsets by fetching from below them, or by sending a repair fetch for them.
+// Finds the offsets, starting at the fetch offset, that no replica on a registered broker has. Returns the end of that
+// range. A follower proves that it lacks offsets by fetching from below them, or by sending a repair fetch for them.
 Offset Replica::LostEverywhereUntil(const FollowerFetch& fetch) const {
   Offset end = log_.SkipDamage(fetch.from);
   for (const Peer& peer : placement_.peers) {
@@ -346,8 +346,8 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   // for a compaction gap.
   const bool repairs = fetch.last_epoch == kRepairEpoch;
   if (fetch.start == kNoOffset && !repairs) return {.error = wire::kCorruptMessage};
-  // Let the follower skip the damage only where no replica has the records, because consumers see an ordinary gap in
-  // the follower's copy.
+  // Let the follower skip the damage only where no replica has the records. The skipped range becomes an ordinary gap
+  // in the follower's log, so consumers wouldn't notice the loss.
   const Offset lost_end = LostEverywhereUntil(fetch);
   if (lost_end == fetch.from && repairs) return {.error = wire::kCorruptMessage, .damage_end = intact};
   if (lost_end == fetch.from) return {.error = wire::kKafkaStorageError};
@@ -356,7 +356,8 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   return plan;
 }
 
-// Whether the follower has committed records that this leader lacks, although no election accepted their loss.
+// Returns whether the follower holds committed records that this leader lacks. Returns false if an election, such as an
+// unclean one, was allowed to lose those records.
 bool Replica::LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) const {
   if (!plan.diverging.has_value() || fetch.leader_epoch != assignment().leader_epoch) return false;
   return plan.diverging->end < std::min(fetch.high_watermark, fetch.from) &&

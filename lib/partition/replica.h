@@ -48,8 +48,8 @@ class Replica {
   void SetIsolated(bool isolated) { options_.isolated = isolated; }
   void SetKnowsLossyElections(bool knows) { options_.knows_lossy_elections = knows; }
   // Reports that the log has failed. Pending and later requests fail with KAFKA_STORAGE_ERROR until OnOpened, and a
-  // leader resigns. If no other replica takes over, the leader resumes its epoch at OnOpened, so the store must still
-  // have every batch that it accepted.
+  // leader resigns. If no other replica takes over, the leader resumes its epoch at OnOpened. The reopened log must
+  // therefore still contain every batch that the store accepted before the failure.
   void OnFailed(Instant now, Effects* out);
   // `damaged` lists all ranges that the store knows to be damaged. A leader resigns, and a follower fetches those
   // ranges (following.h).
@@ -69,24 +69,24 @@ class Replica {
   Admission Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out);
   // Whether appending `batch` would open a transaction here. Its coordinator must then confirm it first (K-T10).
   [[nodiscard]] bool NeedsVerification(const BatchInfo& batch, size_t producers_max) const;
-  // Returns the error with which Append would now refuse a batch that a coordinator writes for this producer under
-  // `verification`.
+  // Checks in advance whether Append would accept a coordinator's batch for this producer, given `verification`.
+  // Returns the error that the batch would get, or NONE.
   [[nodiscard]] wire::ErrorCode CheckVerified(const Verification& verification, int64_t producer_id,
                                               int16_t epoch) const;
   void OnDurable(Instant now, Offset end, Effects* out);
   void OnEpochDurable(Instant now, int32_t epoch, Effects* out);
 
-  // Deletes the records below `offset` (-1: the high watermark). `token` is finished when all live replicas have the
-  // new log start offset (K-L32).
+  // Deletes the records below `offset` (-1: the high watermark). Effects::finished reports `token` when all live
+  // replicas have the new log start offset (K-L32).
   void DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out);
   // Deletes the records below `offset` for retention. Unlike in DeleteRecords, no caller waits for the followers.
   void RaiseStart(Offset offset, Effects* out) { log_.RaiseStart(offset, out); }
   void OnStartDurable(Instant now, Offset start, Effects* out);
 
   // ---- The ISR ----
-  // Returns the ISR change to request from the controller. Its members count for the high watermark from now on
-  // (K-R22). The same proposal is returned until it gets a response or is superseded. Send one request at a time: when
-  // a response arrives, no earlier request may still be in flight.
+  // Returns the ISR change to request from the controller. From now on, the high watermark also waits for the proposed
+  // members (K-R22). The same proposal is returned until it gets a response or is superseded. Send one request at a
+  // time: when a response arrives, no earlier request may still be in flight.
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is the Kafka error code for this partition.
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
@@ -99,7 +99,8 @@ class Replica {
   // replica's own. Call it before the log is open.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
   // Returns the unfenced followers that may not know that the partition is in use. Such a follower hasn't fetched from
-  // this leader since it started, and nothing proves that it has records. Effects::isr is set when the list grows.
+  // this leader since the follower started, and may not have opened its log yet. Effects::isr is set when the list
+  // grows.
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   // ---- Reading ----
@@ -122,8 +123,8 @@ class Replica {
 
   // The error code for a request that only the leader serves. `leader_epoch` is the client's; -1 if it sent none.
   [[nodiscard]] wire::ErrorCode CheckLeader(int32_t leader_epoch) const;
-  // Whether the high watermark has reached this leader epoch's start. Until then it may be lower than the one that
-  // consumers saw on the previous leader, so the latest offset is unknown.
+  // Whether the high watermark has reached this leader epoch's start. Until then, consumers may have seen a higher high
+  // watermark on the previous leader, so this leader can't report the latest offset.
   [[nodiscard]] bool KnowsLatest() const;
 
   // ---- Following ----

@@ -1,7 +1,7 @@
 // File: partition/settings.h
 //
-// A topic's settings for its partitions, as typed values. The code that knows Kafka's keys (compression.type,
-// min.insync.replicas, retention.ms …) builds one for each topic. The defaults are Kafka's.
+// A topic's settings for its partitions, as typed values. TopicSettingsOf (node/topic_settings.h) builds one Settings
+// for each topic from its Kafka configs, such as retention.ms. The defaults are Kafka's.
 // These types only hold data, and do no locking.
 #ifndef QUORATE_PARTITION_SETTINGS_H_
 #define QUORATE_PARTITION_SETTINGS_H_
@@ -32,7 +32,7 @@ struct ThrottleSettings {
 struct Settings {
   int32_t min_insync_replicas = 1;  // min.insync.replicas; capped at the number of replicas
 
-  int32_t max_message_bytes = 1'048'588;                // max.message.bytes: a whole batch, as it was sent
+  int32_t max_message_bytes = 1'048'588;                // max.message.bytes; limits a whole batch as sent
   int64_t max_decompressed_message_bytes = 2147483639;  // max.decompressed.message.bytes
   std::optional<int8_t> compression;                    // compression.type as a codec number; nullopt means "producer"
   int32_t gzip_level = -1;                              // compression.gzip.level
@@ -61,7 +61,8 @@ struct Settings {
   ThrottleSettings leader_throttle;    // leader.replication.throttled.rate and .replicas
   ThrottleSettings follower_throttle;  // follower.replication.throttled.rate and .replicas
 
-  // These two settings are the same for all topics of a broker. If one is unset, the broker's startup value applies.
+  // These two settings are the same for all topics of a broker. If a setting is nullopt, the broker uses the value that
+  // it was started with.
   std::optional<absl::Duration> producer_id_expiration;  // producer.id.expiration.ms
   std::optional<absl::Duration> compaction_interval;     // log.cleaner.backoff.ms
 
