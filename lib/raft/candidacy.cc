@@ -7,8 +7,8 @@ namespace quorate::raft {
 uint8_t Candidacy::Priority() const { return apply_stalled_ ? kPriorityNever : state_.config.priority; }
 
 bool Candidacy::MayLead() const {
-  // M-12: an observer never campaigns, even on request. A voter with priority 0, or one that can't apply, defers to the
-  // others (IsLastResort). A sole voter campaigns at once, since there are no others.
+  // M-12: an observer never campaigns, even on request. A voter lets the other voters go first if it has priority 0 or
+  // its state machine is stuck (see IsLastResort). A sole voter always campaigns at once.
   const bool willing = Priority() != kPriorityNever || state_.voters_in_force().IsSoleVoter(state_.config.self);
   const bool may = state_.config.may_vote && willing && CountsInQuorum();
   return may && !state_.shutting_down;
@@ -16,9 +16,9 @@ bool Candidacy::MayLead() const {
 
 bool Candidacy::CountsInQuorum() const {
   if (state_.is_voter()) return true;
-  // A replica that the latest voter set removes may be the only one whose log has that set, and is then needed to
-  // commit it (Raft thesis, section 4.2.2). Such a replica campaigns and may lead, but doesn't count itself in
-  // majorities (M-07).
+  // The latest voter set may remove this replica before any other replica has that set in its log. This replica is then
+  // needed to commit the set (Raft thesis, section 4.2.2). Such a replica campaigns and may lead, but doesn't count
+  // itself in majorities (M-07).
   const VoterSet* before = state_.log.voters_before(state_.high_watermark);
   return before != nullptr && before->Contains(state_.config.self);
 }

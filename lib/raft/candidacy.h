@@ -7,11 +7,11 @@
 // records that it commits. docs/internals/elections.md has the details.
 //
 // A stuck replica behaves as a voter with priority 0: it votes and stores, campaigns only as the last resort, isn't
-// named as a successor, and isn't a transfer target. Its leader learns that from the priority in its fetches. A stuck
-// leader transfers its leadership (transfer.cc) to a voter that isn't stuck and has, or soon has, all committed
-// records. It doesn't simply resign, because a successor that lacks records can't win. While there is no such voter, it
-// keeps leading, since it can still commit: a record that blocks every state machine must not also leave the quorum
-// without a leader.
+// named as a successor, and isn't a transfer target. Its fetches carry priority 0, which tells the leader that the
+// replica is stuck. A stuck leader transfers its leadership (transfer.cc) to a voter that isn't stuck and has, or soon
+// has, all committed records. It doesn't simply resign, because a successor that lacks records can't win the election.
+// If there is no such voter, the stuck leader keeps leading, since it can still commit. Otherwise a record that blocks
+// every state machine would also leave the quorum without a leader.
 //
 // A stuck leader doesn't hand over at once. A record that blocks one state machine blocks all of them; the leader just
 // reaches it first. Handing over to a replica that is about to get stuck could leave no willing leader. So the leader
@@ -34,12 +34,12 @@ namespace quorate::raft {
 // Makes a voter yield to the others for a while if it is elected again and again while nothing is committed.
 //
 // A leader that no follower can fetch from resigns and names a successor (M-09). But two such voters can keep deposing
-// each other before either resigns. The first record that each writes as leader gives it the best log, and the two may
-// have the highest priorities. Voters yield only in a quorum of five or more, because a smaller quorum has no majority
-// without those two.
+// each other before either resigns. Each election gives the winner the most up-to-date log, because a new leader writes
+// a record. The two may also have the highest priorities, so the other voters may never win. Voters yield only in a
+// quorum of five or more, because a smaller quorum has no majority without those two voters.
 class FutileTerms {
  public:
-  // `term`: how long a leader lasts without fetches, including its election.
+  // `term` is a duration, not a Raft term. It covers one election, plus the time that a leader lasts without fetches.
   void Elected(Instant now, Offset high_watermark, size_t voters, absl::Duration term) {
     const size_t minority = (voters - 1) / 2;
     const bool again = high_watermark == elected_at_;
@@ -52,7 +52,7 @@ class FutileTerms {
   }
 
  private:
-  Offset elected_at_ = kNoOffset;  // the high watermark when it was last elected
+  Offset elected_at_ = kNoOffset;  // the high watermark when this replica was last elected
   Instant yields_until_;
 };
 
@@ -94,8 +94,8 @@ class Candidacy {
 
   bool apply_stalled_ = false;
   PastRounds past_rounds_;
-  // When this replica campaigns as a last resort, if it is Unattached or a Follower. The timer keeps running if a stale
-  // hint makes this node follow a dead leader.
+  // The time at which this replica will campaign as a last resort. It applies only in the Unattached and Follower
+  // roles. The timer keeps running if a stale hint makes this node follow a dead leader.
   Instant last_resort_at_ = Instant::Infinite();
 };
 

@@ -67,15 +67,15 @@ void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
 
 const LeaderInfo& CoreState::LeaderForPeers() const {
   static const auto* const nobody = new LeaderInfo();
-  // A Prospective node remembers a leader that it can't hear, and a Resigned one remembers itself; neither is worth
-  // reporting. A follower that returns to its old leader for lack of another reports that leader only after hearing
-  // from it again.
+  // A Prospective replica still remembers a leader that it can't hear, and a Resigned replica remembers itself. Neither
+  // reports that leader. A replica that finds no new leader may go back to following its old one. It reports the old
+  // leader only after hearing from it again.
   const bool known = As<Leader>() != nullptr || (As<Follower>() != nullptr && leader.MayBeNamed());
   return known ? leader.info() : *nobody;
 }
 
 std::vector<Endpoint> CoreState::EndpointsOf(NodeId id) const {
-  // This node's own configuration is more current than a record that may predate its move.
+  // This node's own configuration is more current than the voter set, which may still hold an old address.
   if (id == config.self.id && !config.advertised_endpoints.empty()) return config.advertised_endpoints;
   const Voter* voter = voters_in_force().FindById(id);
   return voter == nullptr ? std::vector<Endpoint>() : voter->endpoints;
@@ -83,7 +83,8 @@ std::vector<Endpoint> CoreState::EndpointsOf(NodeId id) const {
 
 PeerError CoreState::WhyNotLeaderOf(Epoch asked) const {
   if (asked < epoch) return PeerError::kFencedEpoch;
-  // A fetcher's epoch isn't adopted: it proves nothing that an election wouldn't reveal (KIP-595).
+  // Don't adopt the fetcher's higher epoch. If that epoch has a candidate or a leader, this replica learns of it from
+  // the election's messages (KIP-595).
   if (asked > epoch) return PeerError::kUnknownEpoch;
   return shutting_down && As<Resigned>() != nullptr ? PeerError::kShuttingDown : PeerError::kNotLeader;
 }

@@ -38,7 +38,7 @@ struct CoreState {
   CoreState(CoreConfig core_config, const RecoveredState& recovered, Random* random);
 
   // ---- The role ----
-  // Returns the present role if it is an R, or null. A halted replica has no role.
+  // Returns the current role if its type is R, and otherwise null. A halted replica has no role.
   template <typename R>
   R* As() {
     return life == Life::kHalted ? nullptr : std::get_if<R>(&role);
@@ -66,8 +66,9 @@ struct CoreState {
   std::vector<ReplicaKey> OtherVoters() const;
   std::vector<Endpoint> EndpointsOf(NodeId id) const;
   bool FetchedLately(const Leader& leading, const ReplicaKey& key) const;
-  // Returns the largest value that a majority of the current voters has reached; other replicas don't count (M-07,
-  // I-16). `own` is this replica's value, and `none` is the value for a voter whose progress is unknown.
+  // Returns the largest value, such as a log offset, that a majority of the current voters has reached. Replicas that
+  // aren't voters don't count (M-07, I-16). `own` is this replica's value, and `none` is the value for a voter whose
+  // progress is unknown.
   template <typename T, typename ValueOf>
   T MajorityReached(const Leader& leading, T own, T none, ValueOf value_of) const;
 
@@ -94,7 +95,7 @@ struct CoreState {
   Effects effects;
   uint64_t last_work_id = 0;  // the newest id given to a read, write or verify effect
 
-  // Raft's persistent state, and what follows from it.
+  // Raft's persistent state, and the state derived from it.
   ReplicaLog log;
   Epoch epoch;
   ReplicaKey voted_for;

@@ -12,9 +12,9 @@ void Discovery::BeginSearch(Unattached& role) {
   leaderless_->Record(state_.config.self, true);
 }
 
-// If a majority knows no leader, the quorum is new or was restarted as a whole. A freshly started node then campaigns
-// after a short stagger, instead of waiting for the election timeout. It starts with a pre-vote, which does no harm if
-// there is a leader after all (M-08).
+// If a majority of the voters knows no leader, the quorum is new or all its nodes have restarted. A freshly started
+// node then campaigns after a short random delay, instead of waiting for the election timeout. It starts with a
+// pre-vote, which does no harm if there is a leader after all (M-08).
 void Discovery::HeardOfNoLeader(Unattached& role, const ReplicaKey& from) {
   if (!leaderless_.has_value()) return;
   leaderless_->Record(from, true);
@@ -26,7 +26,7 @@ void Discovery::HeardOfNoLeader(Unattached& role, const ReplicaKey& from) {
 
 void Discovery::Discover(Unattached& role) {
   std::vector<ReplicaKey> targets = state_.OtherVoters();
-  // The replica that led when this node stopped is asked first.
+  // First ask the replica that was the leader when this node last stopped.
   std::stable_partition(targets.begin(), targets.end(), [&](const ReplicaKey& k) { return k.id == leader_hint_; });
   for (const auto& [id, endpoint] : state_.peers.addresses()) {
     if (id < kNoNode && id != kProbePeer) targets.push_back({id, DirectoryId()});

@@ -30,8 +30,9 @@ class Discovery {
   Candidacy& candidacy_;
   LeaderLink& link_;
 
-  NodeId leader_hint_ = kNoNode;  // the leader when this node last stopped
-  // The voters that know no leader either, counted from this node's start until it follows, votes or campaigns.
+  NodeId leader_hint_ = kNoNode;  // the node that was the leader when this node last stopped
+  // Counts the voters that know no leader, including this replica. Counting begins when this node starts, and ends when
+  // it follows a leader, votes or campaigns.
   std::optional<VoteTally> leaderless_;
 };
 

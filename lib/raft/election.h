@@ -41,16 +41,16 @@ class Elections {
   void SendEndEpoch(Resigned& role);
   void On(const Message& message, const EndEpochResponse& response);
   void On(const Message& message, const EndEpochRequest& request);
-  // The state machine got stuck, or recovered.
+  // Call it when the application's state machine gets stuck or recovers. A stuck replica has election priority 0.
   void PriorityChanged();
 
  private:
-  // The nodes whose votes this replica doesn't wait for.
+  // Returns the unreachable nodes, and a leader that has timed out. An election doesn't wait for their votes.
   std::set<NodeId> OutOfReach() const;
   void PreElectionFailed();
   bool IsUpToDate(const LogPosition& asker) const;
   bool GrantsPreVote(const VoteRequest& request) const;
-  // Whether this replica knows no leader, or has reason to doubt that it is alive.
+  // Whether this replica knows no leader, or has reason to doubt that its leader is alive.
   bool MissesLeader() const;
   bool GrantsVote(const Message& message, const VoteRequest& request) const;
   bool RanksBefore(const ReplicaKey& asker, const LogPosition& asker_end) const;

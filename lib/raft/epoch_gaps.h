@@ -9,13 +9,13 @@
 
 namespace quorate::raft {
 
-// A message whose epoch is further ahead than this is corrupt. Adopting that epoch would use up the range of epochs
-// (F-N17).
+// A message counts as corrupt if its epoch is more than this far ahead of the replica's epoch. Adopting that epoch
+// would use up the range of epochs (F-N17).
 inline constexpr int64_t kEpochJumpMax = 1 << 24;
-// FormNewQuorum skips this many epochs (quorate/quorum_recovery.h).
+// A quorum recovery with FormNewQuorum skips this many epochs (quorate/quorum_recovery.h).
 inline constexpr int64_t kRecoveryEpochGap = 1 << 19;
-// A replica that is this far behind belongs to the quorum before a recovery. It may hold the last copy of records that
-// the new quorum lacks, so it halts instead of truncating them.
+// A replica that is this many epochs behind was a member of the old quorum, before a recovery. It may hold the last
+// copy of records that the new quorum lacks, so it halts instead of truncating its log.
 inline constexpr int64_t kLeftBehindEpochGap = kRecoveryEpochGap / 2;
 
 }  // namespace quorate::raft

@@ -37,10 +37,10 @@ class Following {
 
  private:
   void OnSessionPush(Follower& role, const FetchResponse& response);
-  // Returns false if the response has a batch that no leader of this epoch would send. That batch and the following
-  // ones are dropped.
+  // Returns false if the response contains an invalid batch, which a correct leader of this epoch would never send. The
+  // invalid batch and all later batches are dropped.
   bool AppendFetched(Follower& role, const FetchResponse& response);
-  // Halts the node when the fetched records can never be appended.
+  // Halts the node if `why` says that this build can't read the fetched records. Other errors may go away on a retry.
   void RefuseFetched(const absl::Status& why);
   bool ConflictsBelowHighWatermark(const Batch& batch);
   void RaiseHighWatermark(Offset leader_high_watermark);

@@ -1,12 +1,12 @@
 // File: raft/joining.h
 //
-// The changes that a replica requests for itself: to update its address (KIP-853, UpdateRaftVoter), to become a voter
-// (KIP-1186), or to replace the disk that it lost. The leader decides; see membership.cc.
+// Requests changes to this replica's own entry in the voter set. A replica may ask to update its address (KIP-853,
+// UpdateRaftVoter), to become a voter (KIP-1186), or to replace a lost disk. The leader decides; see membership.cc.
 //
 // A voter of a static quorum (controller.quorum.voters) that starts on a new disk asks to replace its old entry.
 //
-// A removed replica requests nothing (M-36), or it would rejoin at once (KAFKA-19850). It knows that it was removed
-// because the voters record lists the removed voters.
+// A replica that was removed from the voter set sends no such request (M-36). Otherwise it would rejoin at once
+// (KAFKA-19850). The replica learns of its removal from the log's VotersRecord, which also lists the removed voters.
 #ifndef QUORATE_RAFT_JOINING_H_
 #define QUORATE_RAFT_JOINING_H_
 

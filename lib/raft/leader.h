@@ -1,7 +1,7 @@
 // File: raft/leader.h
 //
-// The leader: appends, serves fetch sessions, advances the high watermark, and detects the loss of its majority.
-// docs/internals/replication.md has the details.
+// The leader's logic: it appends records, serves fetch sessions and advances the high watermark. It resigns when it
+// loses contact with a majority. docs/internals/replication.md has the details.
 #ifndef QUORATE_RAFT_LEADER_H_
 #define QUORATE_RAFT_LEADER_H_
 
@@ -32,7 +32,7 @@ class Leading {
   void On(const Message& message, const BeginEpochResponse& response);
   void On(const Message& message, const FetchRequest& request);
   void PushAll(Leader& role);
-  // Call it after the log was trimmed: followers that are now behind its start need a snapshot.
+  // Call it after the log start offset has advanced. Followers that are now below that offset need a snapshot.
   void OfferSnapshot(Leader& role);
   void LogRead(uint64_t id, absl::StatusOr<std::vector<Batch>> batches);
   void AdvanceHighWatermark(Leader& role);
@@ -41,7 +41,8 @@ class Leading {
 
  private:
   void OpenFetch(Leader& role, const Message& message, const FetchRequest& request, Progress& replica);
-  // Asks a replica's new incarnation to prove that it is newer than the known one.
+  // Handles a fetch from an unknown incarnation (process run) of a replica. The fetch may be a delayed one from an old
+  // process, so the leader asks the sender to prove that it is the current process.
   void AskForProof(Leader& role, const Message& message, const FetchRequest& request, const Progress& replica);
   std::optional<FetchResponse> CheckPosition(const FetchRequest& request) const;
   void PushTo(Leader& role, const ReplicaKey& key, Progress& replica);
@@ -49,7 +50,7 @@ class Leading {
   FetchResponse FetchAnswer(PeerError error, uint64_t session) const;
   FetchResponse PushMessage(const Leader& role, const Progress& replica) const;
   void SendPush(const ReplicaKey& key, Progress& replica, FetchResponse response);
-  // The latest time at which a majority of the voters had fetched from this leader and heard it (M-09).
+  // Returns the latest time at which a majority of the voters was in two-way contact with this leader (M-09).
   Instant MajorityContact(const Leader& role) const;
   bool DiskHangs(const Leader& role) const;
 

@@ -5,13 +5,13 @@
 namespace quorate::raft {
 
 void LeaderLink::OpenSession(Follower& role) {
-  // Unsent acknowledgements of the previous session may cover records that have since been truncated.
+  // Drop the previous session's unsent fetches. They may acknowledge records that have since been truncated.
   state_.outbox.WithdrawFetches();
   role.session = FetchSession{.id = state_.outbox.NewRequestId(), .last_sent = state_.now, .reopen_at = std::nullopt};
   SendFetch(role);
 }
 
-// Builds a fetch with this replica's log end and durable end.
+// Builds a fetch that reports where this replica's log ends, and how much of the log is on disk.
 FetchRequest LeaderLink::FetchFrom(uint64_t session) const {
   return {.epoch = state_.epoch,
           .session = session,

@@ -1,6 +1,6 @@
 // File: raft/leader_link.h
 //
-// A follower's link to its leader: the fetch session, and the detection of the leader's failure.
+// Manages a follower's fetch session with its leader, and detects when the leader has failed.
 #ifndef QUORATE_RAFT_LEADER_LINK_H_
 #define QUORATE_RAFT_LEADER_LINK_H_
 
@@ -24,7 +24,7 @@ class LeaderLink {
   // Call it when the leader is certainly dead or no longer leads. A follower then campaigns, or searches for a new
   // leader.
   void LeaderIsGone();
-  // Sends a fetch now, unless the session is closed or waits to be opened again.
+  // Sends a fetch now, unless the session is closed or is scheduled to be reopened.
   void FetchIfOpen(Follower& role);
 
  private:

@@ -7,8 +7,8 @@
 //   gone      Its connection broke, or the application or a message reports it dead. It may be back in a moment, as
 //             the same leader.
 //   deposed   The leader itself has said that it no longer leads. That is final for this epoch (M-02): a peer that
-//             still names it is out of date. Otherwise stale hints and denials would chase each other as fast as the
-//             network allows.
+//             still names it is out of date. Otherwise this replica would loop between stale hints and the old leader's
+//             denials.
 //   silent    This replica gave up on it after a silence. Until it speaks again, its vote isn't awaited, and it isn't
 //             reported to peers as the leader.
 //
@@ -41,22 +41,22 @@ namespace quorate::raft {
 // Hayashibara et al., 2004, is similar). The timeout is two intervals, plus the mean delay, plus four mean deviations.
 // The operator's bounds limit it, so that a bad estimate neither deposes a healthy leader nor keeps a dead one.
 //
-// The mean covers only the last seconds, and misses rare delays that recur. For example, a lost packet on an idle
+// The mean covers only the last few seconds, and misses rare delays that recur. For example, a lost packet on an idle
 // connection may cost a quarter of a second every few minutes. So the timeout is also at least two intervals plus twice
-// the worst delay of the last five to ten minutes. A pause that happened once then causes no election the second time.
+// the worst delay of the last five to ten minutes. If a pause of the same length recurs, it then causes no election.
 //
 // Details:
 //  - A sample is the longest gap within one interval. Under load, thousands of tiny gaps would otherwise lower the
 //    estimate just before the load ends.
 //  - The estimate rises quickly and falls slowly.
 //  - A sample is capped at the current timeout. Otherwise a one-second pause would slow down detection for minutes.
-//  - A gap isn't sampled if the driver reports that this process was paused itself.
+//  - A gap isn't sampled if this replica's own process was paused during the gap.
 //  - The timeout stays at the upper bound until there are eight samples, three of them from the current leader. Earlier
 //    leaders' samples count, because most delay comes from this machine and the network. Three samples reveal a slow
 //    new leader, because the estimate rises quickly.
-//  - If a leader was deposed during a pause and is heard again in a later epoch, its whole silence counts towards the
-//    worst delay, unless it reached the upper bound. Ordinary samples never show such a gap. Without this rule,
-//    machines that now and then pause for longer than the lower bound would change their leader at every pause.
+//  - A paused leader may be replaced, and then be heard again in a later epoch. Its whole silence then counts towards
+//    the worst delay, unless the silence reached the upper bound. Ordinary samples never show such a gap. Without this
+//    rule, machines that now and then pause for longer than the lower bound would change their leader at every pause.
 //
 // Followers needn't agree on the timeout. If a follower times out too early, the voters that still hear the leader
 // refuse its pre-vote, and it keeps following.
@@ -72,7 +72,7 @@ class SilenceDetector {
   void Reset();
   // Records a message from the leader.
   void Heard(Instant now);
-  // Records that a leader that was replaced after this silence had only paused.
+  // Call it when a replaced leader turns out to have only paused. `silence` is how long it was silent.
   void GaveUpTooSoon(Instant now, absl::Duration silence);
   // Discards the current gap, because this replica was paused or wasn't listening.
   void Interrupted() { last_.reset(); }
@@ -85,7 +85,7 @@ class SilenceDetector {
   static constexpr absl::Duration kMemory = absl::Minutes(5);
 
   void TakeSample(Instant now);
-  // Records a delay, and returns the worst one of the last one to two kMemory periods.
+  // Records a delay, and returns the worst delay of the current and the previous kMemory period.
   absl::Duration RememberWorst(Instant now, absl::Duration late);
 
   const absl::Duration shortest_;
@@ -125,8 +125,9 @@ class LeaderWatch {
   // A message came from this incarnation of `peer`.
   void Spoke(Instant now, NodeId peer, const IncarnationId& life);
   // Records a message that only the leader can send. It clears gone() only if `connected`, which means that this
-  // replica's own connection to the leader is up. The leader's requests arrive on a connection that the leader opened,
-  // and may still be read after it has died. If the leader is alive, this replica soon reconnects to it.
+  // replica's own connection to the leader is up. The message alone proves nothing: it arrives on a connection that the
+  // leader opened, and may be read after the leader has died. If the leader is alive, this replica soon reconnects to
+  // it.
   void Heard(Instant now, bool connected);
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }
@@ -145,7 +146,7 @@ class LeaderWatch {
   // Call it when this replica's own process was paused. The current silence then proves nothing about the leader.
   void Interrupted() { silence_.Interrupted(); }
 
-  // ---- The leader's latest read round, to be echoed (M-28). -------------------------------------------------
+  // ---- The number of the leader's latest read round. Fetches echo it to confirm the leadership (M-28). ----
   [[nodiscard]] uint64_t read_round() const { return read_round_; }
   // Returns true if the round is new.
   bool NoteReadRound(uint64_t round);
