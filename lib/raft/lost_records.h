@@ -2,7 +2,7 @@
 //
 // Raft relies on voters that remember what they acknowledged: a majority that has a record shares a member with every
 // majority that elects a leader. A voter that has lost records could help to elect a candidate that lacks committed
-// ones. So it withholds its vote where that could happen, and votes normally once the risk is gone.
+// records. Such a voter therefore withholds its vote from these candidates until the risk is gone.
 //
 // There are two cases. In the first, the replica's last batch is corrupt, and the replica knows where its log had ended
 // (RecoveredState::lost_end). Until the log is that long again, the replica votes for no candidate whose log ends
@@ -10,10 +10,11 @@
 // waiting for it is pointless. A majority isn't enough, because one of its members may have lost the same batch.
 //
 // The other case is an empty disk that was formatted with the identity of the disk that it replaces. It has no trace of
-// what the old disk acknowledged, and looks just like a member of a new cluster. So a replica with an empty log votes
-// only for candidates with empty logs, until it has everything that was committed when its leader was elected. The
-// exception is a founding member: a replica that voted for an empty candidate before the records were written. A
-// replica that is killed while it catches up loses this protection, and restarts as an ordinary lagging replica.
+// what the old disk acknowledged, and looks just like a member of a new cluster. So a replica that starts with an empty
+// log votes only for candidates with empty logs. This restriction ends when the replica has everything that was
+// committed when its leader was elected. The exception is a founding member: a replica that voted for an empty
+// candidate before the records were written. A replica that is killed while it catches up loses this protection, and
+// restarts as an ordinary lagging replica.
 //
 // Only the newest epoch's vote is stored, so a restarted replica may have forgotten that it is a founding member. A new
 // cluster of two or four voters could then wait for ever, although all its members are alive. So once every other voter
@@ -41,15 +42,15 @@ class LostRecords {
   explicit LostRecords(const RecoveredState& recovered);
 
   [[nodiscard]] bool Lacks(const LogPosition& log_end) const { return lost_end_.has_value() && log_end < *lost_end_; }
-  // Whether this empty disk may have replaced one that had records, and the candidate's non-empty log may lack some of
-  // them.
+  // Whether this replica's empty disk may have replaced a disk with records that the candidate lacks. Returns false if
+  // the candidate's log is empty.
   [[nodiscard]] bool IsBlankBefore(const LogPosition& asker) const;
   // Whether this replica may have lost records that the candidate lacks. Then it must not vote for that candidate.
   [[nodiscard]] bool MayHaveForgotten(const LogPosition& log_end, const LogPosition& asker) const;
 
   // Another replica asked for a vote or a pre-vote. Call only while listens_to_askers() is true.
   void Asked(const ReplicaKey& by, const LogPosition& asker, const std::vector<ReplicaKey>& other_voters);
-  // A vote was given in `epoch`.
+  // Call after this replica has granted its vote in `epoch`.
   void VotedFor(const LogPosition& asker, Epoch epoch);
   // Whether the granted pre-votes show that no other voter has a longer log. If so, no replica has the lost records.
   bool OthersHaveNoMore(const VoteTally& tally, const LogPosition& log_end);
@@ -66,9 +67,9 @@ class LostRecords {
   std::optional<LogPosition> lost_end_;
   bool blank_;                             // the log began empty, and hasn't caught up with a leader yet
   std::optional<Epoch> there_since_;       // the epoch in which this replica voted for an empty candidate
-  const bool ran_before_;                  // an earlier incarnation may have cast such a vote
+  const bool ran_before_;                  // an earlier process may have voted for an empty candidate
   std::map<NodeId, LogPosition> others_;   // where the logs of the other voters end
-  std::optional<LogPosition> best_other_;  // the best of `others_`, once all have reported
+  std::optional<LogPosition> best_other_;  // the maximum of `others_`; set once all other voters have reported
 };
 
 }  // namespace quorate::raft

@@ -1,9 +1,9 @@
 // The other replicas that this one has to reach, and the state of the connections to them.
 //
 // The Raft core names the peers and their addresses. Its driver, which does the I/O, connects to them and reports
-// established and broken connections. A broken connection is the quickest sign of a dead process, so it must not be
-// misread. A failed connection attempt says nothing about the peer, and neither does a connection that this replica
-// closed because the peer has moved.
+// established and broken connections. The core takes a broken connection as a sign that the peer's process has died.
+// Two similar events must not count as that sign: a failed connection attempt, and a connection that this replica
+// closed because the peer's address changed.
 //
 // Single-threaded, like everything here.
 #ifndef QUORATE_RAFT_PEERS_H_
@@ -52,7 +52,7 @@ class Peers {
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
 
   // ---- Connections. -----------------------------------------------------------------------------------
-  // `matters`: the caller needs to know when this connection breaks. Other connections aren't tracked.
+  // Pass true for `matters` if Disconnected should report the loss of this connection as kStood.
   void Connected(NodeId peer, bool matters) {
     unreachable_.erase(peer);
     moved_.erase(peer);
@@ -60,7 +60,7 @@ class Peers {
   }
 
   enum class Break {
-    kOurDoing,    // this replica closed it, because the peer has moved
+    kOurDoing,    // this replica closed the connection, because the peer's address changed
     kNeverStood,  // the connection could not be made
     kStood,
   };
@@ -76,7 +76,7 @@ class Peers {
   [[nodiscard]] const std::set<NodeId>& unreachable() const { return unreachable_; }
 
  private:
-  Addresses addresses_;  // as last sent to the driver
+  Addresses addresses_;  // the peers' addresses, as last sent to the driver
   bool recheck_ = true;
   std::set<NodeId> connected_;
   std::set<NodeId> unreachable_;

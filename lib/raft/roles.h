@@ -1,8 +1,8 @@
 // File: raft/roles.h
 //
-// The transitions between roles: the only place where role and epoch change. A change is complete in memory before the
-// event returns, so no code sees a new epoch with an old role (M-11). Messages about it wait in the outbox until it is
-// stored (M-01).
+// The transitions between roles: the only place where role and epoch change. A transition is complete in memory before
+// the event handler returns, so no code sees a new epoch with an old role (M-11). Outgoing messages that depend on the
+// new state wait in the outbox until that state is on disk (M-01).
 //
 // A transition stops and starts work in many parts of the protocol, and any part may cause one. A transition is the
 // only way for a part to affect the parts that are listed after it in protocol.h.
@@ -37,16 +37,16 @@ class Roles {
   // Applies the rules that all responses share. Returns true if the response is of our epoch and its content may be
   // used.
   bool AcceptAnswer(const Message& message, Epoch epoch, const LeaderInfo& leader);
-  // Both halt this replica permanently. HaltWith also notifies the driver.
+  // Halt and HaltWith stop this replica permanently. HaltWith also notifies the driver, which does the replica's I/O.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
   // Halts and returns true if `voter` has the node id of this log's sole voter, but another directory id. That means
-  // that the sole voter was formatted again. The caller must first rule out that a voter change explains the
-  // difference.
+  // that the sole voter was formatted again. The caller must first check that the new directory id doesn't come from a
+  // voter change.
   bool HaltIfFormattedAgain(const ReplicaKey& voter);
 
  private:
-  // Completes the calls that depend on the present role.
+  // Fails the pending reads and any voter change, and forgets the snapshot request in flight.
   void LeaveRole();
 
   CoreState& state_;

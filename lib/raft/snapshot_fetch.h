@@ -2,12 +2,12 @@
 //
 // Downloads a snapshot from the leader, and replaces the log with it. docs/internals/snapshots.md has the details.
 //
-// The follower keeps its fetch session open meanwhile, and the leader responds to its keep-alives with the id of the
-// available snapshot. So a long write or verification doesn't look like silence to either side, and a dead leader is
-// detected as usual.
+// During the download the follower keeps its fetch session open. The leader responds to each keep-alive with the id of
+// the available snapshot. So neither side times out while the follower writes or verifies the file, and a dead leader
+// is detected as usual.
 //
 // The partial file and any write or verification in flight survive a role change, so a download continues with the next
-// leader. Only the request for the next chunk belongs to one leader, and ends with the role.
+// leader. A role change cancels only the request for the next chunk, because that request went to the old leader.
 #ifndef QUORATE_RAFT_SNAPSHOT_FETCH_H_
 #define QUORATE_RAFT_SNAPSHOT_FETCH_H_
 
@@ -47,7 +47,7 @@ class SnapshotFetch {
   SnapshotFetch(CoreState& state, Roles& roles, LeaderLink& link, Snapshots& snapshots)
       : state_(state), roles_(roles), link_(link), snapshots_(snapshots) {}
 
-  // Continues a download of which an earlier incarnation has stored `bytes`.
+  // Continues a download after a restart. `bytes` is the size of the part that is already on disk.
   void Resume(const SnapshotInfo& info, uint64_t bytes);
   void AbandonIfCommitted();
   // Called when the role ends.
@@ -80,8 +80,8 @@ class SnapshotFetch {
   Snapshots& snapshots_;
 
   std::optional<RunningDownload> download_;
-  std::optional<VerifiedSnapshot> verified_;  // not installed until this replica follows or leads
-  Instant not_before_;                        // failed downloads restart after a growing backoff
+  std::optional<VerifiedSnapshot> verified_;  // a downloaded snapshot; installed once this replica follows or leads
+  Instant not_before_;                        // the end of the backoff after a failed download
   int failed_ = 0;                            // consecutive failed downloads
 };
 

@@ -1,6 +1,6 @@
 // File: raft/snapshots.h
 //
-// This node's own snapshots: it takes them, trims the log below them, and serves them to followers (KIP-630).
+// Keeps track of this node's own snapshots, trims the log below them, and serves them to followers (KIP-630).
 // docs/internals/snapshots.md has the details.
 #ifndef QUORATE_RAFT_SNAPSHOTS_H_
 #define QUORATE_RAFT_SNAPSHOTS_H_
@@ -18,8 +18,8 @@ namespace quorate::raft {
 // Limits the rate at which a leader sends snapshots. It is a token bucket that counts time instead of tokens.
 //
 // Each chunk advances `paid_at_` by the time that its bytes take at the configured rate. Sending pauses while
-// `paid_at_` is more than a short burst ahead. This needs no refill timer and no fractional tokens, and gives the next
-// send time directly.
+// `paid_at_` is further in the future than a short burst would take. This design needs no refill timer and no
+// fractional tokens, and gives the next send time directly.
 //
 // Without a limit a few followers that load a large snapshot could fill the leader's link, and its own records would
 // queue behind the chunks.
@@ -38,7 +38,7 @@ class SendBudget {
 
  private:
   uint64_t rate_;
-  Instant paid_at_;  // when the bytes sent so far are paid for
+  Instant paid_at_;  // when the bytes sent so far would finish at the configured rate
 };
 
 class Snapshots {
@@ -51,7 +51,8 @@ class Snapshots {
   LogPosition snapshot() const;
   void SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to);
   void SnapshotDamaged(LogPosition id);
-  // Whether the leader's log doesn't reach back to the follower's position, or can't verify that position.
+  // Returns true if the leader has trimmed the part of its log that it needs to serve or verify the follower's
+  // position.
   bool NeedsSnapshot(const FetchRequest& request) const;
   void On(const Message& message, const SnapshotRequest& request);
   // Starts the chunk reads that are allowed now.
@@ -69,7 +70,7 @@ class Snapshots {
   Roles& roles_;
 
   std::vector<SnapshotInfo> kept_;  // newest first; at most two, as a follower may still be downloading the older one
-  SendBudget snapshot_budget_;      // outlives a leadership, because its last chunks may still be in flight
+  SendBudget snapshot_budget_;      // kept after leadership ends, because sent chunks may still be in flight
 };
 
 }  // namespace quorate::raft

@@ -2,11 +2,11 @@
 //
 // Hands leadership over on request (Raft thesis, section 3.10).
 //
-// A leader that is to hand over waits until its successor has nearly caught up, holds back proposals until the
-// successor has everything on disk, and then resigns, naming that successor first. A named successor skips the pre-vote
-// (election.cc), so the gap in service is two syncs and two round trips. Without the wait the successor could lose
-// against another voter, or win without records that the old leader had promised. If the successor stops fetching, or
-// the deadline passes first, nothing has changed and this node keeps leading.
+// The leader first waits until its successor has nearly caught up. It then holds back proposals until the successor has
+// the whole log on disk. Finally the leader resigns, and lists that successor first in its EndQuorumEpoch request. A
+// named successor skips the pre-vote (election.cc), so the gap in service is two syncs and two round trips. Without the
+// wait the successor could lose against another voter, or win without records that the old leader had promised. If the
+// successor stops fetching, or the deadline passes first, nothing has changed and this node keeps leading.
 //
 // A successor has nearly caught up when it has the committed records, or meets the criterion for a new voter
 // (raft/running_change.h). Until then proposals are accepted as usual, so writes don't stop while a successor loads a
@@ -32,10 +32,10 @@
 namespace quorate::raft {
 
 // RankSuccessors orders the possible successors of a leader. It is used when the leader resigns, when a transfer is
-// requested, and when the leader was elected only as a last resort.
+// requested, and when the leader starts a transfer itself.
 //
-// The operator's priority decides between equally suitable replicas. The sooner the leader leaves, the more a
-// successor's log matters. A leader that leaves at once names the replicas with the longest logs first, because a
+// The operator's priority decides between equally suitable replicas. A successor's log matters only if the leader can't
+// wait for it to catch up. A leader that leaves at once names the replicas with the longest logs first, because a
 // replica that lacks records can't win. A transfer waits until its target has everything, so the log doesn't affect the
 // choice.
 // The functions below have no side effects.
@@ -44,7 +44,7 @@ struct Successor {
   ReplicaKey key;
   uint8_t priority = kPriorityDefault;  // kPriorityNever means not eligible
   Offset durable_end = kNoOffset;
-  bool chosen = false;  // leadership is being transferred to it
+  bool chosen = false;  // this successor is the target of the transfer in progress
 };
 
 enum class Handover {
@@ -56,8 +56,8 @@ enum class Handover {
 // Returns the best successor first; ties keep their input order. `committed` is the leader's high watermark.
 std::vector<ReplicaKey> RankSuccessors(std::vector<Successor> successors, Handover handover, Offset committed);
 
-// A leadership transfer in progress. It outlives the leadership that it gives away, because the call completes when
-// another replica leads.
+// A leadership transfer in progress. This state is kept after the leader resigns, because the TransferLeadership call
+// completes only when another replica leads.
 struct RunningTransfer {
   static constexpr uint64_t kNobodyAsked = 0;  // the id of a transfer that the leader started itself
 
@@ -67,7 +67,8 @@ struct RunningTransfer {
   Instant deadline;
   Epoch epoch;  // the epoch whose leadership is given away
   CatchUp catch_up;
-  // Whether proposals are held back so that the target can catch up, and the deadline for that.
+  // While `stands_still` is true, the leader holds back proposals so that the target can catch up. It does so at most
+  // until `stands_still_until`.
   bool stands_still = false;
   Instant stands_still_until;
   bool handed_over = false;
