@@ -71,7 +71,7 @@ std::optional<TopicInfo> FindToDelete(const MetadataImage& image, const DeleteTo
   return topic.id.has_value() ? image.FindTopic(*topic.id) : image.FindTopic(topic.name.value_or(""));
 }
 
-// For a topic given by id, the result reveals the name only to a client that may describe the topic.
+// If the request names the topic by id, only a client with DESCRIBE permission gets the topic's name in the result.
 controller::DeleteTopicsResponse::Topic JudgeDeletion(const Petition& p, const DeleteTopicsRequest::Topic& topic) {
   controller::DeleteTopicsResponse::Topic result{topic.name.value_or(""), topic.id.value_or(TopicId()), {}};
   if (topic.name.has_value() == topic.id.has_value()) {
@@ -132,7 +132,8 @@ Verdict OnCluster(const Petition& p) {
 
 Verdict JudgeDescribeCluster(const Petition& p) { return p.on_controller_listener ? OnCluster<kAlter>(p) : Verdict(); }
 
-// Allows every request. The handler filters its own response: topics need DESCRIBE, and configs DESCRIBE_CONFIGS.
+// Allows every request. The handler filters its own response. The client needs DESCRIBE to see a topic, and
+// DESCRIBE_CONFIGS to see the topic's configs.
 Verdict Filtered(const Petition& /*p*/) { return {}; }
 
 constexpr std::pair<absl::string_view, Rule> kRules[] = {

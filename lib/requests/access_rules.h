@@ -1,8 +1,8 @@
 // File: requests/access_rules.h
 //
-// The ACL rule of each admin or controller request, whichever protocol carries it. A rule checks the client's principal
-// and address. It is applied twice: by the node that receives the request, and by the controller to which the request
-// is forwarded. A request type (rows.h) without a rule isn't served.
+// Defines an ACL rule for each type of admin or controller request. The rule is the same on every wire protocol. A rule
+// checks the client's principal and address. It is applied twice: by the node that receives the request, and by the
+// controller to which the request is forwarded. A request type (rows.h) without a rule isn't served.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ACCESS_RULES_H_
@@ -21,8 +21,8 @@ namespace quorate::requests {
 
 struct Verdict {
   absl::Status refusal = absl::OkStatus();  // not OK if the whole request is refused
-  // Set if only some items are refused. It takes the response to `rest`, and inserts the refused items' errors. If
-  // `rest` is null, it starts from an empty response.
+  // `merge` is set if individual items are refused. It adds their errors to the response that the request `rest`
+  // received. If `rest` is null, `merge` starts from an empty response.
   std::function<AnyResponse(AnyResponse)> merge = {};
   AnyRequest rest = {};  // if `merge` is set: a request with the allowed items, or null if there are none
 
@@ -32,7 +32,7 @@ struct Verdict {
 struct Petition {
   const security::Access& access;
   const MetadataImage& image;
-  const void* request;  // null for an ImageRow, which filters its own response
+  const void* request;  // null if the request type is an ImageRow (rows.h), which filters its own response
   bool on_controller_listener;
 };
 

@@ -32,8 +32,8 @@ std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request) {
     to->set_name(topic.name);
     to->set_partitions(topic.partitions);
     to->set_replication_factor(topic.replication_factor);
-    // Sort the assignments, because release 0.1 accepts them only in partition order. A list with gaps is refused
-    // anyway.
+    // Sort the assignments, because release 0.1 accepts them only in partition order. Sorting can't close gaps in the
+    // partition numbers, but every release refuses a list with gaps.
     std::vector<controller::CreateTopicsRequest::Assignment> partitions = topic.assignments;
     std::stable_sort(partitions.begin(), partitions.end(),
                      [](const auto& a, const auto& b) { return a.partition < b.partition; });
@@ -217,8 +217,8 @@ absl::Status FromWire(const v1::ErrorInfo& error) {
   return status.ok() ? MakeError(Reason::kCorruption, Outcome::kUnknown, error.message()) : status;
 }
 
-// Refuses only names that are far too long. A slightly overlong name passes, so that its item gets its own error
-// instead of failing the whole request.
+// Refuses only names that are far too long. A name that is only a little too long passes here. A later check then fails
+// just that item, not the whole request.
 absl::Status CheckName(const std::string& name, absl::string_view what) {
   constexpr size_t kMax = limits::kTopicNameBytesMax * 4;
   if (name.size() <= kMax) return absl::OkStatus();

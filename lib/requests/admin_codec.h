@@ -1,7 +1,7 @@
 // File: requests/admin_codec.h
 //
-// Encodes and decodes the admin service's messages (proto/quorate/v1/admin.proto). Servers and the admin client share
-// it, so both sides agree. Decoders of requests check counts and lengths (limits.h).
+// Encodes and decodes the admin service's messages (proto/quorate/v1/admin.proto). Servers and the admin client both
+// use these functions. The request decoders enforce the limits of limits.h on item counts and string lengths.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ADMIN_CODEC_H_
@@ -25,7 +25,8 @@
 namespace quorate::requests {
 
 // ---- Requests --------------------------------------------------------------------------------------
-// The encoders don't set the `forwarded` field. A node that forwards a request to the controller appends it.
+// The encoders don't set the `forwarded` field. A node that forwards a request to the controller appends that field to
+// the encoded bytes.
 
 std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request);
 absl::StatusOr<controller::CreateTopicsRequest> DecodeCreateTopics(absl::string_view bytes, bool* forwarded);
@@ -97,8 +98,8 @@ struct TopicNamesPage : TopicList {
 };
 absl::StatusOr<TopicNamesPage> DecodeTopicNames(absl::string_view bytes);
 
-// Encodes as many topics as fit into one response. `shared` has the non-default configs that apply unless a topic
-// overrides them.
+// Encodes as many topics as fit into one response. `shared` holds the configs that all topics inherit, where these
+// differ from the built-in defaults.
 std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& call, bool stale,
                          const config::Values& shared = {}, const std::shared_ptr<const TopicFilter>& visible = nullptr,
                          const std::shared_ptr<const TopicFilter>& with_configs = nullptr);

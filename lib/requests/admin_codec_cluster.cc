@@ -1,4 +1,4 @@
-// The admin service's messages about the cluster: its description, its features, and unregistering a broker.
+// Encodes and decodes the admin service's DescribeCluster, UpdateFeatures and UnregisterBroker messages.
 #include <cstdint>
 #include <utility>
 

@@ -33,14 +33,14 @@ absl::Status CheckResource(const v1::ConfigResource& resource) {
   return CheckName(resource.name(), "a resource's name");
 }
 
-// `count` is the number of resources and settings in one request.
+// `count` is the number of resources plus the number of settings in one request.
 absl::Status CheckCount(size_t count) {
   if (count <= limits::kRecordsPerOperationMax) return absl::OkStatus();
   return Invalid(
       absl::StrCat("one request may have at most ", limits::kRecordsPerOperationMax, " settings, not ", count));
 }
 
-// An unknown source is read as the default.
+// Returns Source::kDefault for a number that this release doesn't know.
 config::Source SourceFromWire(int32_t source) {
   const bool known = source >= static_cast<int32_t>(config::Source::kTopic) &&
                      source <= static_cast<int32_t>(config::Source::kDefault);

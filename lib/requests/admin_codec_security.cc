@@ -1,4 +1,5 @@
-// The admin service's messages about ACLs, SCRAM users and client quotas. The controller validates their contents.
+// Encodes and decodes the admin service's messages about ACLs, SCRAM users and client quotas. The decoded values are
+// validated later, by the controller.
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -13,8 +14,8 @@
 namespace quorate::requests {
 namespace {
 
-// Kafka's enum codes have eight bits. A number out of range becomes the invalid code 0, so that it can't wrap around to
-// a valid code.
+// Kafka's enum codes have eight bits. A plain cast could turn a larger number into a valid code, so a number out of
+// range becomes the invalid code 0.
 template <typename Enum>
 Enum EnumFromWire(int32_t number) {
   return static_cast<Enum>(number >= 0 && number <= INT8_MAX ? number : 0);

@@ -89,7 +89,8 @@ absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes)
     std::set<absl::string_view> seen;
     for (const std::string& name : in.names()) {
       if (absl::Status bad = CheckName(name); !bad.ok()) return bad;
-      // Drop duplicates, because each page resumes after the last name of the previous page, so names must be unique.
+      // Drop duplicates. Each page resumes after the last name of the previous page, and a repeated name would make
+      // that position ambiguous.
       if (seen.insert(name).second) call.names->push_back(name);
     }
   }
@@ -98,7 +99,8 @@ absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes)
 
 namespace {
 
-// Returns the encoded size. `shared` has the non-default configs that apply unless the topic overrides them.
+// Adds the topic's own configs to `out`, and the inherited configs (`shared`) that the topic doesn't override. Returns
+// the total size of the keys and values.
 size_t ConfigsToWire(const ConfigMap& own, const config::Values& shared, v1::TopicState* out) {
   size_t bytes = 0;
   const auto add = [&](const std::string& key, const std::string& value) {
@@ -166,7 +168,7 @@ std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& c
     });
     return out.SerializeAsString();
   }
-  // For topics requested by name, `after` is the last name of the previous page.
+  // The request lists its topics by name. Resume in that list after `call.after`, the last name of the previous page.
   auto begin = call.names->begin();
   if (!call.after.empty()) {
     const auto last = std::find(call.names->begin(), call.names->end(), call.after);

@@ -1,6 +1,7 @@
 // File: requests/admin_types.h
 //
-// Converts the public structs of AdminClient and Node to requests, and converts responses to public structs.
+// Converts the arguments of the public AdminClient and Node methods to internal requests. Also converts the internal
+// responses to the public result types.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ADMIN_TYPES_H_

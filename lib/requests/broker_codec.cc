@@ -23,8 +23,8 @@ void UuidToWire(const Uuid& uuid, v1::WireId* out) {
 }
 Uuid UuidFromWire(const v1::WireId& id) { return Uuid(id.high(), id.low()); }
 
-// On the wire, 0 means "no epoch", because an absent field reads as 0. A real epoch is an offset above 0, because the
-// quorum itself writes the log's first record.
+// On the wire, 0 means "no epoch", because an absent field reads as 0. A broker's epoch is the log offset of its
+// registration. That offset is never 0, because the log begins with a record that the quorum itself writes.
 int64_t EpochToWire(BrokerEpoch epoch) { return epoch == kNoBrokerEpoch ? 0 : epoch.value(); }
 BrokerEpoch EpochFromWire(int64_t epoch) { return epoch <= 0 ? kNoBrokerEpoch : BrokerEpoch(epoch); }
 

@@ -49,9 +49,11 @@ absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view 
 std::string EncodeLogsReported(const controller::ReportLogsResponse& response);
 absl::StatusOr<controller::ReportLogsResponse> DecodeLogsReported(absl::string_view bytes);
 
-// Returns the envelope: a prefix that identifies the original client of a forwarded request.
+// Returns an envelope that identifies `client`. A node puts the envelope in front of a request that it forwards for
+// that client.
 std::string EncodeEnvelope(const CallContext& client);
-// Removes the envelope from `bytes`. Returns nullopt if the request has none.
+// Removes the envelope from the front of `bytes`, and returns the client that the envelope identifies. Returns nullopt
+// if the request has no envelope.
 absl::StatusOr<std::optional<CallContext>> TakeEnvelope(absl::string_view* bytes);
 
 }  // namespace quorate::requests

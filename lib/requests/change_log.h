@@ -1,8 +1,8 @@
 // File: requests/change_log.h
 //
-// Builds the log lines about changes of the cluster. The node that receives an admin request logs it, because only that
-// node knows the client. The active controller logs the consequences for brokers and partitions, summarized per
-// decision.
+// Builds the log lines about changes of the cluster. An admin request is logged by the node that receives it from the
+// client. The active controller logs the resulting changes to brokers and partitions. It writes one summary for each
+// decision, which is a group of records that it proposes together.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_CHANGE_LOG_H_
@@ -19,7 +19,8 @@
 
 namespace quorate::requests {
 
-// Whether requests with this tag (TagOf) change topics, configurations, security or the quorum.
+// Returns true for request types that change topics, configurations, security or the quorum. `tag` identifies the
+// request type, and comes from TagOf (requests.h).
 bool IsLoggedChange(const void* tag);
 // Returns a log line for each change that the request made, up to a limit. Each line ends with the client's identity.
 std::vector<std::string> DescribeAdminChanges(const void* tag, const void* request, const void* response,
@@ -29,7 +30,8 @@ struct DecisionLine {
   LogLevel level = LogLevel::kInfo;
   std::string text = {};
 };
-// Returns the log lines for one decision of the controller. `before` is the image that `records` will be applied to.
+// Returns the log lines for one decision of the controller. `before` is the metadata before the decision's `records`
+// are applied.
 std::vector<DecisionLine> DescribeDecision(const MetadataImage& before, absl::Span<const metadata::Record> records);
 
 }  // namespace quorate::requests

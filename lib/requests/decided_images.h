@@ -1,10 +1,11 @@
 // File: requests/decided_images.h
 //
-// The active controller builds an image for each of its decisions. This class keeps those images until their records
-// are committed, so that the controller's node can reuse them instead of decoding and applying the same records again.
+// A decision is a group of records that the active controller proposes together. For each decision, the controller
+// builds the resulting metadata image. This class keeps the images until their records are committed. The controller's
+// node then reuses the images, and needn't decode and apply the same records again.
 // Only decisions that create topics or change partitions are kept, because only those can have millions of records.
 //
-// It holds at most one image per uncommitted proposal. Use it only on the quorum engine's strand.
+// The class holds at most one image per uncommitted proposal. Use it only on the quorum engine's serial executor.
 #ifndef QUORATE_REQUESTS_DECIDED_IMAGES_H_
 #define QUORATE_REQUESTS_DECIDED_IMAGES_H_
 
@@ -46,8 +47,8 @@ class DecidedImages {
     decisions_.push_back(std::move(decision));
   }
 
-  // Returns the result of applying the log to `base` up to `end`, or nullopt unless every decision in that range was
-  // kept. Drops the decisions that begin below `end`.
+  // Returns the image that results from applying the log's records up to `end` to `base`. Returns nullopt if a decision
+  // in that range wasn't kept. Drops the decisions that begin below `end`.
   std::optional<metadata::BuiltImage> Take(const MetadataImagePtr& base, MetadataProvenance end) {
     metadata::BuiltImage built{base, {}};
     MetadataDelta& delta = built.delta;
@@ -66,7 +67,7 @@ class DecidedImages {
     return built;
   }
 
-  // Call when the log may have replaced the decisions' records with others.
+  // Call when the proposed records may have been overwritten in the log, for example by a new leader.
   void Clear() { decisions_.clear(); }
 
  private:

@@ -78,7 +78,8 @@ std::vector<ConfigState> OfBroker(const std::vector<std::string>& keys, const co
         settings.push_back({std::string(name), std::string(*known->value), config::Source::kDefault});
       }
     }
-    // Report a value only if it was set under this key's own name, because a synonym has another unit.
+    // Report a value only if it was set under this key's own name. A synonym's value may be in a different unit, such
+    // as hours instead of milliseconds.
     std::optional<std::string> value;
     if (!settings.empty() && settings.front().name == key.name) value = settings.front().value;
     configs.push_back(StateOf(key, std::move(value), std::move(settings)));
@@ -91,12 +92,12 @@ std::vector<ConfigState> OfBroker(const std::vector<std::string>& keys, const co
   return configs;
 }
 
-// The dynamic defaults for all brokers.
+// Describes the cluster-wide broker defaults that were set at run time.
 std::vector<ConfigState> OfAllBrokers(const std::vector<std::string>& keys, const config::Values& cluster) {
   std::vector<ConfigState> configs;
   for (const auto& [name, value] : cluster) {
     const config::Key* const key = config::FindKey(config::Resource::kBroker, name);
-    if (key == nullptr || !IsWanted(keys, name)) continue;  // `key` is null for a key of another release
+    if (key == nullptr || !IsWanted(keys, name)) continue;  // `key` is null if this release doesn't know it
     configs.push_back(StateOf(*key, value, {{name, value, config::Source::kCluster}}));
   }
   return configs;

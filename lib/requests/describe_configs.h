@@ -1,9 +1,10 @@
 // File: requests/describe_configs.h
 //
-// The effective configuration of topics and brokers, with the source of each value: Kafka's DescribeConfigs. A node
-// responds from its image and its own static configuration, so each broker can describe only itself.
+// Implements Kafka's DescribeConfigs, which returns the effective configuration of topics and brokers, with the source
+// of each value. A node responds from the cluster's metadata and its own static configuration. It lacks the static
+// configuration of other brokers, so it can't describe them.
 //
-// The function keeps no state and the types only hold data, so any thread may use them.
+// The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_REQUESTS_DESCRIBE_CONFIGS_H_
 #define QUORATE_REQUESTS_DESCRIBE_CONFIGS_H_
 
@@ -32,7 +33,7 @@ struct DescribeConfigsRequest {
 
 struct ConfigState {
   std::string key;
-  std::optional<std::string> value;  // nullopt if there is none, or it is a secret
+  std::optional<std::string> value;  // nullopt if the key has no value, or the value is a secret
   config::Source source = config::Source::kDefault;
   bool read_only = false;  // can't be changed while the broker runs
   bool sensitive = false;
@@ -55,10 +56,12 @@ struct DescribeConfigsResponse {
 DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, const MetadataImage& image, NodeId self,
                                         const config::Values& file);
 
-// Returns the non-default configs that apply on this node unless a topic overrides them, under their topic-level names.
+// Returns the configs that topics inherit on this node, except those that come from built-in defaults. The keys are
+// topic-level names, such as retention.ms.
 config::Values SharedTopicConfigs(const MetadataImage& image, NodeId self, const config::Values& file);
 
-// If `described` is this node, appends the read-only configs that `own` returns, such as the validity of certificates.
+// If `described` is the description of this broker, appends the configs that `own` returns. These are read-only values,
+// such as the validity of certificates.
 void AddOwnConfigs(absl::FunctionRef<config::Values()> own, const std::vector<std::string>& keys,
                    DescribeConfigsResponse::Resource* described);
 

@@ -1,5 +1,6 @@
-// Serves the quorum's admin requests (requests.h) for a QuorumNode that isn't part of a Node. It uses the same table of
-// requests (rows.h) as a Node, so the same clients work with both.
+// Serves the quorum's admin requests (requests.h) for a standalone QuorumNode, which is a Raft replica without a
+// controller or broker. This file uses the same table of request types (rows.h) as a full Node does. The same admin
+// clients therefore work with both kinds of node.
 #include "quorate/quorum_admin.h"
 
 #include <algorithm>
@@ -29,7 +30,7 @@ using requests::TransferLeadershipRequest;
 
 absl::Status Stopped() { return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this member is stopping"); }
 
-// The time left for the work, shortened so that its response arrives before the caller's deadline.
+// Shortens the caller's timeout a little, so that the response has time to reach the caller before its deadline.
 absl::Duration BeforeTheDeadline(absl::Duration timeout) {
   return timeout - std::min(timeout / 10, absl::Milliseconds(200));
 }
@@ -67,7 +68,7 @@ class Core {
 
   void Stop() {
     const std::lock_guard<std::mutex> one_at_a_time(stopping_);
-    std::unique_ptr<RpcClient> rpc;  // its destructor waits for its calls, whose callbacks don't take our locks
+    std::unique_ptr<RpcClient> rpc;  // destroyed without `mutex_`, because its destructor waits for pending RPCs
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       node_ = nullptr;
@@ -136,7 +137,7 @@ class Core {
   }
 
   std::mutex stopping_;
-  std::mutex mutex_;  // guards what follows
+  std::mutex mutex_;  // guards the members below
   QuorumNode* node_;
   const std::function<Endpoint(const LeaderHint&)> leader_endpoint_;
   const std::function<bool(const RpcRequest&)> authorize_;

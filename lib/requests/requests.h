@@ -1,9 +1,9 @@
 // File: requests/requests.h
 //
-// The interface through which a protocol handler executes a request: it fills the request's struct and passes it to
-// Call. The request's row in the table of requests (requests/rows.cc) says which node handles it (this one, the active
-// controller or the quorum's leader), what happens while there is no leader, and whether it may be retried. Kafka's
-// protocol, gRPC and in-process calls share the rows.
+// The interface through which a protocol handler executes a request. The handler fills the request's struct and passes
+// the struct to Call. Each request type has a row in a table (requests/rows.cc). The row says whether this node, the
+// active controller or the quorum's leader handles the request. It also says what happens while there is no leader, and
+// whether the request may be retried. Kafka's protocol, gRPC and in-process calls share the rows.
 //
 //   controller::CreateTopicsRequest request = …;
 //   requests->Call(std::move(request), context, [](absl::StatusOr<controller::CreateTopicsResponse> answer) {
@@ -16,7 +16,8 @@
 // type that has no ResponseTypeOf is a compile error.
 //
 // Thread-safe. `done` runs exactly once, by the context's deadline (30 s if it has none), and never with a lock held.
-// It may run on any thread, even inside the call. It must not block, because it may run on the quorum's strand.
+// It may run on any thread, even inside the call. It must not block, because it may run on the serial executor that
+// runs Raft.
 #ifndef QUORATE_REQUESTS_REQUESTS_H_
 #define QUORATE_REQUESTS_REQUESTS_H_
 
@@ -131,8 +132,8 @@ const void* TagOf() {
 
 // ---- Calls --------------------------------------------------------------------------------------------------
 
-// An image with everything that was committed when it was requested. If `stale` is set, the quorum couldn't confirm
-// that in time, and `image` is just the node's current image.
+// A view of the metadata that includes every change that was committed before the call. If `stale` is set, the quorum
+// didn't confirm this in time, and `image` may lack recent changes.
 struct FreshImage {
   MetadataImagePtr image;
   bool stale = false;
@@ -161,7 +162,8 @@ class Requests {
     std::move(done)(absl::UnimplementedError("this node serves no encoded requests"));
   }
 
-  // This node's current image. It suffices for responses that may lag a little, such as Kafka's Metadata.
+  // Returns this node's current view of the metadata. The view may lag a little, which is acceptable for responses such
+  // as Kafka's Metadata.
   [[nodiscard]] virtual MetadataImagePtr Image() const = 0;
   // Gets an image that has every acknowledged change. Fails if the node is stopping, has halted, or has no metadata
   // yet.

@@ -1,4 +1,4 @@
-// The table of requests.
+// The table of request types. Each Row (rows.h) says how one type is encoded, checked, routed and retried.
 #include "requests/rows.h"
 
 #include <algorithm>
@@ -99,8 +99,8 @@ Row ByController(const char* method, const Codec<Request>& codec,
       });
 }
 
-// Brokers' requests are idempotent: the same incarnation may register twice, a heartbeat reports current state, and an
-// ISR change names its epochs.
+// Marks a request that brokers send to the controller. Such a request is safe to retry. A broker process may register
+// twice, and a heartbeat only reports the current state. An ISR change carries epochs, so it can't apply twice.
 Row OfBrokers(Row row) {
   row.of_brokers = true;
   row.repeatable = [](const void*) { return true; };
@@ -262,7 +262,7 @@ std::vector<Row> ConfigRows() {
   };
   rows[1] = Repeatable(std::move(rows[1]));
   for (Row& row : rows) row = Checked(std::move(row));
-  // This row skips Checked, because an in-process request may name more resources than the decoder allows.
+  // This row isn't wrapped in Checked(), because an in-process request may name more resources than the decoder allows.
   rows.push_back(ByAnyNode<DescribeConfigsRequest>(
       kDescribeConfigs,
       {&EncodeDescribeConfigs, &DecodeDescribeConfigs, &Alone<DescribeConfigsRequest, &EncodeConfigs>, &DecodeConfigs},
@@ -270,8 +270,8 @@ std::vector<Row> ConfigRows() {
   return rows;
 }
 
-// The node that receives one of these requests responds only when its own image has the change. The client's next
-// request to that node then sees the new rights.
+// The node that receives one of these requests responds only after it has applied the change to its own metadata. The
+// new permissions then apply to the client's next request to that node.
 std::vector<Row> SecurityRows() {
   using Create = controller::CreateAclsRequest;
   using Delete = controller::DeleteAclsRequest;
@@ -307,7 +307,7 @@ std::vector<Row> SecurityRows() {
   return rows;
 }
 
-// Not retried, because a second attempt would fail after a successful first one.
+// UnregisterBroker isn't retried, because a retry would fail if the first attempt succeeded.
 Row UnregisterRow() {
   using Unregister = controller::UnregisterBrokerRequest;
   return Checked(FromLevel1(ByController<Unregister>(
@@ -336,7 +336,7 @@ std::vector<Row> BrokerRows() {
                                         {&EncodeIsrChanges, &Unmarked<IsrChange, &DecodeIsrChanges>,
                                          &Alone<IsrChange, &EncodeIsrOutcomes>, &DecodeIsrOutcomes},
                                         &Controller::AlterPartition)),
-      // A retry wastes the first block of ids, which is harmless.
+      // A retry may leave the first attempt's block of producer ids unused, which is harmless.
       FromLevel1(OfBrokers(ByController<Allocation>(kAllocateProducerIds,
                                                     {&EncodeAllocateIds, &Unmarked<Allocation, &DecodeAllocateIds>,
                                                      &Alone<Allocation, &EncodeAllocatedIds>, &DecodeAllocatedIds},

@@ -1,8 +1,8 @@
 // File: requests/rows.h
 //
-// One row for each request that another node may have to handle: its RPC name, its encoding, which node decides it, and
-// whether it may be retried. Every source of requests (RPCs, Kafka's protocol, the node itself) uses these rows
-// (service.h). docs/internals/contributing.md says how to add one.
+// A table with one Row for each request type that nodes serve. A row gives the RPC name and the encoding of its type.
+// It also says which node handles the request, and whether the request may be retried. Every source of requests (RPCs,
+// Kafka's protocol, the node itself) uses these rows (service.h). docs/internals/contributing.md says how to add one.
 //
 // These are constants, so any thread may read them.
 #ifndef QUORATE_REQUESTS_ROWS_H_
@@ -43,22 +43,22 @@ struct ImageView {
   NodeId self;
   const config::Values& file;                          // this node's static broker configuration
   const security::Access& access;                      // the client's rights, which filter an ImageRow's response
-  const std::function<config::Values()>& own_configs;  // ServiceParts::own_configs
+  const std::function<config::Values()>& own_configs;  // returns read-only configs that change at run time; may be null
 };
 
 struct Row {
   absl::string_view method;   // "/quorate.v1.Admin/CreateTopics"
-  const void* tag = nullptr;  // TagOf the request's type
+  const void* tag = nullptr;  // identifies the request type; see TagOf in requests.h
   // True for brokers' own requests, which only controller listeners serve. Brokers find the active controller
   // themselves.
   bool of_brokers = false;
   // Runs the checks that need no cluster state, so that the receiving node can refuse an invalid request itself.
   std::function<absl::Status(const void* request)> check;
-  // The level of quorate.version that all nodes must have reached.
+  // Returns the lowest level of the feature quorate.version at which the cluster accepts this request.
   std::function<int16_t(const void* request)> level;
   // Whether the request is idempotent, and so may be retried after a lost response.
   std::function<bool(const void* request)> repeatable;
-  // If true, the node that serves the client responds only when its own image has the change.
+  // If true, the node that serves the client responds only after it has applied the change to its own metadata.
   bool awaits_image = false;
 
   std::function<std::string(const void* request)> encode;
@@ -67,8 +67,8 @@ struct Row {
   std::function<std::string(const void* response, const void* request)> encode_response;
   std::function<absl::StatusOr<AnyResponse>(absl::string_view bytes)> decode_response;
 
-  // Either `decide` or `serve` is set. `decide` runs on the node that believes it leads; the Deciders verify that it
-  // does. `timeout` is the time that remains.
+  // Either `decide` or `serve` is set. `decide` runs on the node that believes that it is the leader. The Deciders
+  // check that it really is. `timeout` is the time left until the request's deadline.
   std::function<void(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout,
                      Done<AnyResponse> done)>
       decide;
@@ -81,8 +81,8 @@ absl::Span<const Row> Rows();
 const Row* FindRow(const void* tag);
 const Row* FindMethod(absl::string_view method);
 
-// A request that every node serves from its image, to RPC clients only. Its response is large, and is encoded without
-// an intermediate struct.
+// A request type that every node serves from its own metadata image. The response is large, so it is encoded without an
+// intermediate struct. Only RPC clients can use these requests.
 struct ImageRow {
   absl::string_view method;
   // Decodes the request, and returns the function that builds its response.

@@ -14,20 +14,22 @@
 namespace quorate::requests {
 namespace {
 
-// How long a metadata read waits for the quorum to confirm that the image is fresh: longer than an election.
+// How long a metadata read waits for the quorum to confirm that this node's metadata image is current. The wait is long
+// enough for an election to finish.
 constexpr absl::Duration kFreshnessWaitMax = absl::Seconds(2);
 // The timeout for a caller without a deadline.
 constexpr absl::Duration kTimeoutDefault = absl::Seconds(30);
 
-// Returns the part of a caller's timeout that is left for the work. The rest is for the response's way back, so that
-// "no leader is known" arrives before the caller times out with an unknown outcome.
+// Returns the part of a caller's timeout that is left for the work. The rest gives the response time to reach the
+// caller. The caller then gets a definite error, such as "no leader is known", instead of a timeout.
 absl::Duration WithoutWayBack(absl::Duration timeout) {
   return timeout - std::min(timeout / 10, absl::Milliseconds(200));
 }
 
-// Returns OK if `image` may be served. `read` is the result of the read barrier. Without a quorum the image is served,
-// marked stale. It isn't served if this node has halted, is stopping or is overloaded, because another node is then a
-// better choice. An empty image isn't served either, because "there are no topics" would be untrue.
+// Returns OK if `image` may be served. `read` is the result of waiting for this node to apply all committed records. If
+// that wait timed out, the image is still served, but marked stale. The image isn't served if this node has halted, is
+// stopping or is overloaded, because another node is then a better choice. An empty image isn't served either, because
+// "there are no topics" would be untrue.
 absl::Status WhyNot(const absl::Status& read, const MetadataImage& image) {
   if (read.ok()) return absl::OkStatus();
   if (ReasonOf(read) != Reason::kDeadlineExceeded) return read;
@@ -108,7 +110,8 @@ void Service::Dispatch(const Row& row, AnyRequest request, absl::Duration timeou
   const Verdict verdict = ApplyRule(row.method, {access, *Image(), request.get(), client.on_controller_listener});
   if (verdict.allows_all()) return Execute(row, std::move(request), timeout, client, std::move(reply));
   if (client.forwarded) return Authorize(row, std::move(request), timeout, client, std::move(reply));
-  // Check again on a fresh image before refusing: the client may just have been granted the right through another node.
+  // Catch up with the committed metadata and check again before refusing. An ACL that allows this request may just have
+  // been created through another node.
   ReadFresh(timeout, [this, &row, request = std::move(request), deadline = parts_.clock->Now() + timeout, client,
                       reply = std::move(reply)](const absl::StatusOr<requests::FreshImage>& now) mutable {
     if (!now.ok()) return std::move(reply)(now.status());
@@ -165,8 +168,8 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
   call.idempotent = row.repeatable(request.get());
   if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
   call.payload = [this, &row, request, client = call.client] {
-    // The envelope identifies the client. A controller of an earlier release refuses any request with an envelope, so
-    // it never runs the request with this node's rights.
+    // The envelope is a prefix that identifies the original client. A controller of an earlier release refuses any
+    // request with an envelope. That is safer than running the request with this node's rights.
     const bool wraps =
         client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
     return wraps ? EncodeEnvelope(*client) + row.encode(request.get()) : row.encode(request.get());
@@ -241,7 +244,8 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
   const double taken = CountMutations(row, call.request.get(), nullptr, *image, parts_.file);
   if (taken == 0) return absl::OkStatus();
   if (const absl::Duration wait = parts_.quotas->TakeMutations(*call.client, taken); wait > absl::ZeroDuration()) {
-    // Cap the wait: the debt may come from an invalid request in flight, whose charge is about to be refunded.
+    // Cap the wait. The client may be over its quota only because of an invalid request that is still in flight. That
+    // request's charge is refunded when it fails.
     const StatusDetail detail{.reason = Reason::kRefused,
                               .outcome = Outcome::kNotApplied,
                               .retry_after = std::min(wait, absl::Minutes(1)),

@@ -6,7 +6,7 @@
 //   bytes or struct -> row (rows.h) -> access_rules.h -> forwarder -> local:  the decider    -> response as a struct
 //                                                                  -> remote: bytes over RPC -> response in bytes
 //
-// The receiving node serves metadata reads itself, once it has caught up with everything that was committed when the
+// The receiving node serves metadata reads itself. It first catches up with everything that was committed when the
 // request arrived (Raft thesis, 6.4). So a client that creates a topic through one node finds it through another.
 // Kafka's brokers respond from metadata that may lag. quorate does so only while there is no quorum, and then marks the
 // response "stale".
@@ -37,7 +37,8 @@ struct ServiceParts {
   NodeId self = kNoNode;
   ClusterId cluster_id;
   Clock* clock = nullptr;
-  // Encodes responses from images, which may take too long for the strand. Also runs retries and deadlines.
+  // Encodes large metadata responses, so that this slow work doesn't delay Raft. Also runs the timers for retries and
+  // deadlines.
   Executor* executor = nullptr;
   RpcClient* client = nullptr;
   ActiveController* controller = nullptr;
@@ -103,15 +104,16 @@ class Service final : public Requests {
                  ControllerReply reply);
   void Execute(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                ControllerReply reply);
-  // Sends the call for a client that predates THROTTLING_QUOTA_EXCEEDED. On that error it waits, and sends it again.
+  // Sends the call for a client that is too old to understand THROTTLING_QUOTA_EXCEEDED. If the controller returns that
+  // error, this method waits and then retries the call.
   void SendWithinQuota(ControllerCall call, ControllerReply reply);
   // If `bytes` begins with a forwarding envelope, removes it and sets `caller` to the client that it names.
   absl::Status Unwrap(const Row& row, absl::string_view* bytes, CallContext* caller) const;
   [[nodiscard]] security::Access AccessOf(const CallContext& client, absl::string_view method) const;
   static CallContext InProcessClient();
-  // Returns a reply that first logs what the request has changed.
+  // Wraps the callback `reply`, so that the request's changes are logged before the response is passed on.
   ControllerReply Logged(const Row& row, AnyRequest request, const CallContext& client, ControllerReply reply);
-  // Waits until this node's image has a committed change, and then passes the change's response to `reply`.
+  // Waits until this node has applied the change that `response` reports. Then passes `response` to `reply`.
   void AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply);
   // Serves the request from this node's image.
   void Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);

@@ -1,11 +1,12 @@
 // File: requests/strict_parse.h
 //
-// Protobuf's parser accepts unknown fields. In a request they are an error here, because silently ignoring a field is
-// worse than a refusal (fault F-P12). In a response they are ignored, because a later version may send more. Release
-// 0.1 is strict with responses, too, so the responses to its requests get no new fields
-// (docs/internals/contributing.md).
+// Protobuf's parser accepts unknown fields. quorate refuses a request with an unknown field, because silently ignoring
+// a field is worse than a refusal (fault F-P12). It ignores unknown fields in a response, because a later release may
+// add fields. Release 0.1 refuses unknown fields in responses too. So a response to a request from release 0.1 must not
+// contain new fields (docs/internals/contributing.md).
 //
-// Only for .cc files: it brings protobuf along. The functions keep no state, so any thread may call them.
+// Include this header only from .cc files, because it depends on protobuf. The functions keep no state, so any thread
+// may call them.
 #ifndef QUORATE_REQUESTS_STRICT_PARSE_H_
 #define QUORATE_REQUESTS_STRICT_PARSE_H_
 
