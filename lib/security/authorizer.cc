@@ -12,9 +12,9 @@
 
 namespace quorate::security {
 
-// Logs each refusal. Within each kPeriod it drops repeated lines, and limits the number of lines per principal and in
-// total. So one client can neither flood the log nor crowd out the others. The next line that it writes says how many
-// were dropped.
+// Logs each refusal. Within each kPeriod, duplicate lines are dropped, and the number of lines is limited per principal
+// and in total. So one client can neither flood the log nor hide other clients' refusals. The next line that is written
+// says how many lines were dropped.
 class AuditLog {
  public:
   AuditLog(Clock* clock, std::shared_ptr<LogSink> sink)
@@ -209,7 +209,8 @@ void Authorizer::CollectMetrics(MetricsBuilder* out) const {
 
 namespace {
 
-// An ALLOW binding implies further operations; a DENY binding doesn't.
+// Returns the operations that `acl` covers. An ALLOW also covers implied operations: for example, READ implies
+// DESCRIBE. A DENY has no implied operations.
 Operations OperationsOf(const AclBinding& acl) {
   if (acl.operation == AclOperation::kAll) return kEveryOperation;
   if (acl.operation < AclOperation::kRead || acl.operation > AclOperation::kTwoPhaseCommit) return 0;
@@ -254,7 +255,7 @@ class AclIndex::Tally {
 
   const absl::string_view principal_;
   const absl::string_view host_;
-  std::optional<IpAddress> address_;  // parsed for the first entry that needs it
+  std::optional<IpAddress> address_;  // `host_` as an IP address; parsed on first use
   bool is_covered_ = false;
   Operations allowed_ = 0;
   Operations denied_ = 0;
@@ -305,7 +306,8 @@ bool AclIndex::AllowsOnSome(absl::string_view principal, absl::string_view host,
   const auto concerns = [&](const Pattern& pattern) {
     return !pattern.for_everyone.empty() || pattern.by_principal.contains(principal);
   };
-  // Appending this to a prefix gives a name that the prefix matches, and that in practice no other pattern names.
+  // Test each prefix with the made-up name prefix + kOtherName. In practice no literal ACL or longer prefix matches
+  // that name, so such ACLs can't affect the result.
   constexpr absl::string_view kOtherName = "\x01";
   const OfType& patterns = types_[static_cast<size_t>(type)];
   return allows(kOtherName) ||

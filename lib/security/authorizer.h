@@ -1,7 +1,7 @@
 // File: security/authorizer.h
 //
-// A node's authorizer. It holds the super users, the effective ACLs and the audit log. Each request gets an Access
-// object from it, and checks its rights with that object:
+// A node's authorizer. It holds the super users, the effective ACLs and the audit log. A request handler gets an Access
+// object from the authorizer, and uses that object to check the client's permissions:
 //
 //   const Access access = authorizer->AccessOf(context, "Fetch");
 //   if (!access.Demand(AclOperation::kRead, Resource::Topic(name))) …   // refused, and logged
@@ -117,8 +117,8 @@ class Access {
   // Returns a retriable error until the node has applied the committed metadata log. Nothing is allowed until then.
   [[nodiscard]] absl::Status readiness() const;
 
-  // These three don't log a refusal. As in Kafka, use them to filter results, and where another right could still allow
-  // the request.
+  // The next three methods don't log a refusal. As in Kafka, use them to filter results. Also use them where a
+  // different permission could still allow the request.
   [[nodiscard]] bool Allows(AclOperation operation, Resource resource) const {
     return (OperationsOn(resource) & BitOf(operation)) != 0;
   }
@@ -146,18 +146,19 @@ class Access {
 
 class Authorizer {
  public:
-  // Returns null unless the options enable the authorizer. `clock` outlives the authorizer and every Access.
+  // Returns null unless the options enable the authorizer. `clock` must outlive the authorizer and every Access.
   static std::shared_ptr<Authorizer> Make(const AuthorizerOptions& options, Clock* clock,
                                           std::shared_ptr<LogSink> log_sink);
   Authorizer(const AuthorizerOptions& options, Clock* clock, std::shared_ptr<LogSink> log_sink);
 
-  // Takes constant time: the first request that needs the index builds it.
+  // Replaces the ACLs. The call takes constant time, because the AclIndex is built later, on first use.
   void SetAcls(AclSource source);
   // Call it once the node has applied every record that was committed before the node started. Until then only super
   // users are allowed anything (Q41).
   void SetReady();
 
-  // Changes whenever a client's rights may have changed. An Access that is made later has at least this version.
+  // Returns a counter that grows whenever a client's permissions may have changed. An Access that is created after this
+  // call uses ACLs of this version or a newer one.
   [[nodiscard]] uint64_t version() const { return version_; }
   // `api` names the request in the audit log. The Access keeps a view of it, so pass a constant.
   [[nodiscard]] Access AccessOf(const CallContext& context, absl::string_view api) const;
@@ -178,7 +179,7 @@ class Authorizer {
   mutable Mutex mutex_;
   AclSource source_ QUORATE_GUARDED_BY(mutex_);
   bool is_ready_ QUORATE_GUARDED_BY(mutex_) = false;
-  std::atomic<uint64_t> version_ = 0;  // changes under the lock
+  std::atomic<uint64_t> version_ = 0;  // written only while `mutex_` is held
   std::shared_ptr<const AclsInForce> acls_ QUORATE_GUARDED_BY(mutex_);
 };
 

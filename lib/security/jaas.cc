@@ -13,7 +13,7 @@
 namespace quorate::security {
 namespace {
 
-// The grammar is that of Java's StreamTokenizer, except that a word may begin with a digit.
+// Splits the text into tokens as Java's StreamTokenizer does, except that a word may begin with a digit.
 class JaasParser {
  public:
   explicit JaasParser(absl::string_view text) : text_(absl::StripPrefix(text, "\xEF\xBB\xBF")), rest_(text_) {
@@ -153,7 +153,7 @@ class JaasParser {
     for (int digits = rest_.front() <= '3' ? 3 : 2; digits > 0 && is_octal(); --digits) {
       code = code * 8 + (TakeByte() - '0');
     }
-    if (code >= 0x80) token_ += static_cast<char>(0xC0 | code >> 6);  // a character of Latin-1, in UTF-8
+    if (code >= 0x80) token_ += static_cast<char>(0xC0 | code >> 6);  // Latin-1 codes from 0x80 take two bytes
     token_ += static_cast<char>(code >= 0x80 ? 0x80 | (code & 0x3F) : code);
   }
 

@@ -1,12 +1,12 @@
 // File: security/jaas.h
 //
-// Parses Java's login configuration: a value of sasl.jaas.config, or a file of named sections.
+// Parses Java's login configuration (JAAS). The input is a value of sasl.jaas.config, or a file of named sections:
 //
 //   KafkaServer {
 //     org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="p" user_a="p";
 //   };
 //
-// An error names the line and what was expected there. It quotes nothing, because any word may be a password.
+// An error message gives the line number and the expected token. It never quotes the input, which may hold passwords.
 // The functions keep no state and have no side effects.
 #ifndef QUORATE_SECURITY_JAAS_H_
 #define QUORATE_SECURITY_JAAS_H_

@@ -26,7 +26,7 @@ absl::string_view HostOf(absl::string_view address) {
 }
 
 std::optional<IpAddress> ParseIpAddress(absl::string_view host) {
-  host = host.substr(0, host.find('%'));  // the zone of a link-local address
+  host = host.substr(0, host.find('%'));  // drop an IPv6 zone suffix, such as "%eth0"
   char text[INET6_ADDRSTRLEN] = {};
   if (host.size() >= sizeof(text) || absl::StrContains(host, '\0')) return std::nullopt;
   std::copy(host.begin(), host.end(), text);

@@ -18,18 +18,18 @@ namespace quorate::security {
 // The principal of a connection without a login.
 inline constexpr absl::string_view kAnonymous = "User:ANONYMOUS";
 
-// "User:alice" for "alice".
+// Turns "alice" into "User:alice".
 std::string UserPrincipal(absl::string_view name);
-// "alice" for "User:alice".
+// Turns "User:alice" into "alice".
 absl::string_view NameOf(absl::string_view principal);
 
-// The host of an address in any form that a transport reports: "10.0.0.1:9092", "[::1]:9092", "::1:9092", or gRPC's
-// "ipv4:10.0.0.1:9092" and "ipv6:[::1]:9092".
+// Returns the host part of `address`. It accepts every form that the transports use: "10.0.0.1:9092", "[::1]:9092",
+// "::1:9092", or gRPC's "ipv4:10.0.0.1:9092" and "ipv6:[::1]:9092".
 absl::string_view HostOf(absl::string_view address);
 
 // An IPv4 address is held as its IPv4-mapped IPv6 address, which is how a dual-stack port reports it.
 using IpAddress = std::array<uint8_t, 16>;
-// Nullopt for anything but an address; names aren't resolved.
+// Returns nullopt unless `host` is a numeric IP address. Host names aren't resolved.
 std::optional<IpAddress> ParseIpAddress(absl::string_view host);
 
 // One address, or a range such as 10.0.0.0/8.

@@ -14,7 +14,8 @@ constexpr absl::string_view kQuotaKeys[] = {kProducerByteRate, kConsumerByteRate
                                             kControllerMutationRate, kConnectionCreationRate};
 
 constexpr absl::Duration kThrottleMax = absl::Milliseconds(INT32_MAX);  // the range of ThrottleTimeMs
-// Kafka has the same cap. A long pause of the process looks like request time, and must not mute a client for long.
+// If the broker's process pauses, the pause counts as the client's request time. This cap keeps such a pause from
+// throttling the client for long. Kafka has the same cap.
 constexpr absl::Duration kRequestThrottleMax = absl::Seconds(1);
 constexpr absl::Duration kConnectionDelayMax = absl::Seconds(5);  // shorter than the login timeout
 constexpr absl::Duration kSweepInterval = absl::Seconds(10);
@@ -33,8 +34,8 @@ size_t BudgetKey(const Parts&... parts) {
 
 // ---- Budgets -------------------------------------------------------------------------------------------------
 
-// Computes the throttle time as Kafka does: (rate - limit) / limit * window. The window is ten full samples plus the
-// elapsed part of the newest.
+// Computes the throttle time as Kafka does: (rate - limit) / limit * window. The window is ten full seconds plus the
+// elapsed part of the current second.
 absl::Duration Quotas::Budget::Add(Instant now, double amount, double limit) {
   const double age = std::max(absl::ToDoubleSeconds(now - origin), static_cast<double>(second));
   const auto current = static_cast<int64_t>(age);
@@ -139,7 +140,8 @@ absl::Duration Quotas::Record(QuotaKind kind, const CallContext& client, double 
   if (found.budget == nullptr) return absl::ZeroDuration();
   const absl::Duration wait = found.budget->Add(now, amount, found.limit);
   if (kind != QuotaKind::kRequestTime) return Counted(kind, wait);
-  // Request time is known only after a request, so recording it returns no wait; the next request is delayed instead.
+  // A request's processing time is known only when the request has finished. Recording that time therefore returns no
+  // wait, and the client's next request is throttled instead.
   return amount > 0 ? absl::ZeroDuration() : Counted(kind, std::min(wait, kRequestThrottleMax));
 }
 
@@ -163,7 +165,7 @@ Quotas::FetchVerdict Quotas::RecordFetch(const CallContext& client, uint64_t byt
   // larger than a whole window's quota would never be sent.
   if (wait == absl::ZeroDuration() || found.budget->Sum() <= amount) return {wait, true};
   found.budget->Add(now, -amount, found.limit);
-  return {std::min(wait, absl::Seconds(kSamples)), false};  // the window is empty by then
+  return {std::min(wait, absl::Seconds(kSamples)), false};  // after kSamples seconds the window is empty
 }
 
 absl::Duration Quotas::TakeMutations(const CallContext& client, double partitions) {

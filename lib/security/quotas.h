@@ -1,8 +1,8 @@
 // File: security/quotas.h
 //
 // Enforces the client quotas on one node, with Kafka's lookup order and arithmetic (Q45 to Q48). A Budget tracks the
-// usage under one quota. The functions return the throttle time: how long the client has to wait. Checking a kind of
-// quota that isn't set costs only one atomic load.
+// usage under one quota. The functions return the throttle time: how long the client has to wait. If no quota of a kind
+// is set, a check for that kind costs only one atomic load.
 //
 // Thread-safe.
 #ifndef QUORATE_SECURITY_QUOTAS_H_
@@ -32,15 +32,17 @@ namespace quorate::security {
 // Visits a set of quotas. The quotas must neither move nor change while the function object exists.
 using QuotaSource = std::function<void(absl::FunctionRef<void(const ClientQuota&)> visit)>;
 
-// In this order, the units are bytes, bytes, hundredths of a second, partitions and connections.
+// kProduce and kFetch are measured in bytes, kRequestTime in hundredths of a second, kMutations in partitions, and
+// kConnections in connections.
 enum class QuotaKind : uint8_t { kProduce, kFetch, kRequestTime, kMutations, kConnections };
 
 class Quotas {
  public:
-  // Once this many budgets are in use, further clients share one budget per kind and limit.
+  // Limits memory use. Once this many budgets exist, new clients share a budget if their quotas have the same kind and
+  // the same limit.
   static constexpr size_t kBudgetsMax = 50'000;
 
-  // `connection_rate_max`: max.connection.creation.rate, or nullopt.
+  // `connection_rate_max` is the value of max.connection.creation.rate, or nullopt for no limit.
   Quotas(Clock* clock, std::optional<double> connection_rate_max);
 
   void SetQuotas(QuotaSource source);
@@ -81,7 +83,7 @@ class Quotas {
   // Bytes, time and connections are summed over a sliding window. Mutations add to a debt that is repaid at the quota's
   // rate.
   struct Budget {
-    Instant origin = {};  // the start of second 0; for a debt, the time of its last update
+    Instant origin = {};  // when the sliding window began, or when the debt was last updated
     int64_t second = 0;   // the newest sample's second, counted from `origin`
     std::array<double, kSamples> samples = {};
     double debt = 0;
@@ -114,7 +116,7 @@ class Quotas {
   std::array<absl::flat_hash_map<Entity, double>, kKinds> limits_ QUORATE_GUARDED_BY(mutex_);
   std::map<IpAddress, double> address_limits_ QUORATE_GUARDED_BY(mutex_);
   std::optional<double> default_address_limit_ QUORATE_GUARDED_BY(mutex_);
-  // Keyed by a hash of the names, because a client id may be 32 KiB long.
+  // The key is a hash of the user name and client id, because a client id may be 32 KiB long.
   absl::flat_hash_map<size_t, Budget> budgets_ QUORATE_GUARDED_BY(mutex_);
   Instant next_sweep_ QUORATE_GUARDED_BY(mutex_);
   Budget connections_ QUORATE_GUARDED_BY(mutex_);

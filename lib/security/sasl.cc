@@ -68,7 +68,8 @@ const ListenerSecurity& NodeSecurity::Of(absl::string_view listener) const {
 namespace quorate::security {
 namespace {
 
-// A small cache suffices: a user has one salt in a cluster, or two while the password changes.
+// The size of a client's cache of salted passwords. A user has only one salt in a cluster, or two while the password
+// changes.
 constexpr size_t kCachedSaltsMax = 4;
 
 absl::Status LoginRefused(absl::string_view why) {
@@ -175,7 +176,8 @@ std::vector<std::string> SaslAccounts::mechanism_names() const {
 }
 
 ScramCredential SaslAccounts::CredentialOf(SaslMechanism mechanism, absl::string_view user) const {
-  // The fake credential is always derived, so that the timing doesn't reveal whether the user exists.
+  // An unknown user gets a fake credential. Derive it for known users too, so that the timing doesn't reveal whether
+  // the user exists.
   ScramCredential made_up;
   made_up.salt = DeriveSalt(salt_key_, mechanism, user);
   if (lookup_ == nullptr) return made_up;

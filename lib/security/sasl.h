@@ -32,7 +32,8 @@
 
 namespace quorate::security {
 
-// Whether either side refused a login. A retry with the same credentials is unlikely to succeed.
+// Returns true if `status` means that the client or the server refused a login. A retry with the same credentials is
+// unlikely to succeed.
 [[nodiscard]] bool IsLoginFailure(const absl::Status& status);
 
 class SaslServer {
@@ -52,7 +53,8 @@ class SaslClient {
   // Takes the server's response, or "" on the first call, and returns the next token. Once done() is true, send nothing
   // more.
   virtual absl::StatusOr<std::string> Step(absl::string_view response) = 0;
-  // The server has accepted the login and, with SCRAM, proved that it knows the user.
+  // Returns true once the server has accepted the login. With SCRAM, the server must also have proved that it has the
+  // user's credential.
   [[nodiscard]] virtual bool done() const = 0;
 };
 
@@ -62,8 +64,8 @@ using ScramLookup = std::function<std::optional<ScramCredential>(SaslMechanism, 
 // The users of one listener.
 class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
  public:
-  // `lookup` may be null. An unknown user gets a fake salt, derived from its name and `salt_key`. The key should be the
-  // same on all nodes and after a restart, so that the salt looks like a real one.
+  // `lookup` may be null. An unknown user gets a fake salt, derived from the user name and `salt_key`. The key should
+  // be the same on all nodes and after a restart. Otherwise the changing salt would reveal that the user doesn't exist.
   SaslAccounts(SaslServerOptions options, ScramLookup lookup, std::string salt_key);
 
   // Fails with UNSUPPORTED_SASL_MECHANISM if the mechanism isn't enabled. `nonce` is a fresh RandomSecret().
@@ -80,7 +82,7 @@ class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
   const std::string salt_key_;
 };
 
-// A client's credentials. All its connections share one object, so that PBKDF2 runs once for each salt.
+// A client's credentials. All of the client's connections share one SaslLogin, so that PBKDF2 runs once for each salt.
 class SaslLogin : public std::enable_shared_from_this<SaslLogin> {
  public:
   explicit SaslLogin(SaslOptions options) : options_(std::move(options)) {}

@@ -33,7 +33,8 @@ namespace {
 
 constexpr size_t kSecretLetters = 25;  // 129 bits, and as long as Kafka's salts
 constexpr size_t kScramMessageBytesMax = 64u << 10;
-// The cap keeps a server from forcing a long computation on a client. It is well above Kafka's maximum for a user.
+// The highest iteration count that the client accepts, so that a server can't force a long computation on it. The limit
+// is well above the highest count that Kafka allows for a credential.
 constexpr int32_t kClientIterationsMax = 4 * kScramIterationsMax;
 
 const unsigned char* UnsignedBytes(absl::string_view text) {
@@ -45,7 +46,7 @@ const EVP_MD* DigestOf(SaslMechanism mechanism) {
   return mechanism == SaslMechanism::kScramSha512 ? EVP_sha512() : nullptr;
 }
 
-// This and ScramHmac return an empty string if OpenSSL fails.
+// ScramHash and ScramHmac return an empty string if OpenSSL fails.
 std::string ScramHash(const EVP_MD* digest, absl::string_view text) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> out = {};
   unsigned int size = 0;
@@ -149,7 +150,8 @@ class ScramServer final : public SaslServer {
 
   absl::StatusOr<std::string> OnFirst(absl::string_view token) {
     absl::string_view rest = token;
-    // "y" is accepted too: the client supports channel binding, but believes that this server doesn't.
+    // The first flag must be "n" or "y", which both mean no channel binding. "y" says that the client supports channel
+    // binding, but believes that this server doesn't.
     if (!absl::ConsumePrefix(&rest, "n,") && !absl::ConsumePrefix(&rest, "y,")) return Malformed();
     const std::optional<absl::string_view> acts_as = TakeAttribute("a=", &rest);
     if (!acts_as.has_value() && !absl::ConsumePrefix(&rest, ",")) return Malformed();
@@ -201,8 +203,9 @@ class ScramServer final : public SaslServer {
     const std::string client_key = ExclusiveOr(*proof, ScramHmac(digest, credential_.stored_key, transcript_));
     const bool matches = SecretsEqual(ScramHash(digest, client_key), credential_.stored_key);
     if (!matches || client_key.empty() || credential_.stored_key.empty()) return WrongCredentials();
-    // Refuse a user who was deleted since the first message. Accept a user whose keys changed: in a new cluster, the
-    // metadata log's credentials replace those from `storage format` while the nodes are logging in.
+    // Refuse a user who was deleted since the first message. Accept a user whose keys have changed, because that
+    // happens when a new cluster starts. The metadata log's credentials then replace the credentials from `storage
+    // format` while the nodes are logging in.
     if (accounts_->CredentialOf(mechanism_, user_).stored_key.empty()) return WrongCredentials();
     state_ = State::kDone;
     return absl::StrCat("v=", absl::Base64Escape(ScramHmac(digest, credential_.server_key, transcript_)));
@@ -385,7 +388,7 @@ absl::StatusOr<ScramUser> UserWithPassword(std::string name, ScramMechanism mech
                    MakeScramCredential(sasl, SaltPassword(sasl, password, salt, iterations), salt, iterations)};
 }
 
-// Any part of the text may be a piece of the password, so no error quotes it.
+// Any part of the text may be a piece of the password, so error messages never quote the text.
 absl::StatusOr<ScramFields> ParseScramFields(absl::string_view text) {
   ScramFields fields;
   while (!text.empty()) {

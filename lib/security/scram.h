@@ -19,14 +19,15 @@ std::unique_ptr<SaslServer> NewScramServer(std::shared_ptr<const SaslAccounts> a
                                            std::string nonce);
 std::unique_ptr<SaslClient> NewScramClient(std::shared_ptr<const SaslLogin> login, std::string nonce);
 
-// Returns the size that the salted password, the stored key and the server key each have; 0 for PLAIN.
+// Returns the mechanism's digest size in bytes, or 0 for PLAIN. The salted password, the stored key and the server key
+// all have this size.
 size_t ScramKeyBytes(SaslMechanism mechanism);
 
 // A salt that looks like a RandomSecret(), and depends only on the arguments.
 std::string DeriveSalt(absl::string_view key, SaslMechanism mechanism, absl::string_view user);
 
-// Compares two secrets. The time depends only on their lengths, and reveals neither where they differ nor whether the
-// lengths match.
+// Compares two secrets. The function compares their hashes in constant time, so the timing doesn't reveal where the
+// secrets differ.
 [[nodiscard]] bool SecretsEqual(absl::string_view a, absl::string_view b);
 
 }  // namespace quorate::security
