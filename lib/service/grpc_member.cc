@@ -1,5 +1,5 @@
-// QuorumMember::Open: the member whose port also speaks gRPC. It has its own file, so that users of OpenTcp don't link
-// gRPC.
+// Defines QuorumMember::Open, which opens a member whose port also serves gRPC. The function has its own file, so that
+// programs that call only QuorumMember::OpenTcp don't link gRPC.
 #include <utility>
 
 #include "quorate/quorum_member.h"

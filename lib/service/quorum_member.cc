@@ -18,7 +18,8 @@ class QuorumMemberImpl final : public QuorumMember {
     if (options.listener.log_sink == nullptr) options.listener.log_sink = options.log_sink;
     if (options.tls.has_value()) options.listener.tls = std::move(options.tls);
     if (absl::Status opened = OpenDirectory(&options); !opened.ok()) return opened;
-    // The port is bound before the node is created, so that a duplicate process fails before its node starts.
+    // The port is bound before the node is created, so that a second process on the same port fails before it starts a
+    // node.
     absl::StatusOr<std::unique_ptr<TcpListener>> listener = network.listen(std::move(options.listener));
     if (!listener.ok()) return listener.status();
     listener_ = *std::move(listener);
@@ -35,7 +36,8 @@ class QuorumMemberImpl final : public QuorumMember {
 
   absl::Status Shutdown(absl::Duration deadline) override {
     const absl::Status stopped = node_ == nullptr ? absl::OkStatus() : node_->Shutdown(deadline);
-    // Shutdown is refused inside one of the node's callbacks, and the node keeps running.
+    // The node refuses a Shutdown call from inside its own callbacks. It then keeps running, and still needs its
+    // listener.
     if (ReasonOf(stopped) == Reason::kRefused) return stopped;
     if (listener_ != nullptr) listener_->Stop(absl::ZeroDuration());
     return stopped;
@@ -84,7 +86,7 @@ class QuorumMemberImpl final : public QuorumMember {
     return absl::OkStatus();
   }
 
-  // Each member depends on those above it, so this order destroys them correctly.
+  // Each field depends on the fields above it. Keep this order, because C++ destroys the last field first.
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<TcpListener> listener_;
   std::unique_ptr<QuorumNode> node_;
