@@ -1,8 +1,8 @@
 // File: storage/directory_hold.h
 //
-// The lock on a data directory, shared by the DataDirectory and all stores that were made from it. It is released when
-// the last of them is destroyed. So no other process can open the directory while a store can still write, in whatever
-// order the application destroys them.
+// The lock on a data directory, shared by the DataDirectory and all stores that were made from it. The lock is released
+// when the last of these objects is destroyed, so the application may destroy them in any order. No other process can
+// open the directory while a store can still write.
 //
 // Thread-safe, because StartLedger, its only mutable member, is thread-safe.
 #ifndef QUORATE_STORAGE_DIRECTORY_HOLD_H_
@@ -31,7 +31,7 @@ class DirectoryHold {
   [[nodiscard]] StartLedger& ledger() { return ledger_; }
 
  private:
-  const std::unique_ptr<File> lock_;  // declared first, so the ledger writes its last line while still locked
+  const std::unique_ptr<File> lock_;  // destroyed last, so the lock is held during the last write of `ledger_`
   const StoreOwner owner_;
   StartLedger ledger_;
 };
@@ -45,7 +45,8 @@ class DirectoryHold {
 // Locks the directory for as long as the returned file is open, and writes this process's identity into the lock file.
 // Fails with kInUse, naming the holder, if the directory is already locked.
 absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std::string& directory, Clock* clock);
-// Whether any segment of the metadata log was ever written to. If so, the directory isn't a half-finished format.
+// Whether any segment of the metadata log was ever written to. If so, the directory is more than the remains of an
+// interrupted format.
 absl::StatusOr<bool> HoldsLog(FileSystem* files, const std::string& directory);
 
 }  // namespace quorate::storage

@@ -2,8 +2,8 @@
 //
 // A line in meta.properties records that a data directory has had a journal (the partitions' shared write-ahead log,
 // lib/journal). The line matters when no journal is found. Without the line, the directory comes from an earlier
-// release, and needs its first journal. With the line, the directory has lost its journal, and must not start afresh
-// (F-D15).
+// release, and needs its first journal. With the line, the directory has lost its journal, and the broker must not
+// create an empty journal in its place (F-D15).
 //
 // Calls must come from one thread at a time. Call HadJournal before opening the journal, and MarkJournal after creating
 // it.
@@ -18,7 +18,8 @@
 namespace quorate::storage {
 
 absl::StatusOr<bool> HadJournal(FileSystem* files, const std::string& directory);
-// The mark is durable once this returns OK. The other lines of meta.properties stay unchanged.
+// Adds the line to meta.properties. The line is durable once this returns OK. The other lines of meta.properties stay
+// unchanged.
 absl::Status MarkJournal(FileSystem* files, const std::string& directory);
 
 }  // namespace quorate::storage

@@ -11,7 +11,7 @@
 namespace quorate::storage {
 namespace {
 
-// Positions in a batch's header: the checksum, the start of the range that it covers, and two fields (batch.h).
+// Byte positions in a batch's header (batch.h). The checksum at kSumAt covers everything from kCoveredFrom onwards.
 constexpr size_t kSumAt = 8;
 constexpr size_t kCoveredFrom = 12;
 constexpr size_t kEpochAt = 24;
@@ -36,8 +36,8 @@ struct CrcTables {
 };
 constexpr CrcTables kCrc;
 
-// In a larger batch, a random checksum mismatch too often looks like one corrupt byte, so only a single flipped bit is
-// repaired.
+// The largest batch in which a whole corrupt byte is repaired. In a larger batch, a torn write would too often look
+// like one corrupt byte by chance. So a larger batch is repaired only if a single bit is flipped.
 constexpr size_t kByteRepairBytesMax = 64 << 10;
 
 // Returns true if the sector with the byte `at` holds enough of the batch to prove that the sector was written. An
@@ -57,7 +57,7 @@ std::optional<std::string> RepairOneByte(absl::string_view file, uint64_t begin,
   std::string whole(batch);
   uint32_t difference = Crc32c(batch.substr(kCoveredFrom)) ^ ReadLittleEndian<uint32_t>(batch.data() + kSumAt);
   for (const uint32_t byte : {0xffU, 0xff00U, 0xff0000U, 0xff000000U}) {
-    if ((difference & ~byte) == 0) return whole;  // the damage is in the checksum, or outside its range
+    if ((difference & ~byte) == 0) return whole;  // the checksummed bytes are intact
   }
   // Walk back from the end, unwinding the CRC, until one wrong byte explains the remaining difference.
   for (size_t at = batch.size(); at-- > kCoveredFrom;) {
@@ -74,8 +74,8 @@ std::optional<std::string> RepairOneByte(absl::string_view file, uint64_t begin,
   return std::nullopt;
 }
 
-// Counts the bits in which `header` differs from the frame header that `batch` should have. The header's durable mark
-// and checksum can't be predicted, so they don't count.
+// Counts the bits in which `header` differs from the frame header that `batch` should have. Two header fields can't be
+// predicted, and are skipped: the checksum, and the mark of how much of the log was durable.
 int WrongBits(absl::string_view header, const Batch& batch, const ChainEnd& chain) {
   const auto wrong = [header](size_t at, auto right) {
     return std::popcount(ReadLittleEndian<decltype(right)>(header.data() + at) ^ right);

@@ -4,16 +4,16 @@
 // it was durable.
 //
 // Recovery treats a bad frame at the very end as a torn write, and truncates it, since it was never acknowledged
-// . That may be wrong for the last second's batches, which nothing on disk marks as durable yet. A write torn by
-// a power cut lacks whole sectors, or has garbage in them. A batch with a single wrong byte was written completely and
-// corrupted later, and it may well have been acknowledged. The CRC distinguishes the two cases, because it shows
-// whether one wrong byte explains the mismatch.
+// . That assumption may be wrong for a batch from the last second, because nothing on disk marks such a batch as
+// durable yet. A write torn by a power cut lacks whole sectors, or has garbage in them. A batch with a single wrong
+// byte was written completely and corrupted later, and it may well have been acknowledged. The CRC distinguishes the
+// two cases, because it shows whether one wrong byte explains the mismatch.
 //
-// The batch is truncated anyway, and other replicas may have it. But the replica must remember that it existed. So
-// before the truncation a small file records where the log had ended. While the log is shorter than that, this replica
-// neither campaigns nor votes for a candidate whose log ends earlier (R-05, raft/lost_records.cc). If the batch was
-// never acknowledged after all, the only cost is that the replica withholds its vote until the other voters confirm
-// this.
+// Recovery truncates a corrupt batch too. But this replica must remember that the batch existed, because the batch may
+// have been committed. So recovery first saves the old log end in a small file. While the log ends before that
+// position, this replica neither campaigns nor votes for a candidate whose log ends earlier (R-05,
+// raft/lost_records.cc). If the batch was never acknowledged after all, the only cost is that the replica withholds its
+// vote. It does so until the other voters confirm that they lack the batch too.
 #ifndef QUORATE_STORAGE_LOST_TAIL_H_
 #define QUORATE_STORAGE_LOST_TAIL_H_
 

@@ -1,6 +1,7 @@
 // File: storage/refusal.h
 //
-// The errors for invalid calls to a store. In-memory and on-disk stores return the same ones, and change nothing.
+// The errors for invalid calls to a store, such as the log store or the snapshot store. In-memory and on-disk stores
+// return the same errors. A refused call changes nothing.
 #ifndef QUORATE_STORAGE_REFUSAL_H_
 #define QUORATE_STORAGE_REFUSAL_H_
 
