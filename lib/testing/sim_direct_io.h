@@ -1,7 +1,7 @@
 // File: testing/sim_direct_io.h
 //
-// Direct I/O for simulated file systems. It uses the files' ordinary calls, so their faults and crashes apply, and it
-// refuses whatever a real device would refuse.
+// Direct I/O for simulated file systems. SimDirectIo calls the ordinary methods of File, so injected faults and crashes
+// affect it too. Like a real device, it refuses invalid writes, such as unaligned ones.
 #ifndef QUORATE_TESTING_SIM_DIRECT_IO_H_
 #define QUORATE_TESTING_SIM_DIRECT_IO_H_
 
@@ -46,8 +46,8 @@ class SimDirectIo final : public DirectIo {
  private:
   static absl::Status Misuse() { return ErrnoError("direct I/O", "on a simulated disk", EINVAL); }
 
-  // An append through the page cache rewrites the file's last block too. For both kinds of append, the simulated disk
-  // assumes that a torn write leaves the unchanged bytes at the start of that block intact.
+  // A direct append rewrites the file's last block, as an append through the page cache does. The simulation assumes
+  // that a torn write never damages the unchanged bytes at the start of that block. So this method skips those bytes.
   absl::Status WriteChangedBytes(const Write& write) const {
     const auto position = static_cast<uint64_t>(write.bytes.data() - buffer_.get());
     const bool is_aligned = (position | write.offset | write.bytes.size()) % kBlockBytes == 0;

@@ -71,8 +71,8 @@ bool DiskFaults::MayLose(int index) {
   Referee& referee = target_.cluster->referee();
   int lost = lost_;
   if (target_.plan.config.static_voters != 0) {
-    // Lose no disk until the log names every voter's directory. Before that, an empty disk with the same node id would
-    // be mistaken for the voter.
+    // No disk may be lost until the log has every voter's directory id. Before that, a node with an empty disk and the
+    // same node id would be mistaken for the original voter.
     const auto* voters = referee.history().VotersAsOf(referee.history().committed_end());
     if (voters == nullptr) return false;
     lost = 0;  // a static voter that has rejoined no longer counts as lost
@@ -99,7 +99,8 @@ void DiskFaults::OnBurial(int index) {
   const Damage damage = std::exchange(damages_[static_cast<size_t>(index)], {});
   if (!damage.kind.has_value() || target_.ended) return;
   Cluster::Node& node = target_.cluster->At(index);
-  // The node's lost files will be restored later, so its disk must not be damaged meanwhile.
+  // An earlier fault has removed files from this node, and they will be restored later. The disk must not get further
+  // damage until then.
   if (node.lost_files.has_value()) return;
   Xoshiro lots(damage.lot);
   switch (*damage.kind) {

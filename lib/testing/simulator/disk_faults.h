@@ -2,10 +2,10 @@
 //
 // Disk faults: disks stall, fail, fill up, corrupt data, roll back, or are replaced.
 //
-// Damage stays within the faults that the library promises to survive (a fault atlas, as TigerBeetle calls it). Data is
-// corrupted only where recovery can distinguish the corruption from a torn write. A disk is rolled back or replaced
-// only while a majority of the voters would still hold every committed record without that disk. A fault that no system
-// could survive tests nothing.
+// This class injects only faults that the library promises to survive. TigerBeetle calls such a limit a fault atlas.
+// Data is corrupted only where recovery can distinguish the corruption from a torn write. A disk is rolled back or
+// replaced only while a majority of the voters would still hold every committed record without that disk. A fault that
+// no system could survive tests nothing.
 #ifndef QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 #define QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 
@@ -35,13 +35,13 @@ class DiskFaults {
 
   FaultTarget& target_;
 
-  struct Damage {  // to apply once the machine's process is destroyed
+  struct Damage {  // damage that OnBurial applies once the node's process is destroyed
     std::optional<FaultKind> kind;
     uint64_t lot = 0;
   };
 
   std::vector<Damage> damages_;
-  std::vector<std::optional<SimDisk>> old_disks_;  // saved copies for rollbacks, by node
+  std::vector<std::optional<SimDisk>> old_disks_;  // each node's saved disk, which a rollback restores
   std::vector<std::optional<ElectionState>> old_votes_;
   int lost_ = 0;  // disks that were rolled back or replaced
 };

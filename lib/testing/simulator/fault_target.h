@@ -1,7 +1,7 @@
 // File: testing/simulator/fault_target.h
 //
-// Holds the state that all fault injectors share (nemesis.h): the cluster and one random source. It also schedules
-// their delayed work, and drops that work once fault injection has ended.
+// Holds the state that all fault injectors share (nemesis.h): the cluster and one random source. FaultTarget also
+// schedules the injectors' delayed tasks, such as healing a network link. It skips these tasks once `ended` is set.
 // Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_FAULT_TARGET_H_
 #define QUORATE_TESTING_SIMULATOR_FAULT_TARGET_H_
