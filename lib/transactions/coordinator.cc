@@ -23,7 +23,7 @@ bool IsComplete(const Transaction& t) { return t.state == State::kCompleteCommit
 bool Commits(const Transaction& t) { return t.state == State::kPrepareCommit || t.state == State::kCompleteCommit; }
 bool IsExhausted(const Transaction& t) { return t.producer_epoch >= kEpochMax - 1; }
 
-// The id and epoch for the producer's next transaction.
+// Returns the producer id and epoch that the producer's next transaction uses.
 std::pair<int64_t, int16_t> CurrentProducer(const Transaction& t) {
   if (t.next_producer_id >= 0) return {t.next_producer_id, int16_t{0}};
   return {t.producer_id, t.producer_epoch};
@@ -35,8 +35,9 @@ wire::ErrorCode CheckProducer(const Transaction& t, int64_t id, int16_t epoch) {
   return epoch == current_epoch && epoch != kEpochMax ? wire::kNone : wire::kProducerFenced;
 }
 
-// Returns whether `id` and `epoch` are the producer's values from before the last epoch bump. Its own request or a
-// transaction timeout caused that bump, and it may not have learned the new epoch yet, so it isn't fenced.
+// Returns whether `id` and `epoch` are the producer's values from before the last epoch bump. Such a producer isn't
+// fenced. The bump came from its own request or from a transaction timeout, so it may simply not have learned the new
+// epoch yet.
 bool IsPredecessor(const Transaction& t, int64_t id, int16_t epoch) {
   const int64_t last_id = t.producer_epoch == 0 ? t.previous_producer_id : t.producer_id;
   return t.last_producer_epoch >= 0 && epoch == t.last_producer_epoch && id == last_id;
@@ -169,7 +170,8 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     if (!id.has_value()) return;
     if (is_full) ExpireOldest(out);
     at = entries_.try_emplace(*request.transactional_id).first;
-    // Keep the request's producer id and epoch, so that a producer whose transactional id had expired can retry.
+    // A producer whose transactional id has expired sends its old producer id and epoch. Store them, so that a retry of
+    // this request is recognized and isn't fenced.
     at->second.transaction = {.producer_id = *id,
                               .producer_epoch = 0,
                               .previous_producer_id = request.producer_id,
@@ -182,8 +184,8 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
   Transaction& transaction = at->second.transaction;
   const bool continues = request.producer_id != -1;
   const bool repeats = continues && IsPredecessor(transaction, request.producer_id, request.producer_epoch);
-  // Check for fencing first. Kafka aborts an ongoing transaction before this check, which lets a fenced producer
-  // disturb its successor.
+  // Check for fencing before aborting an ongoing transaction. Kafka uses the opposite order, which lets a fenced
+  // producer abort the transaction of the producer that replaced it.
   if (continues && !repeats && CheckProducer(transaction, request.producer_id, request.producer_epoch) != wire::kNone) {
     return RespondWithError(call, wire::kProducerFenced, out);
   }
@@ -210,7 +212,7 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
   out->responses.push_back({call.token, WithProducer<wire::InitProducerIdResponse>(transaction)});
 }
 
-// Returns the refusal if a partition doesn't exist.
+// Returns an error response if any of the partitions doesn't exist, and nullopt otherwise.
 std::optional<AddResponse> Coordinator::CheckPartitions(const AddRequest& request) const {
   AddResponse response = Accept(request);
   bool all_exist = true;
@@ -284,7 +286,8 @@ void Coordinator::EndTransaction(Now now, Call call, Effects* out) {
   if (!bumps && has_ended) return EndAgain(now, at, std::move(call), out);
   if (IsPreparing(transaction)) return WaitForMarkers(&at->second, std::move(call), out);
   // EndTxn needs an ongoing transaction, except for an abort under transaction.version 2. In that version the first
-  // batch begins the transaction, so a producer whose batch failed can't know whether a transaction has begun.
+  // produced batch begins the transaction. If that batch fails, the producer can't know whether a transaction has
+  // begun, so it aborts anyway.
   if (transaction.state != State::kOngoing && (!bumps || request.committed)) {
     return RespondWithError(call, wire::kInvalidTxnState, out);
   }

@@ -1,11 +1,12 @@
 // File: transactions/coordinator.h
 //
 // Coordinates the transactional ids of one partition of __transaction_state (KIP-98, KIP-890). Like the group
-// coordinator (groups/coordinator.h), it does no I/O: each call returns Effects for the caller to carry out. Its state
-// in memory is ahead of the log, so the caller sends no response or marker until all earlier records are committed.
+// coordinator (groups/coordinator.h), it does no I/O: each call returns Effects for the caller to carry out. The state
+// in memory is ahead of the log. The caller must therefore hold back each response and marker until all earlier records
+// are committed.
 //
 //   Empty, Complete… → Ongoing     the first partition is added
-//   Ongoing → Prepare…             EndTxn, the timeout, or a new producer with the same id. This fixes the outcome
+//   Ongoing → Prepare…             EndTxn, the timeout, or a new producer with the same id, decides the outcome
 //   Prepare… → Complete…           every partition has its marker
 //
 // A request that arrives while the markers are being written waits briefly for them. Kafka responds
@@ -55,8 +56,9 @@ struct Record {
 struct Reply {
   uint64_t token = 0;
   Response response;
-  // If set, the caller must confirm that this broker still leads before it sends the response. That is needed if the
-  // client would take the response as a fatal error or as a commit, and no new record proves the leadership.
+  // If set, the caller must confirm that this broker still leads the partition before it sends the response. A deposed
+  // coordinator must not report a commit or a fatal error from stale state. Responses that append a record need no
+  // check, because committing the record proves the leadership.
   bool needs_leader_check = false;
 };
 
@@ -66,7 +68,7 @@ struct Markers {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
   bool commit = false;
-  bool bumps_epoch = false;  // the ended transaction used a lower epoch; the next may use producer_epoch
+  bool bumps_epoch = false;  // if true, producer_epoch is already bumped, and the next transaction may use it
   TopicPartitions partitions = {};
 };
 
@@ -75,8 +77,8 @@ struct Effects {
   // Responses and markers must wait until all records so far are committed.
   std::vector<Reply> responses;
   std::vector<Markers> markers;
-  std::vector<std::string> timed_out;  // transactional ids, for the operator's log
-  size_t producer_ids_wanted = 0;      // call OnProducerId once for each
+  std::vector<std::string> timed_out;  // the ids whose transactions timed out, for the caller to log
+  size_t producer_ids_wanted = 0;      // the caller must call OnProducerId this many times
   bool ids_limit_reached = false;
 };
 
@@ -86,11 +88,11 @@ class Coordinator {
 
   // ---- Before Start: the log's records, in order. An error names a record that can't be decoded. ----
   absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value);
-  // Resumes the markers of decided transactions, and the timeouts of ongoing ones.
+  // Requests the markers of decided transactions again, and restarts the timeouts of ongoing transactions.
   void Start(Now now, MetadataImagePtr image, Effects* out);
 
   // ---- After Start ----
-  // `token` gets exactly one response, perhaps from a later event.
+  // Produces exactly one Reply that carries `token`. The Reply may appear in the Effects of a later call.
   void Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out);
   void OnMarkersWritten(Now now, const std::string& transactional_id, Effects* out);
   // Supplies a producer id that has never been used, or -1 if none is available now.
@@ -110,7 +112,7 @@ class Coordinator {
     // The entry's key in deadlines_. In state Ongoing it is the transaction's timeout; in a Prepare state, the time
     // until which calls wait for the markers.
     Instant deadline = Instant::Infinite();
-    std::optional<int64_t> idle_since_ms;  // its key in idle_
+    std::optional<int64_t> idle_since_ms;  // the entry's key in idle_, if it is idle
     std::vector<Call> waiting;             // calls that wait for the markers
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
@@ -136,7 +138,7 @@ class Coordinator {
   void Prepare(Now now, Entries::iterator at, bool commit, Effects* out);
   void RequestMarkers(Now now, Entries::iterator at, Effects* out);
   void Complete(Now now, Entries::iterator at, Effects* out);
-  // Appends the entry's state.
+  // Adds a record with the entry's current state to `out->append`.
   void Store(Now now, Entries::iterator at, Effects* out);
   void TrackIdleness(Now now, Entries::iterator at);
   void SetDeadline(Entries::iterator at, Instant deadline);
@@ -148,7 +150,7 @@ class Coordinator {
   Entries entries_;
   // The transactional ids in these two sets point into entries_.
   std::set<std::pair<Instant, absl::string_view>> deadlines_;
-  std::set<std::pair<int64_t, absl::string_view>> idle_;  // the ids without a transaction, by their last update
+  std::set<std::pair<int64_t, absl::string_view>> idle_;  // ids with no open transaction, oldest update first
   Instant next_expiry_ = Instant::Infinite();
   std::optional<int64_t> spare_producer_id_;
   std::deque<Call> waiting_for_id_;

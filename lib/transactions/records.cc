@@ -16,9 +16,9 @@ constexpr std::array<absl::string_view, 8> kStateNames = {"Empty",        "Ongoi
                                                           "Dead",         "PrepareEpochFence"};
 
 constexpr int16_t kKeyType = 0;
-constexpr int16_t kValueVersion = 1;  // the first with tagged fields
-// Kafka keeps LastProducerEpoch only in memory and defines no tag for it. Our own tag is safe, since Kafka skips
-// unknown tags.
+constexpr int16_t kValueVersion = 1;  // the first version that has tagged fields
+// Kafka keeps LastProducerEpoch only in memory and defines no tag for it. quorate stores it under this private tag.
+// Kafka can still read the record, because it skips unknown tags.
 constexpr uint32_t kLastProducerEpochTag = 10'000;
 
 struct StoredKey {
@@ -31,7 +31,7 @@ struct StoredTopic {
 };
 
 struct StoredValue {
-  Transaction transaction;  // without its state and partitions
+  Transaction transaction;  // its state and partitions are stored in `status` and `topics` instead
   int8_t status = 0;
   std::optional<std::vector<StoredTopic>> topics;
   int16_t next_producer_epoch = -1;

@@ -1,7 +1,7 @@
 // File: transactions/records.h
 //
 // The records of __transaction_state, in Kafka's format (docs/internals/formats/transaction-state.md). The key is a
-// transactional id, and the value is its whole state.
+// transactional id, and the value is the complete state of that id.
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_TRANSACTIONS_RECORDS_H_
@@ -39,17 +39,17 @@ using TopicPartitions = std::map<std::string, std::set<int32_t>>;
 struct Transaction {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
-  int64_t previous_producer_id = -1;  // the id before the epoch last overflowed
+  int64_t previous_producer_id = -1;  // the id that was replaced when its epochs ran out
   int64_t next_producer_id = -1;      // replaces producer_id once the markers are written
-  // The previous epoch. A producer that still has it may have missed a response, and may request the current epoch
-  // again. The value is -1 if that producer was fenced.
+  // The epoch before the last bump, or -1 if that bump fenced the producer. A producer that still uses this epoch may
+  // have missed a response, so it is allowed to request the current epoch again.
   int16_t last_producer_epoch = -1;
   int32_t timeout_ms = 0;
   State state = State::kEmpty;
   TopicPartitions partitions = {};
   int64_t update_ms = -1;
   int64_t start_ms = -1;
-  int16_t client_version = 0;  // transaction.version; at 2, ending a transaction bumps the epoch (K-T11)
+  int16_t client_version = 0;  // the client's transaction.version; at 2, each EndTxn bumps the epoch (K-T11)
   friend bool operator==(const Transaction&, const Transaction&) = default;
 };
 

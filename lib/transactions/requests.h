@@ -1,8 +1,9 @@
 // File: transactions/requests.h
 //
-// A coordinator's requests and responses: Kafka's own messages, each about one transactional id. The caller splits a
-// request about several ids, and merges the responses. AddOffsetsToTxn arrives as an AddRequest for a partition of
-// __consumer_offsets. These types only hold data, and do no locking.
+// The requests and responses of a transaction coordinator. They are Kafka's own messages, but each covers only one
+// transactional id. If a client's request names several ids, the caller splits it and merges the responses.
+// AddOffsetsToTxn arrives as an AddRequest for a partition of __consumer_offsets. These types only hold data, and do no
+// locking.
 #ifndef QUORATE_TRANSACTIONS_REQUESTS_H_
 #define QUORATE_TRANSACTIONS_REQUESTS_H_
 
@@ -15,9 +16,9 @@
 
 namespace quorate::transactions {
 
-// The level of transaction.version from which the end of each transaction bumps the producer's epoch (K-T11).
+// At this transaction.version and above, the producer's epoch is bumped at the end of each transaction (K-T11).
 inline constexpr int16_t kBumpsEpochs = 2;
-// Clients send the earlier versions of AddPartitionsToTxn. Brokers send this one and later ones, on a client's behalf.
+// The first version of AddPartitionsToTxn that brokers send on a client's behalf. Clients send only earlier versions.
 inline constexpr int16_t kAddVersionOfBrokers = 4;
 
 using AddRequest = wire::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction;
@@ -38,7 +39,7 @@ struct Caller {
   int16_t version = 0;  // the request's API version
 };
 
-// The transactional id that a request is about. ListTransactions names none, and goes to every partition.
+// The transactional id that a request is about. It is empty for ListTransactions, which goes to every coordinator.
 const std::string& IdOf(const Request& request);
 
 // Returns a response that carries only `error`. For old versions, PRODUCER_FENCED becomes INVALID_PRODUCER_EPOCH.

@@ -9,7 +9,7 @@ namespace {
 
 constexpr int16_t kNever = std::numeric_limits<int16_t>::max();
 
-// Key, name, oldest and newest version, first flexible version.
+// The columns are: key, name, oldest version, newest version, first flexible version.
 constexpr Api kApis[] = {
     {ApiKey::kProduce, "Produce", 0, 13, 9, /*served_since=*/3},
     {ApiKey::kFetch, "Fetch", 4, 18, 12},

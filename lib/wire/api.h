@@ -1,8 +1,7 @@
 // File: wire/api.h
 //
 // Kafka's APIs: their keys, and the range of versions that this library can read and write for each API. A listener
-// advertises only the APIs that it serves, because an advertised API that fails is worse for clients than a missing
-// one.
+// advertises only the APIs that it serves, because clients cope better with a missing API than with a failing API.
 //
 // The APIs that Kafka's nodes use among themselves (Vote, BrokerHeartbeat and others) are listed only so that their
 // keys have names. They have no messages here, because quorate's nodes use their own protocol.
@@ -98,9 +97,10 @@ struct Api {
   absl::string_view name;
   int16_t min_version;
   int16_t max_version;
-  int16_t flexible_since;  // from this version on: compact lengths, and tagged fields at the end of each struct
-  // Versions below served_since are advertised in ApiVersions, but using one closes the connection. librdkafka 2.0
-  // compresses only if the broker advertises Produce v0, although no client sends that version any more.
+  int16_t flexible_since;  // the first version that uses compact lengths and tagged fields (KIP-482)
+  // Versions below served_since are advertised in ApiVersions, but a request in such a version closes the connection.
+  // This exists for Produce v0. No client sends it any more, but librdkafka 2.0 compresses only if the broker
+  // advertises it.
   int16_t served_since = min_version;
 
   [[nodiscard]] constexpr bool Serves(int16_t version) const {

@@ -23,7 +23,8 @@ int64_t NullableBytes(const std::optional<absl::string_view>& bytes) {
   return ZigZagBytes(length) + length;  // null takes one byte, as an empty value does
 }
 
-// Collects a record's small fields on the stack, because each write to a Writer checks and updates its size.
+// Collects a record's varints on the stack, so that they reach the Writer in few calls. Each call to a Writer costs a
+// capacity check and a size update.
 class SmallFields {
  public:
   void ZigZag(int64_t value) {
@@ -31,7 +32,8 @@ class SmallFields {
     for (; rest >= 0x80; rest >>= 7) bytes_[size_++] = static_cast<char>(rest | 0x80);
     bytes_[size_++] = static_cast<char>(rest);
   }
-  // Collects the length of `bytes`. If `bytes` isn't empty, writes the collected fields and then `bytes` to `out`.
+  // Adds the length of `bytes` to the collected fields. If `bytes` isn't empty, writes the collected fields and then
+  // `bytes` to `out`.
   void Nullable(const std::optional<absl::string_view>& bytes, Writer* out) {
     ZigZag(bytes.has_value() ? static_cast<int64_t>(bytes->size()) : -1);
     if (!bytes.has_value() || bytes->empty()) return;

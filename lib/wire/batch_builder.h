@@ -42,9 +42,9 @@ class BatchBuilder {
   };
   explicit BatchBuilder(const Options& options);
 
-  // Prepares for a batch of about this size.
+  // Allocates memory for a batch of about this size.
   void Reserve(size_t bytes) { batch_.Reserve(bytes); }
-  // Records get consecutive offsets.
+  // Appends a record at the next offset.
   void Add(const NewRecord& record);
   [[nodiscard]] int32_t count() const { return header_.records_count; }
   // The size of the batch if its records aren't compressed.
@@ -58,7 +58,7 @@ class BatchBuilder {
   Writer batch_;  // space for the header, then the records
 };
 
-// Builds a batch that takes one offset but has no records, like those that compaction leaves.
+// Builds a batch that occupies one offset but holds no records. Compaction leaves such batches behind.
 std::string EmptyBatch(int64_t offset, int32_t leader_epoch);
 
 // Builds the control batch that ends a transaction in a partition (K-T1).

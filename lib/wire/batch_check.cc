@@ -15,10 +15,10 @@ namespace quorate::wire {
 namespace {
 
 constexpr int16_t kProduceVersionWithZstd = 7;
-constexpr int32_t kBatchLengthMin = 14;  // for any magic; Kafka checks the length before the magic
+constexpr int32_t kBatchLengthMin = 14;  // applies to every magic, because Kafka checks the length first
 constexpr size_t kMagicEnd = 17;
 constexpr int16_t kProducerBits = kCompressionBits | kLogAppendTimeBit | kTransactionalBit;
-constexpr size_t kRecordErrorsMax = 100;  // per response; a batch can have a million bad records
+constexpr size_t kRecordErrorsMax = 100;  // caps the errors reported, since a batch can have a million bad records
 
 BatchError Error(ErrorCode code, std::string message) { return {code, std::move(message), {}}; }
 
@@ -150,7 +150,7 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
   Findings findings;
   if (BatchError error = CheckRecords(batch.header, plain, rules, now_ms, &findings); !error.ok()) return error;
 
-  // The stored batch gets other timestamps (K-L13) or another codec (K-L14) if the topic's settings require it.
+  // Rewrite the batch's timestamps (K-L13) or change its codec (K-L14) if the topic's settings require it.
   accepted->header = batch.header;
   accepted->records = batch.records();
   BatchHeader& header = accepted->header;
@@ -172,7 +172,7 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
   accepted->as_sent =
       !recompress && header.attributes == batch.header.attributes && header.max_timestamp == batch.header.max_timestamp;
   if (!accepted->as_sent) header.crc = CrcOf(header, accepted->records);
-  // The checks above guarantee that the stored batch has its declared length, and an offset for each record.
+  // The checks above guarantee that the stored batch has its declared length and exactly one offset per record.
   QUORATE_INVARIANT(header.size() == kBatchHeaderBytes + accepted->records.size(), "says=", header.size(),
                     " records=", accepted->records.size());
   QUORATE_INVARIANT(header.last_offset_delta == header.records_count - 1, "last_delta=", header.last_offset_delta,

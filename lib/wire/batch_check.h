@@ -1,12 +1,13 @@
 // File: wire/batch_check.h
 //
-// Validates a producer's records for one partition, and prepares them for storage. It refuses some nonsensical batches
-// that Kafka stores (K-L12), because consumers would have to cope with them for as long as they stay in the log.
+// Validates a producer's records for one partition, and prepares them for storage. The checks are stricter than
+// Kafka's: they refuse some nonsensical batches that Kafka would store (K-L12). Otherwise consumers would have to cope
+// with those batches for as long as the log keeps them.
 //
 //   Batch batch;
 //   BatchError error = TakeProducedBatch(records, api_version, &batch);       // before the topic is looked at
 //   AcceptedBatch accepted;
-//   if (error.ok()) error = CheckBatch(batch, rules, now_ms, &accepted);      // once the leader check has passed
+//   if (error.ok()) error = CheckBatch(batch, rules, now_ms, &accepted);      // only on the partition's leader
 //
 // The checks run in Kafka's order, and the first failure rejects the whole batch.
 //
@@ -53,7 +54,7 @@ struct BatchError {
 };
 
 // The batch to store: a header of kBatchHeaderBytes, followed by the records. The leader still has to set the base
-// offset and the leader epoch, which the CRC doesn't cover.
+// offset and the leader epoch. The CRC stays valid, because it doesn't cover those fields.
 struct AcceptedBatch {
   BatchHeader header;
   absl::string_view records;  // points into the request, or into `repacked`
@@ -65,7 +66,8 @@ struct AcceptedBatch {
 // version of the Produce request.
 BatchError TakeProducedBatch(std::optional<absl::string_view> records, int16_t version, Batch* batch);
 
-// `now_ms`: milliseconds since 1970, for LogAppendTime and the limits on timestamps.
+// Validates `batch` and fills `*accepted`. `now_ms` is the broker's time in milliseconds since 1970. It is used for
+// LogAppendTime and for the limits on timestamps.
 BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_ms, AcceptedBatch* accepted);
 
 }  // namespace quorate::wire

@@ -1,6 +1,7 @@
 // File: wire/big_endian.h
 //
-// Fixed-width integers in big-endian byte order, as all of Kafka's formats use them. The caller checks the bounds.
+// Reads and writes fixed-width integers in big-endian byte order, which all of Kafka's formats use. The caller must
+// check that the buffer is large enough.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_BIG_ENDIAN_H_

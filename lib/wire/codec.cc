@@ -11,8 +11,8 @@ namespace {
 
 using Kind = Type::Kind;
 
-// Reads one struct. The first run of the struct's Describe function reads the untagged fields in order. Each tagged
-// field in the input takes another run.
+// Reads one struct. One call of the struct's Describe function reads the untagged fields in order. Describe is then
+// called again for each tagged field in the input, to find the member with that tag.
 class FieldReader final : public Fields {
  public:
   FieldReader(Reader* in, int16_t version, bool flexible) : Fields(version), in_(*in), flexible_(flexible) {}
@@ -25,7 +25,7 @@ class FieldReader final : public Fields {
   [[nodiscard]] const char* failed() const { return failed_; }
 
  private:
-  // Reads the one field that has this tag, if the struct has one.
+  // Reads the field that has the given tag. Does nothing if the struct has no such field.
   class OfTag final : public Fields {
    public:
     OfTag(FieldReader* reader, uint32_t tag) : Fields(reader->version()), reader_(*reader), tag_(tag) {}
@@ -59,7 +59,7 @@ class FieldReader final : public Fields {
         break;
       }
       OfTag(this, tag).PassOver(of_struct);
-      // Bytes that a newer client put after the known part are skipped, like unknown tags.
+      // Skip whatever is left of the field. Either the tag is unknown, or a newer client has extended the field.
       if (in_.rest().size() < behind) in_.Fail();
       in_.Bytes(in_.rest().size() - behind);
     }
@@ -143,7 +143,8 @@ class FieldReader final : public Fields {
   }
 
   void FillArray(Value array, size_t count) {
-    // Each element takes at least a byte, so a false count is detected before memory is allocated for it.
+    // Each element takes at least a byte, so a count above the bytes left must be wrong. Reject it before allocating
+    // memory.
     if (count > in_.rest().size()) return in_.Fail();
     if (!in_.TakeMemory(count * array.type->element->size)) return;
     void* const first = array.type->reset(array.address, count);
@@ -155,8 +156,8 @@ class FieldReader final : public Fields {
   const char* failed_ = nullptr;
 };
 
-// Writes one struct. The first run of the struct's Describe function writes the untagged fields, and counts the tagged
-// fields that must be sent. A second run writes the tagged fields.
+// Writes one struct. The first call of the struct's Describe function writes the untagged fields, and counts the tagged
+// fields that must be sent. A second call writes the tagged fields.
 class FieldWriter final : public Fields {
  public:
   FieldWriter(Writer* out, int16_t version, bool flexible) : Fields(version), out_(*out), flexible_(flexible) {}
@@ -237,7 +238,7 @@ class FieldWriter final : public Fields {
     }
   }
 
-  // These four aren't inlined, so that OnField needs no stack frame when it writes a number.
+  // The next four functions aren't inlined, so that OnField needs no stack frame when it writes a number.
   [[gnu::noinline]] void WriteBytes(absl::string_view bytes, bool text) {
     WriteLength(static_cast<int64_t>(bytes.size()), text);
     out_.Bytes(bytes);

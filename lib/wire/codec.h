@@ -1,7 +1,7 @@
 // File: wire/codec.h
 //
-// Encodes and decodes a message's body, in each version of its API (wire/api.h). It works for every struct in
-// wire/messages/, whose fields are listed by a Describe function in the matching .cc file. Frame headers are in
+// Encodes and decodes a message's body, in each version of its API (wire/api.h). The functions work for every struct in
+// wire/messages/. A Describe function in the matching .cc file lists each struct's fields. Frame headers are in
 // wire/frame.h.
 //
 //   absl::StatusOr<MetadataRequest> request = Decode<MetadataRequest>(frame->body, frame->header.api_version);
@@ -24,18 +24,18 @@
 
 namespace quorate::wire {
 
-// Fills a struct from bytes by its description (wire/describe.h). `in` records success or failure. Returns the name of
-// the first field that couldn't be read, or null.
+// Decodes the fields that the struct's Describe function lists (wire/describe.h). Check `in->ok()` afterwards. Returns
+// the name of the first field that couldn't be read, or null.
 const char* ReadFields(Value of_struct, int16_t version, bool flexible, Reader* in);
 
-// Writes a struct by its description.
+// Encodes the fields that the struct's Describe function lists.
 void WriteFields(Value of_struct, int16_t version, bool flexible, Writer* out);
 
 // Shows a struct as JSON, with its fields in wire order. Bytes appear as text if they are printable, else as
 // "hex:00ff".
 std::string PrintFields(Value of_struct, int16_t version);
 
-// Pairs a message with its description, which is in its .cc file (QUORATE_WIRE_MESSAGE).
+// Pairs a message with its Describe function. QUORATE_WIRE_MESSAGE instantiates this in the message's .cc file.
 template <typename Message>
 Value MessageValue(const Message& message);
 

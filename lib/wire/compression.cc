@@ -51,7 +51,7 @@ class Output {
   std::string bytes_;
 };
 
-constexpr int kGzipWindow = 15 + 16;  // the largest window, and gzip's header
+constexpr int kGzipWindow = 15 + 16;  // 15 selects zlib's largest window; adding 16 selects the gzip format
 
 absl::StatusOr<std::string> GzipDecompress(absl::string_view compressed, size_t max) {
   z_stream stream{};
@@ -89,10 +89,10 @@ std::string GzipCompress(absl::string_view bytes, int level) {
   return compressed;
 }
 
-// The framing of Java's snappy library: this magic, two versions, then length-prefixed blocks.
+// The framing of Java's snappy library: these magic bytes, two version numbers, then length-prefixed blocks.
 constexpr absl::string_view kSnappyMagic("\x82SNAPPY\0", 8);
 constexpr size_t kSnappyFrameHeader = 16;
-// A block never expands by more than this ratio, so a false length is rejected before memory is allocated.
+// A valid block never expands by more than this ratio. A block that claims more is rejected before memory is allocated.
 constexpr size_t kSnappyRatioMax = 64;
 
 absl::Status AppendSnappyBlock(absl::string_view block, size_t max, std::string* out) {
@@ -172,7 +172,8 @@ constexpr uint8_t kLz4ContentSize = 0x08;
 constexpr uint8_t kLz4BlockChecksums = 0x10;
 constexpr uint8_t kLz4IndependentBlocks = 0x20;
 
-// Java stops reading at the first empty block, so a frame with data after such a block isn't portable.
+// Kafka's Java client stops reading at the first empty block. It would miss any data after that block, so the first
+// empty block must end the input.
 bool IsPortableLz4(absl::string_view compressed) {
   if (!HasPortableLz4Prefix(compressed)) return false;
   const auto flags = static_cast<uint8_t>(compressed[kLz4PrefixBytes - 1]);

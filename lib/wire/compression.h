@@ -1,11 +1,11 @@
 // File: wire/compression.h
 //
 // Implements the four codecs of record batches: gzip, snappy, lz4 frames and zstd frames. Like Kafka's clients, it
-// compresses all of a batch's records as one block. For snappy it reads both Java's framing and librdkafka's bare
-// block.
+// compresses all of a batch's records as one block. Snappy input may be framed, as the Java client sends it, or
+// unframed, as librdkafka sends it.
 //
-// A few bytes can claim to hold gigabytes. Decompression stops at a limit, and allocates memory only as output is
-// produced.
+// A few compressed bytes can claim to expand to gigabytes. Decompression therefore stops at a limit, and allocates
+// memory only as output is produced.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_COMPRESSION_H_
@@ -31,18 +31,18 @@ size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t r
 // or has trailing bytes. kNone returns the bytes unchanged.
 absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view compressed, size_t max);
 
-// compression.*.level, with Kafka's defaults.
+// The compression.*.level settings, with Kafka's defaults.
 struct CompressionLevels {
   int32_t gzip = -1;
   int32_t lz4 = 9;
   int32_t zstd = 3;
 };
 
-// Every Kafka client can read the result.
+// Compresses `bytes` into a form that every Kafka client can read.
 std::string Compress(Compression compression, absl::string_view bytes, const CompressionLevels& levels = {});
 
-// Whether Kafka's Java client can read `compressed`, assuming that Decompress accepts it. For LZ4, Java reads only a
-// single frame of independent blocks.
+// Returns whether Kafka's Java client can read `compressed`, which must be valid input for Decompress. For LZ4, Java
+// reads only a single frame of independent blocks.
 bool IsPortable(Compression compression, absl::string_view compressed);
 // The part of IsPortable's check that needs only the first kLz4PrefixBytes of an LZ4 frame.
 inline constexpr size_t kLz4PrefixBytes = 5;

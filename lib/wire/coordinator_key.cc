@@ -28,7 +28,7 @@ int32_t CoordinatorPartition(absl::string_view key, int32_t partitions) {
   uint32_t hash = 0;
   while (!key.empty()) {
     const uint32_t character = NextCharacter(&key);
-    if (character >= 0x10000) {  // a surrogate pair in Java's strings
+    if (character >= 0x10000) {  // Java hashes such a character as two UTF-16 surrogates
       hash = 31 * hash + (0xd7c0 + (character >> 10));
       hash = 31 * hash + (0xdc00 | (character & 0x3ff));
     } else {

@@ -9,10 +9,10 @@
 //   }
 //   QUORATE_WIRE_MESSAGE(MetadataRequest)
 //
-// Fields have the order and the names of Kafka's schema. The member's type decides the type on the wire: std::optional
-// is nullable, std::string is text unless the rule says kBytes, absl::string_view and Records are record batches. If
-// only some versions have a field, its rule (the third argument) names those versions. Tagged fields are in the order
-// of their tags.
+// Fields have the order and the names of Kafka's schema. A member's C++ type decides its type on the wire. A
+// std::optional is nullable. A std::string is text, unless the third argument is kBytes. An absl::string_view or a
+// Records holds record batches. If only some versions have a field, the third argument names those versions. List
+// tagged fields in the order of their tags.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_DESCRIBE_H_

@@ -1,8 +1,8 @@
 // File: wire/errors.h
 //
-// Kafka's error codes as a type. The public header quorate/kafka_errors.h holds the numbers.
+// Kafka's error codes as an enum. The public header quorate/kafka_errors.h holds the numbers.
 //
-// A code converts to its number, but a number needs a cast to become a code. A peer may send a code that has no
+// An ErrorCode converts implicitly to an integer, but the reverse needs a cast. A peer may send a code that has no
 // enumerator here, so a switch over codes needs a default.
 //
 // These are constants, so any thread may read them.

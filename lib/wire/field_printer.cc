@@ -1,4 +1,5 @@
-// Implements PrintFields (wire/codec.h). It has its own file because it is compiled as cold code.
+// Implements PrintFields (wire/codec.h). It rarely runs, so it has its own file, which the build optimizes only
+// lightly.
 #include <algorithm>
 
 #include "absl/strings/ascii.h"

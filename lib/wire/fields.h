@@ -1,11 +1,11 @@
 // File: wire/fields.h
 //
-// Connects a struct's description (wire/describe.h) to the reader, the writer and the printer. Each field is passed as
-// an address and a type constant. So the reader, writer and printer aren't templates: they are compiled once for all
-// messages, and a message adds little more than one call per field.
+// Connects a struct's Describe function (wire/describe.h) to the code that reads, writes and prints messages. Each
+// field is passed as an address and a constant that describes its type. This type erasure lets the reader, writer and
+// printer be compiled once for all messages. A new message adds little more code than one call per field.
 //
-// As templates, their six passes would be instantiated for each of 330 structs. That would take half a megabyte of
-// code, and be the longest step of the build.
+// If the reader, writer and printer were templates, they would be instantiated for each of 330 structs. That would take
+// half a megabyte of code, and be the longest step of the build.
 //
 // These are constants and plain values, so any thread may use them.
 #ifndef QUORATE_WIRE_FIELDS_H_
@@ -56,13 +56,14 @@ struct Type {
 
   // Set for structs.
   void (*describe)(Fields& fields, void* value) = nullptr;
-  // Set for arrays and nullables. `reset` replaces the elements with `count` new ones, and returns the first.
+  // Set for arrays and nullables. `reset` replaces the contents with `count` new elements, and returns the address of
+  // the first.
   const Type* element = nullptr;
   Elements (*elements)(void* value) = nullptr;
   void* (*reset)(void* value, size_t count) = nullptr;
 };
 
-// A message, a field or an element.
+// A type-erased pointer to a message, a field or an array element.
 struct Value {
   void* address;
   const Type* type;
@@ -141,13 +142,13 @@ QUORATE_WIRE_TYPE(absl::string_view, kView)
 QUORATE_WIRE_TYPE(Records, kRecords)
 #undef QUORATE_WIRE_TYPE
 
-// One description serves reader, writer and printer, so const is cast away here. Only the reader changes a value.
+// Casts const away, because one Describe function serves reading, writing and printing. Only reading changes the value.
 template <typename T>
 Value ValueOf(const T& value) {
   return {const_cast<T*>(&value), &kTypeOf<T>};
 }
 
-// One pass over the fields of a struct. Fields that the version lacks are left out.
+// A visitor that a Describe function calls for each field of a struct. It skips fields that the version lacks.
 class Fields {
  public:
   template <typename T>

@@ -7,8 +7,8 @@
 namespace quorate::wire {
 namespace {
 
-// An ApiVersions response never has tagged fields in its header, because the client doesn't know the server's versions
-// yet.
+// An ApiVersions response never has tagged fields in its header. The client must be able to parse that header before it
+// knows which versions the server supports.
 bool HasTagsInResponseHeader(const Api& api, int16_t version) {
   return api.key != ApiKey::kApiVersions && api.IsFlexible(version);
 }

@@ -1,7 +1,7 @@
 // File: wire/frame.h
 //
 // The framing around a message's body: a four-byte length, and a header. A request's header names the API and its
-// version; a response's header names only the request that it belongs to.
+// version; a response's header holds only the request's correlation id.
 //
 //   absl::StatusOr<RequestFrame> frame = DecodeRequestFrame(bytes);           // a server
 //   std::vector<BufferSlice> answer = EncodeResponseFrame(frame->header, response);
@@ -36,30 +36,30 @@ struct RequestHeader {
 
 struct RequestFrame {
   RequestHeader header;
-  absl::string_view body;  // for Decode
+  absl::string_view body;  // the encoded message, to be passed to Decode
 };
 
 // `frame` excludes the length prefix. Returns InvalidArgument if the frame is too short for a header or names an
 // unknown API; then the connection has to be closed (K-B1).
 absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame);
 
-// Kafka's error codes don't say whether a failed change may still take effect. So if a client has this client id and
-// its whole request fails, the response header carries the encoded absl::Status in a tagged field.
+// Kafka's error codes don't say whether a failed change may still take effect. A client that needs to know uses this
+// client id. If its whole request fails, the response header then carries the encoded absl::Status in a tagged field.
 inline constexpr absl::string_view kAdminClientId = "quorate-admin";
 
 struct ResponseFrame {
   int32_t correlation_id = 0;
   absl::string_view body;
-  absl::string_view status = {};  // for DecodeStatus; empty if the header has none
+  absl::string_view status = {};  // the encoded absl::Status (see DecodeStatus), or empty
 };
 absl::StatusOr<ResponseFrame> DecodeResponseFrame(absl::string_view frame, const Api& api, int16_t version);
 
-// These write the header, after a placeholder for the length that FinishFrame fills in.
+// The Begin functions write a placeholder for the length, and then the header. FinishFrame fills in the length.
 void BeginRequestFrame(const RequestHeader& header, Writer* out);
 void BeginResponseFrame(const RequestHeader& request, Writer* out, absl::string_view status = {});
 std::vector<BufferSlice> FinishFrame(Writer* out);
 
-// A whole frame, length included.
+// Encodes a whole frame, including its length prefix.
 template <typename Message>
 std::vector<BufferSlice> EncodeRequestFrame(const RequestHeader& header, const Message& request) {
   Writer out;

@@ -1,7 +1,7 @@
 // File: wire/reader.h
 //
-// Takes Kafka's primitive types off the front of a frame. After the first truncated or malformed value, `ok` stays
-// false and all further values are zero or empty: check once, at the end.
+// Reads Kafka's primitive types from the front of a frame. After the first truncated or malformed value, ok() stays
+// false and all further values are zero or empty. The caller therefore needs to check ok() only once, at the end.
 //
 // The lengths in a frame are untrusted. A length is accepted only if that many bytes are left, and the caller must call
 // TakeMemory before it allocates an array. So a message never takes more memory than a small multiple of its frame's
@@ -22,7 +22,8 @@
 namespace quorate::wire {
 
 // The memory limit for the arrays of one message. In the worst case, an element takes four bytes in the frame and 72 in
-// memory. Only small frames may expand that much, because no real client sends megabytes of such elements.
+// memory. The limit allows that much expansion only for small frames, because no real client sends megabytes of such
+// elements.
 constexpr size_t ArrayMemoryMax(size_t frame_bytes) {
   return std::min<size_t>(frame_bytes * 40, frame_bytes * 4 + (size_t{16} << 20));
 }
@@ -47,7 +48,7 @@ class Reader {
   int64_t ZigZag();    // a record's varint or varlong
   absl::string_view Bytes(size_t length);
 
-  // Charges an array of `bytes` against this message's memory limit. False if it exceeds the limit.
+  // Charges an array of `bytes` against this message's memory limit. Returns false if the limit is exceeded.
   [[nodiscard]] bool TakeMemory(size_t bytes) {
     ok_ = ok_ && bytes <= memory_;
     if (ok_) memory_ -= bytes;

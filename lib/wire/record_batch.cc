@@ -6,7 +6,7 @@
 namespace quorate::wire {
 namespace {
 
-// Where the fields of a batch's header begin.
+// The byte offsets of the fields in a batch's header.
 constexpr size_t kLengthAt = 8;
 constexpr size_t kLeaderEpochAt = 12;
 constexpr size_t kMagicAt = 16;

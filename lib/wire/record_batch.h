@@ -6,7 +6,7 @@
 //
 //   for (absl::string_view rest = bytes; std::optional<Batch> batch = TakeBatch(&rest);) …
 //
-// The broker writes the base offset and the leader epoch. The CRC covers only the bytes from the attributes on.
+// The broker can set the base offset and the leader epoch without recomputing the CRC, which doesn't cover them.
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_WIRE_RECORD_BATCH_H_
@@ -19,9 +19,9 @@
 
 namespace quorate::wire {
 
-// The codec of a batch's records, by its number in the attributes.
+// The codec of a batch's records. The values are the numbers that the batch's attributes store.
 enum class Compression : int8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd = 4 };
-absl::string_view ToString(Compression compression);  // "gzip", as compression.type spells it
+absl::string_view ToString(Compression compression);  // the name as in compression.type, such as "gzip"
 
 inline constexpr size_t kBatchHeaderBytes = 61;
 inline constexpr size_t kBatchLengthEnd = 12;  // batch_length counts the bytes after this position
@@ -61,7 +61,7 @@ struct BatchHeader {
   [[nodiscard]] int32_t last_sequence() const;
 };
 
-// `at` points to kBatchHeaderBytes bytes at least. Nothing is checked.
+// `at` must point to at least kBatchHeaderBytes bytes. The header isn't validated.
 BatchHeader ReadBatchHeader(const char* at);
 
 struct Batch {

@@ -17,8 +17,8 @@ void TakeNullable(Reader* in, std::optional<absl::string_view>* bytes) {
   if (length >= 0) bytes->emplace(in->Bytes(static_cast<size_t>(length)));
 }
 
-// Parses the fields of one record. Every produced record passes through it, so it replaces Reader with a class that
-// fits into two registers. Each method returns false if the field is malformed or truncated.
+// Parses the fields of one record. This is the hot path for every produced record. Unlike Reader, this class is small
+// enough to stay in two registers. Each method returns false if the field is malformed or truncated.
 class RecordFields {
  public:
   explicit RecordFields(absl::string_view bytes) : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
@@ -35,7 +35,7 @@ class RecordFields {
     }
     return false;
   }
-  // Reads a length (-1 for null) and then the bytes. `*out` must be empty on entry.
+  // Reads a length (-1 for null) and then the bytes. `*out` must be nullopt on entry.
   ABSL_ATTRIBUTE_ALWAYS_INLINE bool TakeNullable(std::optional<absl::string_view>* out) {
     int64_t length = 0;
     if (!TakeZigZag(&length) || length < -1 || length > end_ - at_) return false;
@@ -51,7 +51,7 @@ class RecordFields {
   const char* end_;
 };
 
-// Returns the size of the record at the front of `bytes`, with its length field; 0 if it is malformed.
+// Returns the size of the record at the front of `bytes`, including its length field, or 0 if the record is malformed.
 size_t ParseRecord(absl::string_view bytes, RecordView* record) {
   RecordFields front(bytes);
   int64_t length = 0;
@@ -117,7 +117,7 @@ absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::str
 
 std::optional<std::string> MakePortable(const Batch& batch) {
   const auto codec = static_cast<Compression>(batch.header.codec());
-  // A damaged batch must not get a valid CRC.
+  // Check the CRC first. Recompressing computes a new CRC, which would hide any corruption.
   if (IsPortable(codec, batch.records()) || !HasRightCrc(batch.bytes)) return std::nullopt;
   std::string memory;
   const absl::StatusOr<absl::string_view> plain = DecompressRecords(batch, &memory);

@@ -22,14 +22,14 @@
 
 namespace quorate::wire {
 
-// Points into the batch.
+// One record. Its views point into the batch, which must outlive them.
 struct RecordView {
   int64_t timestamp_delta = 0;  // relative to the batch's base_timestamp
   int32_t offset_delta = 0;     // relative to the batch's base_offset
   std::optional<absl::string_view> key;
   std::optional<absl::string_view> value;
   int32_t headers_count = 0;
-  absl::string_view headers;  // for HeaderReader
+  absl::string_view headers;  // still encoded; read them with HeaderReader
 };
 
 class RecordReader {
@@ -72,8 +72,8 @@ class HeaderReader {
 //
 // The functions keep no state, so any thread may call them.
 
-// Returns the records for a RecordReader. They point into the batch, or into `*memory` if they were compressed;
-// otherwise `*memory` stays empty.
+// Returns the uncompressed records, ready for a RecordReader. For a compressed batch, the result points into `*memory`.
+// Otherwise it points into the batch, and `*memory` stays empty.
 absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::string* memory);
 
 // Recompresses a batch that Kafka's Java client can't read (IsPortable). Returns nullopt if the batch is already
@@ -85,8 +85,9 @@ std::optional<std::string> MakePortable(const Batch& batch);
 std::optional<bool> CommitsTransaction(const Batch& control);
 // The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
 int32_t CoordinatorEpochOf(const Batch& marker);
-// Whether a batch's epoch is too high for its producer's open transaction, which shows that the transaction's marker
-// was lost. A transaction's records share one producer epoch, and its marker has the same epoch or the next.
+// Returns true if a batch with producer epoch `epoch` shows that the marker of its producer's open transaction was
+// lost. All records of that transaction have `open_epoch`, and its marker has the same epoch or the next. A batch with
+// a higher epoch must belong to a later transaction.
 constexpr bool FollowsLostMarker(int16_t epoch, bool is_marker, int16_t open_epoch) {
   return epoch > open_epoch + (is_marker ? 1 : 0);
 }

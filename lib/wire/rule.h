@@ -1,7 +1,7 @@
 // File: wire/rule.h
 //
-// A Rule says which versions of a message have a field, and from which version on the field may be null. A Tag marks a
-// tagged field. wire/describe.h shows how a message's description uses them.
+// A Rule says which versions of a message have a field, and in which versions the field may be null. A Tag marks a
+// tagged field. wire/describe.h shows how a message's Describe function uses them.
 //
 // These are constants, so any thread may read them.
 #ifndef QUORATE_WIRE_RULE_H_
@@ -18,8 +18,8 @@ namespace quorate::wire {
 struct Rule {
   int16_t since = 0;
   int16_t until = std::numeric_limits<int16_t>::max();
-  int16_t nullable_since = 0;  // for a std::optional; an optional struct is nullable in all versions
-  bool bytes = false;          // a std::string holds bytes and not text
+  int16_t nullable_since = 0;  // the first version that allows null; an optional struct must leave this at 0
+  bool bytes = false;          // true if a std::string field has Kafka's type BYTES, not STRING
 
   [[nodiscard]] constexpr Rule Since(int version) const {
     Rule rule = *this;
@@ -45,7 +45,7 @@ constexpr Rule NullableSince(int version) { return Rule().NullableSince(version)
 inline constexpr Rule kBytes{.bytes = true};
 
 // A tagged field: it is written at the end of its struct, and only if it differs from its default. Tag is a separate
-// type, so that no code for tags is compiled for the other fields.
+// type from Rule, so that untagged fields generate no code for handling tags.
 struct Tag {
   constexpr explicit Tag(uint32_t tag, int first_version = 0, int64_t of_number = 0)
       : number(tag), since(first_version), default_value(of_number) {}

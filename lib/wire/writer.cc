@@ -5,11 +5,11 @@
 namespace quorate::wire {
 namespace {
 
-// Up to this size a copy costs less than one more iovec entry.
+// Append copies slices up to this size, because the copy costs less than one more iovec entry.
 constexpr size_t kCopiedBytesMax = 512;
-// Extra capacity that a writer reserves. Most responses fit into it, and so need one allocation.
+// The least extra space that Grow adds. Most responses fit into it, so they need only one allocation.
 constexpr size_t kSpareBytes = 128;
-constexpr size_t kSpareBytesMax = 4096;  // the cap for a writer that is already large
+constexpr size_t kSpareBytesMax = 4096;  // the most extra space that Grow adds
 
 }  // namespace
 

@@ -1,8 +1,8 @@
 // File: wire/writer.h
 //
 // Encodes Kafka's primitive types into a list of buffer slices for a socket. Small values are copied into one buffer.
-// Large record batches aren't copied: they stay in their owner's memory or file, and become "foreign" slices of the
-// list.
+// Large record batches aren't copied, but stay in their owner's memory or file. A slice that refers to such a batch is
+// called "foreign".
 //
 // Not thread-safe.
 #ifndef QUORATE_WIRE_WRITER_H_
@@ -35,7 +35,7 @@ class Writer {
   [[nodiscard]] size_t size() const { return used_ + foreign_bytes_; }
   // The bytes that were copied, without the foreign slices. Valid until the next write.
   [[nodiscard]] absl::string_view own() const { return {own_.data(), used_}; }
-  // Overwrites four bytes that were written before any foreign slice.
+  // Overwrites the four bytes at `position`, which must come before the first foreign slice.
   void PatchInt32(size_t position, int32_t value) { WriteBigEndian(value, own_.data() + position); }
 
   // Returns everything that was written, in order. The writer is empty afterwards.
@@ -50,7 +50,8 @@ class Writer {
     BufferSlice slice;
   };
 
-  // Reserves the next `bytes` bytes. This is faster than std::string::append, which costs two calls per number.
+  // Reserves the next `bytes` bytes. This is faster than std::string::append, which costs two function calls for each
+  // integer.
   char* Extend(size_t bytes) {
     if (used_ + bytes > own_.size()) Grow(bytes);
     return own_.data() + std::exchange(used_, used_ + bytes);
@@ -61,7 +62,7 @@ class Writer {
     Int(static_cast<uint8_t>(value));
   }
 
-  std::string own_;  // written up to used_
+  std::string own_;  // the copied bytes; only the first used_ are valid
   size_t used_ = 0;
   std::vector<Foreign> foreign_;
   size_t foreign_bytes_ = 0;

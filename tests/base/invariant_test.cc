@@ -11,7 +11,8 @@ namespace {
 
 std::string heard;
 
-// Replaces the tests' usual hook, which ends the program, with a hook that records the message.
+// In tests, a broken invariant normally ends the program. While a Listening exists, the message goes to `heard`
+// instead.
 struct Listening {
   Listening() {
     heard.clear();
@@ -21,7 +22,7 @@ struct Listening {
   InvariantHook before;
 };
 
-TEST_CASE("An invariant that holds has no cost and reports nothing", "[invariant]") {
+TEST_CASE("An invariant that holds doesn't evaluate its message and reports nothing", "[invariant]") {
   const Listening listening;
   const InvariantScope scope;
   int evaluated = 0;

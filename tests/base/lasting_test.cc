@@ -31,7 +31,7 @@ TEST_CASE("a lasting condition is logged when it begins, once a minute, and when
                                                "ends lasts=2m20s times=650"});
 }
 
-TEST_CASE("an intermittent condition is logged like a lasting condition", "[base][lasting]") {
+TEST_CASE("a condition that keeps coming and going is also logged only once a minute", "[base][lasting]") {
   Told told;
   for (int i = 0; i < 100; ++i) {
     told.Holds(i);
@@ -40,7 +40,7 @@ TEST_CASE("an intermittent condition is logged like a lasting condition", "[base
   CHECK(told.lines ==
         std::vector<std::string>{"holds", "ends lasts=500ms", "holds lasts=1m times=61", "ends lasts=1m0.5s times=61"});
   told.lines.clear();
-  told.Holds(1000);  // after a long gap, the condition counts as new
+  told.Holds(1000);  // after a long gap, the condition is logged as a new occurrence
   CHECK(told.lines == std::vector<std::string>{"holds"});
 }
 

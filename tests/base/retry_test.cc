@@ -34,13 +34,13 @@ TEST_CASE("A call with an unknown outcome is retried only if it is idempotent") 
 TEST_CASE("A call is retried only if its caller can meet the error's retry condition") {
   CHECK(MayTryAgain(Error(Reason::kOverloaded), false, {RetryCondition::kOtherNode, RetryCondition::kQueueSpace}));
   CHECK_FALSE(MayTryAgain(Error(Reason::kOverloaded), false, {RetryCondition::kOtherNode}));
-  // This node will never succeed, but another one may.
+  // The call will never succeed on a halted node, but it may succeed on another node.
   CHECK(MayTryAgain(Error(Reason::kHalted), false, {RetryCondition::kNeverThisNode}));
   CHECK_FALSE(MayTryAgain(Error(Reason::kInvalidArgument), true,
                           {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace}));
 }
 
-TEST_CASE("An unreachable node and a node that reports an unreachable peer have different retry conditions") {
+TEST_CASE("A failed connection is retried at another node, but a report of an unreachable peer needs an operator") {
   StatusDetail detail;
   detail.reason = Reason::kUnreachable;
   detail.outcome = Outcome::kNotApplied;

@@ -1,5 +1,5 @@
-// Tests the handling of text from outside the process: UTF-8 validation, the display of invalid bytes, and the escapes
-// of Java's property files.
+// Tests the handling of text from outside the process: UTF-8 validation, how invalid bytes are displayed, and the
+// escape sequences of Java's property files.
 #include "base/utf8.h"
 
 #include <string>
@@ -31,7 +31,7 @@ TEST_CASE("Control characters and invalid bytes in messages are escaped, and oth
   CHECK(ReadableText("\xc2\x9b|\xc2\xa0|\xff|\xe6\x9d") == "\\xc2\\x9b|\xc2\xa0|\\xff|\\xe6\\x9d");
 }
 
-TEST_CASE("Java's escapes are encoded and decoded") {
+TEST_CASE("The escape sequences of Java's property files are encoded and decoded") {
   const auto unescaped = [](const std::string& text) {
     std::string out;
     return UnescapeJava(text, &out) ? out : "no";

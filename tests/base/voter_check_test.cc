@@ -30,7 +30,7 @@ TEST_CASE("Wildcard and loopback addresses are recognized in all their spellings
   }
 }
 
-TEST_CASE("An address problem is described as a phrase that completes an error message") {
+TEST_CASE("A bad address yields a phrase that the caller can append to an error message") {
   const auto fault = [](const std::string& host, uint16_t port = 9093) {
     return FindAddressFault({"CONTROLLER", host, port});
   };
@@ -59,7 +59,7 @@ TEST_CASE("A voter set must not mix loopback and remote addresses") {
       FindLocalAddress({{At(1, "a"), At(2, "::1")}}) ==
       "has voter 2 at ::1, which leads everybody to his own machine, and voter 1 at a; give each the address at which "
       "the others find it");
-  CHECK(FindLocalAddress({{At(1, "a"), At(2, "::1")}}, NodeId(2)).empty());  // voter 2 itself may use loopback
+  CHECK(FindLocalAddress({{At(1, "a"), At(2, "::1")}}, NodeId(2)).empty());  // the check exempts the given voter
 }
 
 }  // namespace

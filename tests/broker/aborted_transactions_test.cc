@@ -43,7 +43,7 @@ struct TransactionLog {
       REQUIRE(machine->Append(key, std::exchange(part, {}), static_cast<int64_t>(i) + 1).ok());
       machine->RunFor(absl::Milliseconds(100));
     }
-    machine->RunFor(absl::Seconds(30));  // the journal writes the batches back into a segment
+    machine->RunFor(absl::Seconds(30));  // lets the batches move from the write-ahead log to a segment
   }
   // Flips a bit in the batch at `offset`. A second call restores it.
   void Flip(journal::Machine* machine, size_t offset) const {
@@ -123,7 +123,7 @@ struct BrokerWithLog {
   OneBroker one;
 };
 
-TEST_CASE("A sole replica doesn't merge two transactions whose marker is damaged", "[transactions]") {
+TEST_CASE("A sole replica keeps two transactions apart when the marker between them is damaged", "[transactions]") {
   BrokerWithLog broker(AbortThenCommit(), 2);
   CHECK(broker.ReadCommitted() == Strings{"plain", "committed"});
   broker.Restart();
@@ -136,19 +136,19 @@ TEST_CASE("Readers wait at an undecided transaction while another replica may ha
   CHECK(broker.ReadCommitted(3) == Strings{"committed"});
 }
 
-TEST_CASE("Transactions are decided anew when damaged batches turn out to be intact", "[transactions]") {
+TEST_CASE("Transaction outcomes are recomputed when a damaged batch is readable again", "[transactions]") {
   const TransactionLog log = AbortThenCommit();
   const size_t damaged = GENERATE(size_t{1}, size_t{4});
   BrokerWithLog broker(log, damaged);
   CHECK(broker.ReadCommitted() == (damaged == 1 ? Strings{"plain", "committed"} : Strings{"plain"}));
   if (GENERATE(false, true)) broker.Restart();  // the restart saves a producer snapshot
   log.Flip(&broker.one.machine, damaged);
-  broker.one.machine.RunFor(absl::Minutes(1));  // the scrubber rereads the segment meanwhile
+  broker.one.machine.RunFor(absl::Minutes(1));  // the background CRC check rereads the segment meanwhile
   REQUIRE(broker.one.machine.journal->DamagedRanges(broker.key).empty());
   CHECK(broker.ReadCommitted() == Strings{"plain", "committed"});
 }
 
-TEST_CASE("A follower that copies a lost range gets its abort markers", "[transactions]") {
+TEST_CASE("A follower that fetches a range that the leader has lost still gets the abort marker", "[transactions]") {
   BrokerWithLog broker(AbortThenCommit(), 2, {NodeId(1), NodeId(2)});
   wire::FetchRequest request = OneBroker::From("orders", 2);
   request.max_wait_ms = 0;
@@ -162,8 +162,8 @@ TEST_CASE("A follower that copies a lost range gets its abort markers", "[transa
   CHECK((first.header.is_control() && wire::CommitsTransaction(first) == false));
 }
 
-// Damages a follower's batch at offset `damaged`, and repairs it with `sent`, which stands for the response of a
-// compacted topic's leader. Returns the follower's batches from `damaged` on.
+// Corrupts a follower's batch at offset `damaged`, and repairs it with `sent`. The topic is compacted, and `sent`
+// stands for the batches that the leader returns. Returns the follower's batches from that offset to the end.
 std::string Repaired(const TransactionLog& log, int64_t damaged, const std::string& sent) {
   Partitions follower;
   log.Store(&follower.machine, journal::Key(0));
@@ -189,7 +189,7 @@ TEST_CASE("A repair restores an abort marker that the leader has compacted", "[t
   CHECK(rest == log.batches[3] + log.batches[4]);
 }
 
-TEST_CASE("A repair takes no aborted records whose marker may be compacted here", "[transactions]") {
+TEST_CASE("A repair skips aborted records if the follower may have compacted their marker", "[transactions]") {
   const TransactionLog log = AbortThenCommit();
   CHECK(Repaired(log, 1, log.batches[1]) == log.batches[2] + log.batches[3] + log.batches[4]);
   CHECK(Repaired(log, 3, log.batches[3]) == log.batches[3] + log.batches[4]);

@@ -1,4 +1,4 @@
-// Tests AffectedPartitions, which finds the local partitions that a node must check after each metadata image.
+// Tests AffectedPartitions, which finds the local partitions that a metadata change may affect.
 #include "broker/affected_partitions.h"
 
 #include <set>
@@ -53,8 +53,8 @@ struct Node {
     image = built.image;
   }
 
-  // Collects the affected partitions in slices, each of which checks at most `looks` partitions. No slice may return
-  // more than that number.
+  // Calls Take until it has returned all affected partitions. Each call may check at most `looks` partitions, so it
+  // must not return more than that.
   std::set<PartitionId> All(size_t looks) {
     std::set<PartitionId> all;
     for (int slices = 0; !news.empty(); ++slices) {
@@ -72,8 +72,8 @@ struct Node {
   AffectedPartitions news{kSelf, [this](const TopicId& topic) { return used.contains(topic); }};
 };
 
-// This node, broker 1, holds every partition of topic 1 and none of topic 2. It shares partition 7 with broker 3, and
-// the others with broker 2.
+// This node, broker 1, holds every partition of topic 1 and none of topic 2. In topic 1, the second replica of
+// partition 7 is on broker 3. All other partitions have their second replica on broker 2.
 std::vector<metadata::Record> TwoTopics() {
   std::vector<metadata::Record> records = {metadata::TopicRecord{Topic(1), "ours"},
                                            metadata::TopicRecord{Topic(2), "theirs"}};
@@ -82,7 +82,7 @@ std::vector<metadata::Record> TwoTopics() {
   return records;
 }
 
-TEST_CASE("A node finds its own changed partitions, in slices of any size") {
+TEST_CASE("A node finds its changed partitions, however few it checks per call") {
   const size_t looks = GENERATE(1u, 10u, 64u, 100'000u);
   Node node;
   node.Apply(TwoTopics());
@@ -127,7 +127,7 @@ TEST_CASE("A scan misses no partition when a broker is fenced during it, and ret
   CHECK(node.All(100).count({Topic(1), 7}) == 1);
 }
 
-TEST_CASE("A node checks a dormant partition only if it has to expand the ISR") {
+TEST_CASE("A node checks a partition that no client has used only if its ISR has to expand") {
   Node node;
   node.Apply({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kDormancyLevel}});
   node.Apply(TwoTopics());

@@ -22,12 +22,12 @@ constexpr int16_t kProduceVersion = 13;
 
 void ClusterClients::Produce(int producer) {
   Producer& self = producers_[static_cast<size_t>(producer)];
-  // Like real clients, stay within five batches of the oldest unacknowledged batch, because the leader remembers only
-  // five batches for deduplication.
+  // The leader remembers only a producer's last five batches for deduplication. So, like a real client, stay within
+  // five batches of the oldest unacknowledged batch.
   if (!self.open.empty() && self.batches - self.open.front().number >= kInFlightMax) return;
   // A non-empty partition accepts any sequence from an unknown producer (K-I5). If the producer's second batch overtook
-  // its first batch, the leader would reject the first batch forever. A real connection keeps the order but this
-  // network doesn't, so the second batch waits until the first is acknowledged.
+  // its first batch, the leader would reject the first batch forever. Unlike a real connection, this network can
+  // reorder requests. So the second batch waits until the first is acknowledged.
   if (self.batches == 1 && !self.open.empty()) return;
   Batch batch;
   batch.number = self.batches++;

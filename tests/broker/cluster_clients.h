@@ -1,4 +1,5 @@
-// The producers of a ReplicasCluster. Each writes to one partition, and resends a batch until it is acknowledged.
+// The producers of a simulated cluster (ReplicasCluster). Each producer writes to one partition, and resends a batch
+// until it is acknowledged.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_CLIENTS_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_CLIENTS_H_
 
@@ -23,12 +24,12 @@ class ClusterClients {
   struct Batch {
     std::vector<std::string> values;
     std::shared_ptr<const std::string> bytes;
-    size_t number = 0;  // counts this producer's batches
+    size_t number = 0;  // the batch's position among its producer's batches, from 0
     bool on_its_way = false;
   };
 
   struct Producer {
-    std::deque<Batch> open;  // not acknowledged yet, in order
+    std::deque<Batch> open;  // the unacknowledged batches, oldest first
     int32_t next_sequence = 0;
     size_t batches = 0;
     int64_t records = 0;

@@ -1,5 +1,5 @@
-// Runs the production controller code inside a ReplicasCluster. Each broker receives the controller's decisions in
-// order, after a delay.
+// Runs the production controller code inside a simulated cluster (ReplicasCluster). Each broker receives the
+// controller's metadata updates in order, after a delay.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_CONTROLLER_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_CONTROLLER_H_
 
@@ -41,7 +41,7 @@ class ClusterController {
   controller::Cluster quorum_;
   metadata::BuiltImage newest_;
   std::vector<metadata::BuiltImage> news_;
-  size_t logged_ = 0;  // the number of the controller's records that are in news_
+  size_t logged_ = 0;  // how many of the controller's records Publish has handled
   TopicId topic_;
 };
 

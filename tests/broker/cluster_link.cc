@@ -150,7 +150,7 @@ void ClusterLink::AlterPartition(AlterPartitionRequest request, absl::Duration /
       });
 }
 
-// Reports `broker` as dead, as a node does when a connection breaks and the reconnect is refused.
+// Tells the controller that `broker` is dead. A real node does this when a broker refuses its attempt to reconnect.
 void ClusterLink::ReportGone(NodeId broker) {
   const MetadataImage& image = *controller_.newest().image;
   const BrokerInfo* gone = image.FindBroker(broker);

@@ -1,5 +1,5 @@
-// Connects one broker of a ReplicasCluster to the others and to the controller. Messages are delayed, or lost when
-// their connection breaks.
+// Connects one broker of a simulated cluster (ReplicasCluster) to the other brokers and to the controller. Every
+// message is delayed. Connections break at random, which loses the message.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_LINK_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_LINK_H_
 
@@ -24,7 +24,7 @@ struct OpenCall {
   std::map<uint64_t, std::shared_ptr<OpenCall>>* open = nullptr;
   absl::AnyInvocable<void(absl::Status) &&> fail;  // null once the call has ended
 
-  // Ends the call. Only the first End returns true.
+  // Ends the call. Returns false if the call had already ended.
   bool End() {
     if (open == nullptr) return false;
     std::exchange(open, nullptr)->erase(number);
@@ -34,7 +34,7 @@ struct OpenCall {
 };
 
 struct OpenCalls {
-  std::map<uint64_t, std::shared_ptr<OpenCall>> open;  // by number
+  std::map<uint64_t, std::shared_ptr<OpenCall>> open;  // the calls in flight, by OpenCall::number
   uint64_t last = 0;
 };
 

@@ -1,4 +1,5 @@
-// The state that all parts of a ReplicasCluster share: the clock, the random generator and the brokers.
+// The state that all parts of a simulated cluster (ReplicasCluster) share: the clock, the random generator and the
+// brokers.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_STAGE_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_STAGE_H_
 
@@ -32,7 +33,7 @@ struct ClusterOptions {
   absl::Duration metadata_delay_max = absl::Milliseconds(20);
   absl::Duration lag_time_max = absl::Milliseconds(500);
   absl::Duration fetch_wait_max = absl::Milliseconds(100);
-  uint64_t reserve_bytes = 0;  // per disk
+  uint64_t reserve_bytes = 0;  // the space that each broker keeps free on its disk
 };
 
 struct ClusterTotals {
@@ -67,7 +68,7 @@ struct ClusterStage {
   Xoshiro random;
   testing::ManualClock clock;
   testing::ManualExecutor executor{&clock};
-  std::vector<std::unique_ptr<ClusterNode>> nodes;  // indexed by broker id, from 1
+  std::vector<std::unique_ptr<ClusterNode>> nodes;  // indexed by broker id; ids start at 1
   ClusterTotals totals;
 };
 

@@ -21,7 +21,8 @@ std::string CompressibleText(size_t bytes) {
   return text;
 }
 
-// Returns an LZ4 frame whose header declares linked blocks, which Java can't read. The blocks are stored uncompressed.
+// Returns an LZ4 frame that Kafka's Java client can't read, because its header declares linked (dependent) blocks. The
+// blocks are stored uncompressed.
 std::string LinkedLz4Frame(absl::string_view plain) {
   std::string frame = "\x04\x22\x4d\x18\x40\x40\xc0";
   for (size_t at = 0; at < plain.size(); at += 65536) {
@@ -53,7 +54,7 @@ void CheckPortableLz4(absl::string_view bytes, const std::string& records) {
   CHECK((wire::DecompressRecords(*batch, &memory).value_or("") == records));
 }
 
-TEST_CASE("LZ4 that Java can't read is compressed anew before it is stored", "[codecs]") {
+TEST_CASE("an LZ4 batch that the Java client can't read is recompressed before it is stored", "[codecs]") {
   const std::string plain = Sent{.values = {CompressibleText(200'000)}}.Build();
   const std::string records = plain.substr(wire::kBatchHeaderBytes);
   const auto frame = [](absl::string_view bytes) { return wire::Compress(wire::Compression::kLz4, bytes); };
@@ -68,7 +69,7 @@ TEST_CASE("LZ4 that Java can't read is compressed anew before it is stored", "[c
   }
 }
 
-TEST_CASE("linked LZ4 in a log is repaired for consumers and by compaction", "[codecs]") {
+TEST_CASE("both fetches and compaction recompress a stored LZ4 batch with linked blocks", "[codecs]") {
   const std::string plain = Sent{.values = {CompressibleText(200'000)}, .key = "key"}.Build();
   const std::string records = plain.substr(wire::kBatchHeaderBytes);
   std::string linked = WithLz4Payload(plain, LinkedLz4Frame(records));

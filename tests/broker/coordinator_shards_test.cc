@@ -92,7 +92,8 @@ struct Groups {
   OneBroker one{{}, kQuorateVersionMax, [] { return std::make_unique<Numbers>(); }};
   journal::Machine& machine = one.machine;
 
-  // If `on` names a follower, that follower fetches only when the test calls FollowerHas.
+  // Creates __consumer_offsets with replicas on the given brokers. A follower fetches only when the test calls
+  // FollowerHas.
   void Create(ReplicaList on = {NodeId(1)}) { topic = one.CreateTopic(std::string(kGroupsTopic), 1, on); }
   void Change(int leader, ReplicaList isr) {
     metadata::PartitionChangeRecord change;
@@ -153,7 +154,7 @@ struct Groups {
   int32_t epoch = 0;
 };
 
-TEST_CASE("a group commits while a full disk refuses records") {
+TEST_CASE("a group can still commit offsets when the disk is too full for Produce") {
   Groups groups;
   groups.one.Stop();
   groups.machine.options.reserve_bytes = 64u << 20;
@@ -175,7 +176,7 @@ TEST_CASE("a group commits while a full disk refuses records") {
   CHECK(commit_with(48u << 20) == 0);
 }
 
-TEST_CASE("groups load around a damaged batch only if no other replica may have it") {
+TEST_CASE("a loading coordinator skips a damaged batch only if no other replica may have it") {
   const bool is_sole = GENERATE(true, false);
   Groups groups;
   groups.Create(is_sole ? ReplicaList{NodeId(1)} : ReplicaList{NodeId(1), NodeId(2)});
@@ -286,7 +287,8 @@ TEST_CASE("a coordinator's response waits a limited time for the in-sync replica
   broker.machine.Run();
   CHECK(Groups::ErrorOf(commit) == 0);
 
-  // An OffsetFetch that would reveal a pending commit waits for that commit too. A heartbeat gets its response at once.
+  // An OffsetFetch must not reveal an unreplicated commit, so it waits along with the commit. A heartbeat gets its
+  // response at once.
   const auto slow = broker.Commit(2);
   const auto read = broker.AskGroups<wire::OffsetFetchResponse>([] {
     wire::OffsetFetchRequest request;
@@ -305,7 +307,7 @@ TEST_CASE("a coordinator's response waits a limited time for the in-sync replica
   CHECK(broker.Fetched() == 2);
 }
 
-TEST_CASE("with too few replicas in sync a commit is refused at once, and groups live on", "[groups]") {
+TEST_CASE("with too few in-sync replicas, commits fail at once but heartbeats succeed", "[groups]") {
   Groups broker;
   broker.one.settings[std::string(kGroupsTopic)].min_insync_replicas = 2;
   broker.Create({NodeId(1), NodeId(2)});
@@ -389,7 +391,7 @@ TEST_CASE("a coordinator learns of new topics, and fails all pending requests wh
   CHECK(broker.Beat() == wire::kNotCoordinator);
 }
 
-TEST_CASE("A coordinator that may have been deposed fences no static member", "[coordinator_shards]") {
+TEST_CASE("A coordinator doesn't fence a static member if it may have lost leadership", "[coordinator_shards]") {
   Groups groups;
   groups.Create({NodeId(1), NodeId(2)});
   groups.one.has_quorum = GENERATE(true, false);

@@ -1,5 +1,6 @@
-// A dormant partition exists in the metadata, but no client has used it and no broker has opened it. These tests check
-// that it needs no log and no fetches, that its ISR stays current, and that every guarantee holds once it is opened.
+// A dormant partition exists in the metadata, but no client has used it and no broker has opened it. The first use
+// "wakes" it, which means that the brokers open it. These tests check that a dormant partition needs no log and no
+// fetches, and that its ISR stays current. They also check that every guarantee holds once it wakes.
 #include "broker/replicas_cluster.h"
 #include "broker/replicas_fixture.h"
 #include "broker/scripted_controller.h"
@@ -24,7 +25,7 @@ bool IsrsBecome(ReplicasCluster& cluster, size_t size) {
       absl::Seconds(10));
 }
 
-TEST_CASE("A broker leaves the ISRs of dormant partitions and joins them again, and none is opened") {
+TEST_CASE("A broker leaves and rejoins the ISRs of dormant partitions without any partition being opened") {
   const uint64_t seed = GENERATE(range(1u, 11u));
   ReplicasCluster cluster({.seed = seed, .partitions = kDormant, .break_permille = seed > 5 ? 200 : 0});
   cluster.Crash(2, testing::Survival::kNone);
@@ -45,7 +46,7 @@ TEST_CASE("The first record opens a dormant partition on all brokers, including 
   CHECK(cluster.totals().isr_changes == 0);
 }
 
-TEST_CASE("A broker that was away when a partition woke is woken when it is back") {
+TEST_CASE("A broker that was down when a partition woke opens the partition after it restarts") {
   ReplicasCluster cluster({.partitions = kDormant});
   cluster.Crash(2, testing::Survival::kNone);
   REQUIRE(IsrsBecome(cluster, 2));
@@ -98,26 +99,26 @@ struct DormantLeader {
   OneBroker one;
 };
 
-TEST_CASE("K-R22: a follower that was proposed while the partition was dormant counts once it wakes") {
+TEST_CASE("K-R22: the first write waits for a follower that was proposed for the ISR of the dormant partition") {
   DormantLeader leader;
   REQUIRE(leader.controller.open.size() == 1);
   SECTION("the request is on its way") { CHECK(leader.Write() == std::nullopt); }
-  SECTION("it was accepted, and the metadata doesn't show that yet") {
+  SECTION("the request was accepted, and the metadata doesn't show that yet") {
     leader.Reply(wire::kNone);
     CHECK(leader.Write() == std::nullopt);
   }
-  SECTION("it was refused") {
+  SECTION("the request was refused") {
     leader.Reply(wire::kIneligibleReplica);
     CHECK(leader.Write() == wire::kNone);
   }
-  SECTION("it was refused, but an earlier copy may still arrive") {
+  SECTION("the request was refused, but an earlier copy of it may still arrive") {
     leader.Reply(MakeError(Reason::kUnreachable, Outcome::kUnknown, "the connection broke"));
     leader.Reply(wire::kIneligibleReplica);
     CHECK(leader.Write() == std::nullopt);
   }
 }
 
-TEST_CASE("K-R6: a broker that starts doesn't lead a dormant partition by metadata from before its registration") {
+TEST_CASE("K-R6: a restarted broker doesn't lead a dormant partition until its metadata shows its new registration") {
   DormantLeader leader;
   leader.Reply(wire::kNone);
   leader.one.Crash();
@@ -126,7 +127,7 @@ TEST_CASE("K-R6: a broker that starts doesn't lead a dormant partition by metada
   CHECK(leader.Write() == wire::kNotLeaderOrFollower);
 }
 
-TEST_CASE("Replicated partitions are opened at once while some leader may not know how to wake its followers") {
+TEST_CASE("Replicated partitions are opened at once if the cluster's feature level doesn't support dormancy") {
   const int16_t level = GENERATE(int16_t{1}, int16_t{2});
   OneBroker one({}, level);
   one.CreateTopic("orders", 3, {NodeId(2), NodeId(1)});

@@ -1,4 +1,5 @@
-// A follower's fetch session: the first request lists every partition, and later ones list only changes.
+// Tests the follower's side of a fetch session. The first request lists every partition, and later requests list only
+// the partitions that changed.
 #include "broker/replication/fetch_session_client.h"
 
 #include <string>
@@ -22,8 +23,8 @@ FetchSessionClient::Position At(int64_t from, int32_t leader_epoch = 3) {
   return {NodeId(2), leader_epoch, leader_epoch - 1, Offset(from), Offset(0), false};
 }
 
-// Formats a request as "3/0: +1.0@5 -1.1": session id/epoch, then the listed (+) and forgotten (-) partitions as
-// topic.partition.
+// Formats a request as "3/0: +1.0@5 -1.1": first the session's id/epoch, then the partitions. A fetched partition
+// appears as +topic.partition@offset, and a forgotten partition as -topic.partition.
 std::string Show(const wire::FetchRequest& request) {
   std::string text = absl::StrCat(request.session_id, "/", request.session_epoch, ":");
   for (const auto& topic : request.topics) {
@@ -61,7 +62,7 @@ TEST_CASE("An incremental fetch lists only the partitions that changed") {
   CHECK(Show(*idle.request) == "9/1:");
   CHECK(idle.request->max_wait_ms == 500);
   session.Set({kOrders, 1}, At(8), Offset(5));
-  session.Set({kTrades, 0}, At(7), Offset(6));  // only the high watermark is new, and that came from the leader
+  session.Set({kTrades, 0}, At(7), Offset(6));  // not listed: only the high watermark has changed
   session.Set({kTrades, 1}, At(0), Offset(0));
   session.Remove({kOrders, 0});
   CHECK(Next(session) == "9/2: +1.1@8 +2.1@0 -1.0");
@@ -97,7 +98,7 @@ TEST_CASE("A fetch response is matched to the position in its request") {
   CHECK(session.PositionIn({kOrders, 0}, parked) == At(5));
   CHECK(session.PositionIn({kOrders, 7}, parked) == std::nullopt);
 
-  // A change of the follower's log start offset doesn't invalidate the parked request.
+  // The request is still waiting at the leader. A change of the follower's log start offset doesn't invalidate it.
   FetchSessionClient::Position raised = At(5);
   raised.start = Offset(2);
   session.Set({kOrders, 0}, raised, Offset(4));
@@ -126,11 +127,11 @@ TEST_CASE("K-F11: the error of a superseded fetch request is ignored") {
 TEST_CASE("A fetch session is reopened after the leader evicts it or a request is lost") {
   FetchSessionClient session = Opened();
   const uint64_t asked = session.Next(kLimits).number;
-  SECTION("forgotten") {
+  SECTION("the leader has evicted the session") {
     CHECK(session.OnResponse(asked, wire::kFetchSessionIdNotFound, 0) == Verdict::kForgotten);
     CHECK(Next(session) == "0/0: +1.0@5 +1.1@6 +2.0@7");
   }
-  SECTION("lost") {
+  SECTION("the request is lost") {
     session.OnLost(asked);
     CHECK_FALSE(session.is_open());
     const FetchSessionClient::NumberedRequest anew = session.Next(kLimits);
@@ -142,11 +143,11 @@ TEST_CASE("A fetch session is reopened after the leader evicts it or a request i
     CHECK(session.OnResponse(anew.number, wire::kNone, 10) == Verdict::kGood);
     CHECK(Next(session) == "10/1:");
   }
-  SECTION("closed, since nothing was left in it for a moment") {
+  SECTION("the leader closed the session because it was briefly empty") {
     CHECK(session.OnResponse(asked, wire::kNone, 0) == Verdict::kGood);
     CHECK(Next(session) == "0/0: +1.0@5 +1.1@6 +2.0@7");
   }
-  SECTION("refused as a whole") {
+  SECTION("the leader refuses the whole request") {
     CHECK(session.OnResponse(asked, wire::kClusterAuthorizationFailed, 0) == Verdict::kRefused);
   }
 }

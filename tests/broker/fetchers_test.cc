@@ -83,7 +83,7 @@ struct FetchersFixture : Partitions {
     Deliver(std::move(asked), std::move(partitions), error);
     machine.Run();
   }
-  // Like Answer, but doesn't run the machine, so the records aren't durable yet.
+  // Like Answer, but doesn't run the simulated broker's pending tasks, so the records aren't durable yet.
   static void Deliver(ScriptedLeaders::Asked asked, std::vector<PartitionData> partitions,
                       wire::ErrorCode error = wire::kNone) {
     auto response = std::make_shared<wire::FetchResponse>();
@@ -127,7 +127,7 @@ TEST_CASE("Nothing is fetched before the broker is registered") {
   std::move(leaders.open[0].done)(absl::CancelledError("the test is over"));
 }
 
-TEST_CASE("A follower that is behind a consumer sends it to the leader (K-F20)") {
+TEST_CASE("A follower sends a consumer to the leader if the consumer is ahead of the follower's log (K-F20)") {
   FetchersFixture f;
   f.Assign(0, 2, 4);
   f.Answer(f.Next(), {FetchersFixture::Data(0, 3, journal::MakeBatch(0, 4, 3, 10))});
@@ -167,7 +167,7 @@ TEST_CASE("A follower writes the fetched records, and acknowledges them with its
   CHECK(f.leaders.open.size() == 1);
 }
 
-TEST_CASE("A partition that changes its leader during a write doesn't stop the others of the former leader") {
+TEST_CASE("Fetching from a leader continues when one of its partitions moves to a new leader during a write") {
   FetchersFixture f;
   f.Assign(0, 2, 4);
   f.Assign(1, 2, 4);
@@ -229,7 +229,7 @@ TEST_CASE("A follower retries an unreachable leader with backoff, and fetches at
     f.Assign(0, 3, 5);
     CHECK(f.Next().leader == NodeId(3));
   }
-  SECTION("it is elected again") {
+  SECTION("the same leader is elected again") {
     f.Assign(0, 2, 5);
     CHECK(f.Next().request->topics[0].partitions[0].current_leader_epoch == 5);
   }
@@ -287,7 +287,7 @@ TEST_CASE("K-R32: a follower that is out of range requests the leader's log star
   CHECK(f.Ask(0, [](const partition::Replica& replica) { return replica.start(); }) == Offset(50));
 }
 
-TEST_CASE("A follower that can't take what the leader sends backs off") {
+TEST_CASE("A follower backs off if it can't append the leader's batches") {
   FetchersFixture f(1 << 20);
   f.Assign(0, 2, 4);
   int32_t leader_epoch = 4;
@@ -309,13 +309,13 @@ TEST_CASE("A follower lists an idle partition in its fetch again when it needs t
   FetchersFixture f;
   f.Assign(0, 2, 4);
   f.Answer(f.Next(), {});
-  SECTION("it has registered anew") { f.fetchers->SetBrokerEpoch(BrokerEpoch(11)); }
-  SECTION("it was dropped from the ISR") { f.Assign(0, 2, 4, {2, 3}); }
+  SECTION("the follower has registered again") { f.fetchers->SetBrokerEpoch(BrokerEpoch(11)); }
+  SECTION("the follower was dropped from the ISR") { f.Assign(0, 2, 4, {2, 3}); }
   f.Answer(f.Next(), {});
   CHECK(Named(f.Next(absl::Milliseconds(1))) == "0@0");
 }
 
-TEST_CASE("A partition that is closed is fetched no more") {
+TEST_CASE("A follower stops fetching a closed partition") {
   FetchersFixture f;
   f.Assign(0, 2, 4);
   f.Assign(1, 2, 4);

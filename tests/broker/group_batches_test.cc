@@ -21,12 +21,12 @@ TEST_CASE("A coordinator's batches are committed in order, as the high watermark
   batches.CommitUpTo(Offset(11));
   CHECK(batches.committed() == 0);
 
-  SECTION("a batch without an offset waits, whatever the high watermark is") {
+  SECTION("a batch that has no offset yet stays uncommitted at any high watermark") {
     batches.CommitUpTo(Offset(99));
     CHECK(batches.committed() == 1);
     CHECK(batches.uncommitted_bytes() == second);
   }
-  SECTION("overlapping offsets, or more offsets than batches, break an invariant") {
+  SECTION("an invariant breaks if offsets overlap, or if Placed is called more often than Add") {
     CHECK(BrokenInvariant([&] { batches.Placed(Offset(11)); }).find("base >=") != std::string::npos);
     CHECK(BrokenInvariant([&] { batches.Placed(Offset(20)); }).find("placed_ <") != std::string::npos);
   }

@@ -1,4 +1,5 @@
-// Tests how a coordinator loads a partition of __consumer_offsets, which either quorate or Kafka may have written.
+// Tests how a coordinator loads a partition of __consumer_offsets. The partition may have been written by quorate or by
+// Kafka.
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,7 +17,7 @@ namespace {
 using journal::Key;
 using journal::Machine;
 
-// A coordinator that records its input.
+// A fake coordinator that appends each replayed record to `notes`, as "key=value".
 class Notes final : public groups::Coordinator {
  public:
   explicit Notes(std::vector<std::string>* notes) : notes_(notes) {}
@@ -101,7 +102,7 @@ TEST_CASE("transactional offsets take effect at the commit marker, and aborted o
         std::vector<std::string>{"overtaken=2", "between=1", "committed=2", "gone=(gone)", "aborted=2", "open of 7=1"});
 }
 
-TEST_CASE("a later epoch doesn't commit offsets whose marker is lost", "[groups]") {
+TEST_CASE("offsets whose marker is lost aren't committed by the marker of a later producer epoch", "[groups]") {
   Log log;
   log.InTransaction(5, "lost", "1");
   log.InTransaction(5, "committed", "1", 1);
@@ -110,7 +111,7 @@ TEST_CASE("a later epoch doesn't commit offsets whose marker is lost", "[groups]
   CHECK(log.notes == std::vector<std::string>{"committed=1"});
 }
 
-TEST_CASE("all records are replayed in order, with each codec, and markers left out", "[groups]") {
+TEST_CASE("records of any codec are replayed in order, and markers are skipped", "[groups]") {
   Log log;
   CHECK(log.Load()->records == 0);
   log.Append({{"a", "1"}, {"b", "2"}});

@@ -11,7 +11,7 @@ namespace {
 
 constexpr char kTopicName[] = "orders";
 
-// A broker that reads its records back from its segment files.
+// A broker with small segments. Its cache of recent batches is turned off, so that reads go to the disk.
 class Table {
  public:
   explicit Table(ReplicasOptions options = {}) : broker(options) {
@@ -175,7 +175,7 @@ TEST_CASE("compaction uses the effective settings", "[housekeeping]") {
   }
 }
 
-TEST_CASE("delete.retention.ms counts from when a compaction meets the tombstone", "[housekeeping]") {
+TEST_CASE("delete.retention.ms starts at the first compaction that sees the tombstone", "[housekeeping]") {
   Table table;
   table.settings().compact = true;
   table.settings().delete_old = false;
@@ -203,7 +203,8 @@ TEST_CASE("delete.retention.ms counts from when a compaction meets the tombstone
   table.Fill(20);
   table.Wait(absl::Minutes(2));
   CHECK(has_tombstone());
-  // The first compaction gives the tombstone 24 hours. The lower setting below applies only to later tombstones.
+  // The first compaction has set the tombstone to expire in 24 hours. Lowering delete.retention.ms, as the test does
+  // below, affects only later tombstones.
   table.Wait(absl::Hours(25));
   table.Fill(20);
   table.Wait(absl::Minutes(2));
@@ -255,13 +256,13 @@ TEST_CASE("nothing is deleted while the metadata may be stale", "[housekeeping]"
   const uint64_t before = table.Bytes();
   const bool compacts = GENERATE(false, true);
   SECTION("the broker is cut off") { table.broker.has_quorum = false; }
-  SECTION("its image lags") { table.broker.unapplied_metadata = 1; }
-  SECTION("it starts without a quorum") {
+  SECTION("the broker's metadata lags") { table.broker.unapplied_metadata = 1; }
+  SECTION("the broker starts without a quorum") {
     table.broker.Stop();
     table.broker.has_quorum = false;
     table.broker.Start();
   }
-  SECTION("it is not registered") { table.broker.replicas->SetBrokerEpoch(kNoBrokerEpoch); }
+  SECTION("the broker is not registered") { table.broker.replicas->SetBrokerEpoch(kNoBrokerEpoch); }
   table.Wait(absl::Seconds(2));
   table.Change([&](partition::Settings& now) {
     now.compact = compacts;
@@ -284,8 +285,8 @@ TEST_CASE("a queued compaction is dropped when the cleanup policy changes", "[ho
   table.Fill(60);
   table.Wait(absl::Minutes(1));
   const uint64_t before = table.Bytes();
-  // A compaction first waits until the journal has written its catalog (the manifest of segments). The hook changes the
-  // policy during that write, after the compaction is queued and before its first step.
+  // A queued compaction doesn't start until the broker has written quorate-catalog, the file that lists all segments.
+  // The hook changes the cleanup policy during that write.
   bool was_queued = false;
   table.broker.machine.files.SetHook([&](const testing::FileCallInfo& call) {
     if (absl::StrContains(call.path, "quorate-catalog")) {
@@ -317,12 +318,12 @@ uint64_t StrayBytes(Table& table) {
   return bytes;
 }
 
-TEST_CASE("a stray is set aside whole, and deleted after the delay", "[housekeeping]") {
+TEST_CASE("a stray log is renamed with all its data, and deleted after the delay", "[housekeeping]") {
   ReplicasOptions options;
   options.stray_delete_delay = absl::Hours(1);
   Table table(options);
   const TopicId old = table.broker.CreateTopic(kTopicName);
-  table.Fill(30);  // the last batches are only in the journal
+  table.Fill(30);  // the last batches are only in the write-ahead log, not yet in a segment
   const uint64_t before = table.Bytes();
   table.broker.Crash();
   table.broker.ApplyUnseen({metadata::RemoveTopicRecord{old}});
@@ -347,7 +348,7 @@ TEST_CASE("a stray is set aside whole, and deleted after the delay", "[housekeep
   CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});
 }
 
-TEST_CASE("a replica that returns while it is set aside keeps what it acknowledges", "[housekeeping]") {
+TEST_CASE("a replica that is reassigned while its log becomes a stray loses no acknowledged record", "[housekeeping]") {
   Table table;
   const TopicId topic = table.broker.CreateTopic(kTopicName);
   table.Fill(3);
@@ -363,8 +364,8 @@ TEST_CASE("a replica that returns while it is set aside keeps what it acknowledg
   table.broker.has_quorum = false;
   table.broker.Start();
   table.broker.has_quorum = true;
-  // Before the log is set aside, the journal writes its batches into a segment. During that write, the hook assigns the
-  // replica to this broker again and sends it a record.
+  // Before the log becomes a stray, its batches move from the write-ahead log into a segment. During that write, the
+  // hook assigns the replica to this broker again and produces a record.
   Later<wire::ProduceResponse> early;
   table.broker.machine.files.SetHook([&](const testing::FileCallInfo& call) {
     if (early == nullptr && absl::EndsWith(call.path, ".log")) {

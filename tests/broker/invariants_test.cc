@@ -17,7 +17,7 @@ TEST_CASE("A fetch session refuses impossible positions and responses") {
   CHECK(Breaks("number <= last_number_", [] { (void)FetchSessionClient().OnResponse(1, wire::kNone, 0); }));
 }
 
-TEST_CASE("A request is answered once, also when its parts report too often") {
+TEST_CASE("A PendingResponse responds only once, even if Done is called too often") {
   int answers = 0;
   PendingResponse<int> pending([&answers](int) { ++answers; });
   pending.response = 0;
@@ -26,7 +26,7 @@ TEST_CASE("A request is answered once, also when its parts report too often") {
   CHECK(answers == 1);
 }
 
-TEST_CASE("A batch iterator over buffer slices reads and cuts only at a batch that it has found") {
+TEST_CASE("A BatchWalk refuses to read or truncate unless it points at a batch") {
   std::vector<BufferSlice> pieces;
   const BatchWalk walk(pieces);
   std::string bytes;

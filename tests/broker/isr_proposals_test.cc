@@ -66,7 +66,7 @@ struct ProposalsFixture : Partitions {
   std::shared_ptr<IsrProposals> proposals;
 };
 
-TEST_CASE("A follower that has caught up is proposed at once, with all epochs") {
+TEST_CASE("The leader proposes a caught-up follower for the ISR at once, and sends the right epochs") {
   ProposalsFixture f;
   CHECK(f.NothingWithin(absl::Seconds(1)));
   f.Follow(0, 3);
@@ -104,7 +104,7 @@ TEST_CASE("K-R20: the leader proposes to remove a follower that doesn't fetch, e
   f.Answer(std::move(asked), 0);
 }
 
-TEST_CASE("Nothing is proposed without a registration") {
+TEST_CASE("A broker proposes no ISR change while it isn't registered") {
   ProposalsFixture f;
   f.proposals->SetBrokerEpoch(kNoBrokerEpoch);
   f.Follow(0, 3);
@@ -144,11 +144,11 @@ TEST_CASE("A lost ISR proposal is resent, and a new controller ends the backoff"
   ProposalsFixture f;
   f.Follow(0, 3);
   auto asked = f.Next();
-  SECTION("lost") {
+  SECTION("the proposal is lost") {
     std::move(asked.done)(MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "no answer"));
     CHECK(f.Next(absl::Milliseconds(50)).request.partitions.size() == 1);
   }
-  SECTION("another controller") {
+  SECTION("a new controller is elected") {
     std::move(asked.done)(MakeError(Reason::kNoLeader, Outcome::kNotApplied, "nobody leads"));
     f.machine.Run();
     CHECK(f.controller.open.empty());
@@ -184,7 +184,7 @@ TEST_CASE("ISR proposals of many partitions go in several requests, one at a tim
   CHECK(total == 1200);
 }
 
-TEST_CASE("A broker that leads many partitions waits longer for their metadata before it proposes again") {
+TEST_CASE("A broker with many partitions waits longer for a metadata update before it repeats a proposal") {
   ProposalsFixture f;
   for (int32_t index = 1; index < 2400; ++index) f.Assign(index, 1, 4, {1, 2});
   f.Follow(0, 3);

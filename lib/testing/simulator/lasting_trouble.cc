@@ -5,7 +5,8 @@ namespace quorate::testing::simulator {
 std::vector<int> LastingTrouble::Dispensable() {
   std::vector<int> nodes;
   const int leader = cluster_->Leader();
-  // The current voter set decides which nodes are dispensable, so it must not be about to change.
+  // The result holds only for the current voter set. Return no nodes if there is no leader, or if the leader is
+  // changing the voters.
   if (leader < 0 || cluster_->At(leader).process == nullptr ||
       cluster_->At(leader).process->Describe().voter_change.has_value()) {
     return nodes;
@@ -77,7 +78,8 @@ bool LastingTrouble::TakesPart(int node, int leader) const {
 }
 
 absl::Duration LastingTrouble::Delay() const {
-  // A start, an election and a commit each take a few sequential syncs, on several nodes.
+  // Starting a node, electing a leader and committing a record each need a few fsyncs in a row, on several nodes. The
+  // factor leaves time for all of them.
   return 100 * absl::Milliseconds(plan_.config.lasting_disk_ms);
 }
 

@@ -1,12 +1,12 @@
 // File: testing/simulator/lasting_trouble.h
 //
-// Faults that are never repaired. Normally a run repairs everything before it checks that the quorum is live. But a
-// real quorum must also be live with faults: disks stay slow for weeks, a machine never comes back, a link drops one
-// direction until an operator checks the switch. So some runs keep as many such faults as a healthy majority must
-// tolerate, and make the same liveness checks.
+// Faults that are never repaired. Normally a simulation repairs every fault before it checks that the quorum is live.
+// But a real quorum must stay live while faults persist: disks stay slow for weeks, a machine never comes back, or a
+// link drops packets in one direction. So some simulations make the same liveness checks with faults still in place.
+// They keep only faults that a healthy majority must tolerate.
 //
-// A fully connected majority of the voters always remains, with equally fast disks. A node that can't exchange messages
-// with the leader needn't know who leads or serve calls, but it must not disrupt the leader.
+// A fully connected majority of the voters always remains, with equally fast disks. A node that is cut off from the
+// leader doesn't have to know the leader or serve clients. It must not disrupt the leader, though.
 // Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_LASTING_TROUBLE_H_
 #define QUORATE_TESTING_SIMULATOR_LASTING_TROUBLE_H_
@@ -33,7 +33,8 @@ class LastingTrouble {
   // Call when all other faults have been repaired.
   void Begin();
 
-  // Whether this node must know `leader` and serve calls: it is up, and connected to the leader in both directions.
+  // Returns true if `node` is up and connected to `leader` in both directions. Only such a node is required to know the
+  // leader and serve clients.
   [[nodiscard]] bool TakesPart(int node, int leader) const;
   // The extra time that liveness checks must allow for the slow disks.
   [[nodiscard]] absl::Duration Delay() const;

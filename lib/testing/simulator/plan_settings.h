@@ -1,6 +1,6 @@
 // File: testing/simulator/plan_settings.h
 //
-// Converts a plan's numbers into settings for the machines, the network and the nodes.
+// Converts a SimulationConfig into settings for the simulated machines, network and nodes.
 // The functions keep no state and have no side effects.
 #ifndef QUORATE_TESTING_SIMULATOR_PLAN_SETTINGS_H_
 #define QUORATE_TESTING_SIMULATOR_PLAN_SETTINGS_H_

@@ -45,7 +45,7 @@ SimulatedStorage Stranger::StorageWith(ExecutorFactory* executors, Clock* clock)
   return storage;
 }
 
-// Gives the stranger, a node of another cluster, a log with a few records of a high epoch.
+// A Stranger is a node of another cluster. This function writes its log, which holds a few records of `epoch`.
 absl::Status Stranger::Prepare(Epoch epoch) {
   ManualClock clock;
   ManualExecutor executor(&clock);
@@ -117,7 +117,7 @@ void Stranger::Stop() {
 
 bool QuorumFaults::DoToQuorum(const FaultAction& fault, int index) {
   Cluster::Node& node = target_.cluster->At(index);
-  // A paused process gets no calls, because the caller would be one of its threads.
+  // Don't call into a paused process. A real caller would be a thread of that process, and would be paused too.
   if (!node.up || node.process == nullptr || node.machine.paused()) return false;
   switch (fault.kind) {
     case FaultKind::kSnapshot:
@@ -145,7 +145,8 @@ bool QuorumFaults::DoToQuorum(const FaultAction& fault, int index) {
   }
 }
 
-// F-N17, M-25: an epoch can't have a second leader; a node that is told of one halts.
+// Sends a follower a forged BeginEpochRequest that names a second leader for the current epoch. An epoch can't have two
+// leaders, so the follower must halt (F-N17, M-25).
 bool QuorumFaults::ClaimLeadership(int index) {
   Cluster::Node& node = target_.cluster->At(index);
   const QuorumDescription now = node.process->Describe();
@@ -171,7 +172,7 @@ bool QuorumFaults::ClaimLeadership(int index) {
 bool QuorumFaults::LetAStrangerCome(const FaultAction& fault) {
   if (stranger_ != nullptr) return false;
   stranger_ = std::make_unique<Stranger>(target_.cluster, target_.plan.seed);
-  // An epoch so high that any log in this cluster would lose against the stranger's.
+  // Pick an epoch above this cluster's newest, so that the stranger's log looks more up to date than any log here.
   const Epoch epoch = target_.cluster->referee().newest_epoch() + static_cast<int32_t>(1 + target_.random.Below(50));
   if (!stranger_->Start(epoch)) {
     target_.cluster->referee().Fail("I-28", "the node of another cluster can't be started on a disk of its own");
@@ -189,8 +190,9 @@ bool QuorumFaults::LetAStrangerCome(const FaultAction& fault) {
   return true;
 }
 
-// Whether the remaining voters would include a majority with intact disks. The leader only sees which replicas fetch;
-// unlike the operator, it can't know that a machine that is down will never come back.
+// Returns whether a majority of the voters would still have intact disks after node `index` is removed. This check
+// plays the operator's part. The leader can't make it, because the leader doesn't know whether a machine that is down
+// will ever come back.
 bool QuorumFaults::CanDoWithout(int index, int leader) {
   size_t left = 0;
   size_t sound = 0;
@@ -204,7 +206,7 @@ bool QuorumFaults::CanDoWithout(int index, int leader) {
 }
 
 bool QuorumFaults::ChangeVoters(FaultKind kind, int index) {
-  // Use the acting leader even if it may not change voters yet, to test that it refuses (M-32).
+  // Send the change even if the leader is too new to be allowed to change voters. That tests its refusal (M-32).
   const int leader = target_.cluster->ActingLeader();
   if (leader < 0 || target_.plan.config.dynamic_voters == 0 || target_.cluster->At(leader).process == nullptr ||
       target_.cluster->At(leader).machine.paused()) {
@@ -217,7 +219,7 @@ bool QuorumFaults::ChangeVoters(FaultKind kind, int index) {
     target_.cluster->referee().Asked(node.key);
     target_.cluster->At(leader).process->AddVoter({node.key, {node.endpoint}, 0, 1}, options, [](absl::Status) {});
   } else if (removals_ == 0 && CanDoWithout(index, leader)) {
-    // Take the key from the voter set, because the node may have another disk by now.
+    // Take the ReplicaKey from the voter set. The node's own key differs if its disk has been replaced.
     for (const Voter& voter : target_.cluster->referee().At(leader).voters().voters()) {
       if (voter.key.id != node.key.id) continue;
       // Remove one voter at a time, because CanDoWithout doesn't check the loss of two.

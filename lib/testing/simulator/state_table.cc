@@ -11,7 +11,7 @@
 namespace quorate::testing::simulator {
 namespace {
 
-// How many bytes of a record, and how many records of each side, the text shows.
+// The description of a difference shows at most this many bytes per record, and this many records per node.
 constexpr size_t kBytesShown = 80;
 constexpr size_t kRecordsShown = 5;
 

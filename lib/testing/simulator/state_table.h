@@ -1,9 +1,10 @@
-// The state of the application's state machine after each record, on every node that applied it. It shows at which
-// record two states diverged, and how they differ.
+// Stores the state of the application's state machine after each record, and compares it across nodes. If two nodes
+// diverge, the table shows at which record and how their states differ.
 //
-// A run compares states periodically, which is cheap but detects a divergence late. So a failed run is repeated with
-// this table, which captures each state after each record. The table can't see state that a snapshot omits. To catch
-// that, machine_watch.h restores a copy from the snapshot and compares the copy's results.
+// A simulation normally compares states only periodically, which is cheap but detects a divergence late. After a
+// failure, the simulation is repeated with this table. The table captures a state by taking a snapshot, so it misses
+// any state that snapshots omit. machine_watch.h catches such omissions: it restores a second state machine from the
+// snapshot and compares the results of the two.
 // Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_STATE_TABLE_H_
 #define QUORATE_TESTING_SIMULATOR_STATE_TABLE_H_
@@ -21,12 +22,12 @@ namespace quorate::testing::simulator {
 
 class StateTable {
  public:
-  // Records the state that node `whose` has at offset `end`, in the form of its snapshot's records. `last` is the
-  // record that produced the state; null for a loaded snapshot. Returns false if another node had a different state at
-  // that offset.
+  // Stores the state of the node named `whose` at offset `end`. `state` holds the records of a snapshot taken there.
+  // `last` is the record that was just applied, or null if the node has just loaded a snapshot. Returns false if
+  // another node had a different state at that offset.
   bool Note(Offset end, const CommittedRecord* last, const std::string& whose, std::vector<std::string> state);
-  // Whether to keep capturing states. It stops at the first difference or at a size limit, because capturing a big
-  // state after each of many records takes too long.
+  // Returns whether the caller should keep capturing states. Capturing a big state after every record is slow, so this
+  // turns false at the first difference or at a size limit.
   [[nodiscard]] bool looks() const { return difference_.empty() && seen_bytes_ < kSeenBytesMax; }
   // A readable description of the first difference; empty if there was none.
   [[nodiscard]] const std::string& difference() const { return difference_; }
@@ -38,9 +39,9 @@ class StateTable {
   struct Known {
     uint64_t digest = 0;
     std::string whose;
-    std::vector<std::string> state;  // also empty if the memory limit was reached
+    std::vector<std::string> state;  // left empty if storing it would exceed kKeptBytesMax
   };
-  std::map<Offset, Known> known_;  // by end offset
+  std::map<Offset, Known> known_;  // the first state that was reported for each end offset
   size_t seen_bytes_ = 0;
   size_t kept_bytes_ = 0;
   std::string difference_;

@@ -1,7 +1,7 @@
 // File: wire/messages/api_versions.h
 //
-// ApiVersions lists a server's APIs, versions and features. It is usually the first request on a connection. A request
-// of an unknown version gets a version 0 response (K-B2).
+// ApiVersions lists a server's APIs, versions and features. It is usually the first request on a connection. If the
+// server doesn't know the request's version, it responds in version 0 (K-B2).
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_API_VERSIONS_H_

@@ -1,7 +1,7 @@
 // File: wire/messages/configs.h
 //
-// Reads and changes the configurations of topics, brokers, groups and so on. AlterConfigs replaces a resource's whole
-// configuration, which is why IncrementalAlterConfigs exists (KIP-339).
+// The requests that read and change the configurations of topics, brokers, groups and so on. AlterConfigs replaces a
+// resource's whole configuration. IncrementalAlterConfigs changes only the keys that it names (KIP-339).
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_CONFIGS_H_

@@ -1,7 +1,7 @@
 // File: wire/messages/consumer_groups.h
 //
-// The messages for groups on the consumer protocol (KIP-848). A member joins, gets its assignment and leaves through
-// ConsumerGroupHeartbeat alone.
+// The messages for groups on the consumer protocol (KIP-848). A member uses a single API, ConsumerGroupHeartbeat, to
+// join, get its assignment and leave.
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_CONSUMER_GROUPS_H_

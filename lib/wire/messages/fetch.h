@@ -1,7 +1,7 @@
 // File: wire/messages/fetch.h
 //
-// Fetch reads records from partitions, for consumers and followers. A response's batches are passed on without being
-// copied.
+// Consumers and followers use Fetch to read records from partitions. Encoding or decoding a response doesn't copy its
+// large record batches.
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_FETCH_H_

@@ -1,6 +1,6 @@
 // File: wire/messages/find_coordinator.h
 //
-// Finds the broker that coordinates a group or a transactional id.
+// FindCoordinator returns the broker that coordinates a group or a transactional id.
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_FIND_COORDINATOR_H_

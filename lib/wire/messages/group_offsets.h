@@ -1,6 +1,6 @@
 // File: wire/messages/group_offsets.h
 //
-// Commits, fetches and deletes a group's offsets.
+// The requests that commit, fetch and delete a group's offsets.
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_GROUP_OFFSETS_H_

@@ -20,7 +20,7 @@ namespace quorate::wire {
 //
 // These types do no locking; their owner must synchronize access.
 
-// Special timestamps that request the two ends of a log.
+// These special timestamps ask for the latest and the earliest offset of a log.
 inline constexpr int64_t kLatestTimestamp = -1;
 inline constexpr int64_t kEarliestTimestamp = -2;
 

@@ -18,9 +18,9 @@ namespace quorate::wire {
 // A client sends this ClientSoftwareName in its ApiVersions request to see quorate's own APIs.
 inline constexpr absl::string_view kQuorateSoftwareName = "quorate";
 
-// Carries an admin method whose request or response has fields that Kafka's counterpart lacks: a read barrier,
-// partition epochs, dry runs of voter changes. If the method fails, its status is in the response's header
-// (wire/frame.h).
+// Carries a call of quorate's admin API that Kafka's requests can't express. Examples are calls that need a
+// linearizable read, partition epochs, or a dry run of a voter change. If the method fails, its status is in the
+// response's header (wire/frame.h).
 struct QuorateAdminRequest {
   static constexpr ApiKey kKey = ApiKey::kQuorateAdmin;
   std::string method;   // "/quorate.v1.Admin/DescribeTopics"

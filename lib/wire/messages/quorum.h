@@ -1,6 +1,6 @@
 // File: wire/messages/quorum.h
 //
-// Administration of the quorum and its voters, feature updates, and the unregistration of brokers.
+// The admin requests that describe the quorum, change its voters, update features and unregister brokers.
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_QUORUM_H_

@@ -220,7 +220,7 @@ struct DeleteAclsResponse {
 
 // ---- Client quotas --------------------------------------------------------------------------------------------------
 //
-// Quotas of users and client ids.
+// Describes and changes the quotas of users and client ids.
 //
 // These types do no locking; their owner must synchronize access.
 

@@ -1,6 +1,6 @@
 // File: wire/messages/topics.h
 //
-// Creates and deletes topics, and adds partitions. Each topic of a request has a result of its own.
+// The requests that create topics, delete topics and add partitions. The response has a separate result for each topic.
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_TOPICS_H_

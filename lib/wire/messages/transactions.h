@@ -202,7 +202,7 @@ struct InitProducerIdResponse {
 
 // ---- Transaction tools ----------------------------------------------------------------------------------------------
 //
-// Requests with which tools investigate a hanging transaction (KIP-664).
+// Admin tools use these requests to investigate a hanging transaction (KIP-664).
 //
 // These types do no locking; their owner must synchronize access.
 
