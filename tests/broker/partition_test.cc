@@ -46,7 +46,7 @@ NewBatch MakeBatch(int records, int64_t producer = -1, int32_t sequence = -1) {
   return batch;
 }
 
-// One incarnation of a broker. It leads one partition, with or without followers.
+// One run of a broker, from its start to its stop. The broker leads one partition, with or without followers.
 struct HostedLife {
   explicit HostedLife(Machine* on, int32_t leader_epoch = 0, std::vector<int> replicas = {1}) : machine(on) {
     REQUIRE(machine->Start().ok());
@@ -104,7 +104,7 @@ TEST_CASE("records are acknowledged when they are on disk, and not before", "[pa
   CHECK(wire::HasRightCrc(wire::TakeBatch(&rest)->bytes));
 }
 
-TEST_CASE("a batch that is sent again after a crash gets the offset that it had", "[partition]") {
+TEST_CASE("a batch that is sent again after a crash gets its original offset", "[partition]") {
   Machine machine;
   {
     HostedLife life(&machine);
@@ -119,7 +119,8 @@ TEST_CASE("a batch that is sent again after a crash gets the offset that it had"
   machine.RunFor(absl::Seconds(6));
   CHECK(again->value() == Acknowledged{0, 8});
   CHECK(next->value() == Acknowledged{0, 14});
-  // By now the producer would have retried any batch that the former leader rejected, so a gap is a sequence error.
+  // Six seconds have passed, so the producer has had time to retry any batch that the former leader rejected. The new
+  // leader therefore treats a gap in the sequence numbers as an error.
   const auto gap = life.Send(MakeBatch(2, 77, 40));
   machine.Run();
   CHECK(gap->value().error == wire::kOutOfOrderSequenceNumber);
@@ -213,8 +214,8 @@ TEST_CASE("a Partition's own task may release the last reference to it", "[parti
   Partition* const bare = host.get();
   std::weak_ptr<Partition> watched = host;
   bare->Notify([&, host = std::move(host)](partition::Replica&, partition::Effects*) mutable {
-    // The partition's serial executor needs more than one turn for these tasks. The tasks of later turns must keep the
-    // partition alive.
+    // The partition's serial executor runs a limited number of tasks at a time, and then reschedules itself. It can't
+    // run all 100 at once, so the tasks that are still queued must keep the partition alive.
     for (int i = 0; i < 100; ++i) {
       host->Notify([&ran](partition::Replica&, partition::Effects*) { ++ran; });
     }

@@ -15,7 +15,7 @@ namespace quorate::broker {
 
 inline const TopicId kTopic(Uuid(1, 1000));  // the topic id that journal::Key uses
 
-// Broker 1 holds partitions of one topic.
+// Holds broker 1's replicas of the partitions of kTopic.
 struct Partitions {
   explicit Partitions(uint64_t reserve_bytes = 0) {
     machine.options.reserve_bytes = reserve_bytes;
@@ -49,7 +49,7 @@ struct Partitions {
     machine.Run();
   }
 
-  // Runs `ask` on the replica, and returns its result.
+  // Calls `ask` with the replica of partition `index`, and returns the result of the call.
   template <typename F>
   auto Ask(int32_t index, F ask) {
     std::optional<decltype(ask(std::declval<const partition::Replica&>()))> answer;

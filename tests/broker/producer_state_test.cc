@@ -15,7 +15,7 @@ std::string BatchOfProducer(int64_t producer, int32_t sequence, size_t bytes = 1
   return Sent{.values = {std::string(bytes, 'x')}, .producer = producer, .sequence = sequence}.Build();
 }
 
-// The fixture's own journal holds only 1 MiB.
+// Restarts the broker with a 64 MiB journal (write-ahead log). The fixture's default is only 1 MiB.
 void EnlargeJournal(OneBroker& broker) {
   broker.Stop();
   broker.machine.options.journal_bytes = 64u << 20;
@@ -61,7 +61,8 @@ TEST_CASE("a log without a producer snapshot is read whole only once", "[produce
   CHECK(BytesReadToOpen(broker, 32) < 2'000'000);
 }
 
-TEST_CASE("a producer is known exactly after its records are deleted and the broker crashes", "[producer_state]") {
+TEST_CASE("a producer's sequence is still checked exactly after its records are deleted and the broker crashes",
+          "[producer_state]") {
   OneBroker broker;
   EnlargeJournal(broker);
   broker.CreateTopic("orders");
@@ -106,7 +107,7 @@ TEST_CASE("a producer goes on in a topic that was created anew, and loses no bat
   CHECK(broker.SendNow("orders", BatchOfProducer(7, 2)).base_offset == 2);
 }
 
-TEST_CASE("a partition at its limit refuses new producers and forgets none", "[producer_state]") {
+TEST_CASE("a partition with the maximum number of producers refuses new ones and evicts none", "[producer_state]") {
   OneBroker broker;
   broker.settings["orders"].producers_max = 3;
   broker.CreateTopic("orders");
@@ -147,7 +148,7 @@ TEST_CASE("a full table of producers fits into a snapshot", "[producer_state]") 
   CHECK(restored->Check(batch(0, 0), Producers::kProducersMax).error == wire::kOutOfOrderSequenceNumber);
 }
 
-TEST_CASE("a snapshot keeps which producers may skip sequence numbers", "[producer_state]") {
+TEST_CASE("a snapshot preserves the set of producers that may skip sequence numbers", "[producer_state]") {
   const auto batch = [](int64_t id, int32_t sequence) {
     return partition::BatchInfo{.base = Offset(id), .producer_id = id, .producer_epoch = 0, .first_sequence = sequence};
   };

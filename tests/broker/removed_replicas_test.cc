@@ -1,5 +1,5 @@
-// Tests what happens to a broker's log when a reassignment removes its replica or brings it back. Also tests the
-// arithmetic of the replication throttle.
+// Tests what happens to a broker's log when a reassignment removes the broker from a partition, or adds it again. Also
+// tests the arithmetic of the replication throttle.
 #include "broker/lifecycle/strays.h"
 #include "broker/replicas_cluster.h"
 #include "broker/replication/throttle.h"
@@ -8,7 +8,7 @@
 namespace quorate::broker {
 namespace {
 
-// One partition, replicated on brokers 1 to 3, that holds one batch.
+// A cluster with one partition. The partition holds one batch and is replicated on brokers 1 to 3.
 struct MovingPartition : ReplicasCluster {
   MovingPartition() : ReplicasCluster({.partitions = 1}) {
     clients().Produce(0);
@@ -48,7 +48,7 @@ TEST_CASE("A removed replica's log stays while a remaining replica is out of syn
   CHECK(cluster.DeletesLog(3));
 }
 
-TEST_CASE("A replica that returns before its log is deleted keeps it") {
+TEST_CASE("A replica that is assigned again before its log is deleted keeps the log") {
   MovingPartition cluster;
   cluster.MoveTo({1, 2});
   cluster.RunFor(absl::Seconds(1));
@@ -56,7 +56,7 @@ TEST_CASE("A replica that returns before its log is deleted keeps it") {
   CHECK_FALSE(cluster.DeletesLog(3));
 }
 
-TEST_CASE("A throttle accumulates at most one burst, and a new rate applies to its debt") {
+TEST_CASE("A throttle saves up at most one burst, and a new rate also applies to bytes that were already charged") {
   Throttle throttle;
   const Instant start = Instant() + absl::Hours(1);
   CHECK(throttle.Wait(start, 1000) == absl::ZeroDuration());

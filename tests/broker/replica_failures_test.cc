@@ -1,5 +1,5 @@
-// Tests how replicas behave when a disk is full or damaged, and when a partition has no traffic. They use real
-// journals.
+// Tests how replicas behave when a disk is full or damaged, and when a partition has no traffic. The replicas write to
+// real journals (write-ahead logs) on simulated disks.
 #include <memory>
 #include <optional>
 #include <string>
@@ -63,7 +63,8 @@ struct QuietCluster {
     return all;
   }
 
-  // Flips a bit in the records of the batch at `percent` of the segment, and lets a read find the damage.
+  // Flips a bit in the batch that lies `percent` percent of the way into the segment. Then starts a read, so that the
+  // broker detects the damage.
   void Damage(int broker, size_t percent) {
     ClusterNode& node = cluster.node(broker);
     absl::string_view rest = batches;
@@ -113,7 +114,7 @@ TEST_CASE("replicas that are all damaged in different places repair each other")
   REQUIRE(q.cluster.RunUntil(is_mended, absl::Minutes(2)));
 }
 
-TEST_CASE("replicas whose holes alternate repair each other, and never shorten their logs") {
+TEST_CASE("two replicas whose damaged batches alternate repair each other, and never shorten their logs") {
   QuietCluster q;
   const int first = q.Leader();
   const int second = first % 3 + 1;
@@ -132,7 +133,8 @@ TEST_CASE("replicas whose holes alternate repair each other, and never shorten t
   CHECK(q.IsWhole(second));
 }
 
-TEST_CASE("two replicas repair the same hole from the third, and a hole in all three is given up") {
+TEST_CASE(
+    "two replicas copy the same damaged batch from the third, and a batch that is damaged on all three is dropped") {
   QuietCluster q;
   const int intact = GENERATE(0, 1, 2, 3);
   for (int broker = 1; broker <= 3; ++broker) {
@@ -147,7 +149,7 @@ TEST_CASE("two replicas repair the same hole from the third, and a hole in all t
   }
 }
 
-TEST_CASE("a sole replica serves around a damaged batch, and takes new records") {
+TEST_CASE("a sole replica serves the batches before and after a damaged batch, and accepts new records") {
   OneBroker broker;
   broker.CreateTopic("orders");
   for (const char* value : {"first", "second", "third"}) broker.SendNow("orders", Sent{.values = {value}}.Build());
@@ -162,7 +164,7 @@ TEST_CASE("a sole replica serves around a damaged batch, and takes new records")
   CHECK(broker.SendNow("orders", Sent().Build()).base_offset == 3);
 }
 
-TEST_CASE("a fetch in a compaction gap of a sole replica skips the damaged batch that follows the gap") {
+TEST_CASE("a fetch at an offset that compaction removed skips the damaged batch that follows, on a sole replica") {
   OneBroker broker;
   broker.Stop();
   const journal::PartitionKey key{Uuid(7, 1), 0};
@@ -192,7 +194,7 @@ TEST_CASE("a fetch in a compaction gap of a sole replica skips the damaged batch
   CHECK(broker.OffsetNow("orders", 1003).offset == 12);
 }
 
-TEST_CASE("a leader whose disk is nearly full hands over, and returns to the ISR when there is room") {
+TEST_CASE("a leader whose disk is nearly full gives up leadership, and rejoins the ISR when space is freed") {
   constexpr uint64_t kReserve = 1u << 20;
   ReplicasCluster cluster({.partitions = 1, .producers = 1, .reserve_bytes = kReserve});
   const auto partition = [&] { return cluster.controller().Partition(0); };
@@ -210,7 +212,7 @@ TEST_CASE("a leader whose disk is nearly full hands over, and returns to the ISR
   CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
 }
 
-TEST_CASE("a follower passes a hole at the end of its leader's log with an empty batch") {
+TEST_CASE("a leader whose last batch is damaged sends its follower an empty batch instead") {
   OneBroker broker;
   broker.Stop();
   broker.machine.options.create = false;

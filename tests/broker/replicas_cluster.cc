@@ -120,7 +120,7 @@ void ReplicasCluster::Start(int id) {
   };
   self.lifecycle = Lifecycle::Make(std::move(broker), &stage_.clock, &stage_.random, &stage_.executor, &links_.at(id),
                                    nullptr, std::move(listener));
-  // The broker starts from its old metadata, which may still show it as the leader.
+  // The broker starts with the metadata that it had before the crash. That metadata may still list it as a leader.
   self.heard = controller_.published();
   MetadataDelta everything;
   everything.base = MetadataImage::Empty();
@@ -140,7 +140,7 @@ void ReplicasCluster::Crash(int id, testing::Survival survival) {
   self.disk_threads = nullptr;
   self.threads = nullptr;
   self.files.Restart(survival);
-  // Calls in flight to this broker fail with a broken connection.
+  // The crash breaks the broker's connections, so the requests that are in flight to it fail.
   for (const auto& [number, call] : calls_.open) {
     if (call->to == id)
       stage_.Later(stage_.Below(stage_.options.delay_max), [call = call] { call->Fail("the connection broke"); });

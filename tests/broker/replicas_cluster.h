@@ -2,7 +2,7 @@
 // simulated disk. Fetches between brokers are delayed, or lost when their connection breaks. The real controller
 // chooses leaders and ISRs, and the real Lifecycle registers the brokers. Producers retry until they get a response.
 //
-// This is a fixture for scripted cases. Random faults belong to the cluster simulator.
+// This fixture is for tests that script their faults. Tests with random faults use tests/cluster_simulator.
 #ifndef QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_H_
 #define QUORATE_TESTS_BROKER_REPLICAS_CLUSTER_H_
 
@@ -35,7 +35,7 @@ class ReplicasCluster {
   void Start(int broker);
 
   [[nodiscard]] size_t LogsOn(int broker) { return stage_.node(broker).journal->Partitions().size(); }
-  // Whether all replicas are in sync, and every producer has its responses.
+  // Returns true if all replicas are in sync and all batches that the producers sent are acknowledged.
   [[nodiscard]] bool Settled();
   [[nodiscard]] const Totals& totals() const { return stage_.totals; }
   [[nodiscard]] testing::ManualClock& clock() { return stage_.clock; }
@@ -45,7 +45,7 @@ class ReplicasCluster {
   ClusterController controller_{stage_};
   ClusterClients clients_{stage_, controller_};
   OpenCalls calls_;
-  std::map<int, ClusterLink> links_;  // by broker
+  std::map<int, ClusterLink> links_;  // the key is the broker id
 };
 
 }  // namespace quorate::broker

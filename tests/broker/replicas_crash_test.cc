@@ -1,5 +1,5 @@
-// The machine crashes at each of its disk calls in turn. Acknowledged records must survive, and the producer's retries
-// of unacknowledged batches must not create duplicates.
+// Repeats a workload, and crashes the simulated machine one disk call later each time. Acknowledged records must
+// survive. The producer's retries of unacknowledged batches must not create duplicates.
 #include <string>
 #include <vector>
 
@@ -20,7 +20,7 @@ struct Promised {
   int64_t deleted_below = 0;
 };
 
-// Produces until the machine crashes.
+// Sends kBatches batches and one DeleteRecords request, or stops early at a crash. Returns the acknowledged work.
 Promised Work(OneBroker* broker) {
   Promised done;
   for (int i = 0; i < kBatches; ++i) {
@@ -65,7 +65,7 @@ TEST_CASE("a crash at any moment loses no acknowledged record", "[replicas]") {
     REQUIRE(values.back() == "5b");
     CHECK(values.size() == static_cast<size_t>(2 * kBatches - start / 2 * 2));  // a fetch returns whole batches
   }
-  CHECK(n > 20);  // otherwise the workload has too few calls to crash at
+  CHECK(n > 20);  // a workload with fewer disk calls would test too few crash points
 }
 
 }  // namespace

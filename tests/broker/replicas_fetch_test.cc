@@ -46,7 +46,7 @@ TEST_CASE("a fetch waits for as many bytes as it asks for", "[replicas]") {
   CHECK(Values(partitions.at(1).records) == Strings{hundred});
 }
 
-TEST_CASE("a fetch that has too little completes when more arrives in the same partition", "[replicas]") {
+TEST_CASE("a fetch that is below min bytes completes when more records arrive in the same partition", "[replicas]") {
   OneBroker broker;
   SECTION("from memory") {}
   SECTION("from the disk") {
@@ -60,7 +60,7 @@ TEST_CASE("a fetch that has too little completes when more arrives in the same p
   wire::FetchRequest request = OneBroker::From("orders", 0);
   request.min_bytes = 450;
   request.session_epoch = 0;
-  // The first request is a full one, the second is incremental.
+  // Round 0 sends a full fetch request, which opens a session. Round 1 sends an incremental request.
   for (int round = 0; round < 2; ++round) {
     broker.SendNow("orders", Sent{.values = {hundred}}.Build());
     const auto waiting = broker.Fetch(request);
@@ -76,7 +76,7 @@ TEST_CASE("a fetch that has too little completes when more arrives in the same p
   }
 }
 
-TEST_CASE("records that don't fit into a response count against min bytes", "[replicas]") {
+TEST_CASE("records that don't fit into a response still count toward min bytes", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders", 2);
   for (int i = 0; i < 5; ++i) broker.SendNow("orders", Sent{.values = {std::string(300, 'x')}}.Build());
@@ -93,7 +93,7 @@ TEST_CASE("records that don't fit into a response count against min bytes", "[re
   CHECK(Values(broker.FetchNow(request).responses.at(0).partitions.at(0).records).size() == 2);
 }
 
-TEST_CASE("a full response budget shrinks responses, and serves each partition in turn", "[replicas]") {
+TEST_CASE("when the memory budget for responses is used up, responses shrink and partitions take turns", "[replicas]") {
   ReplicasOptions options;
   options.response_budget = std::make_shared<ResponseBudget>(4U << 20, 0);
   OneBroker broker(options);
@@ -151,7 +151,7 @@ TEST_CASE("a leader sends a consumer to the in-sync follower in its rack", "[rep
     request.rack_id = rack;
     const auto response = broker.Fetch(request);
     broker.machine.Run();
-    // A redirection doesn't wait for records.
+    // A response that names a preferred read replica arrives at once. Otherwise the fetch is still waiting for records.
     return response->has_value() ? response->value().responses.at(0).partitions.at(0).preferred_read_replica : -1;
   };
   CHECK(preferred("east") == -1);  // the follower hasn't fetched yet, so its offsets are unknown
@@ -400,7 +400,8 @@ TEST_CASE("the fetch session cache is bounded, and a follower's session evicts a
   CHECK(OpenSession(broker, kConsumer) != 0);
 }
 
-TEST_CASE("a follower's new session ends its old one, whose delayed requests name old positions", "[replicas]") {
+TEST_CASE("a follower's new session closes its previous session, so that delayed requests can't report stale offsets",
+          "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("a", 1, {NodeId(1), NodeId(2), NodeId(3)});
   const int32_t old = OpenSession(broker, 2);
@@ -474,10 +475,10 @@ struct FollowerSession {
   int32_t epoch = 0;
 };
 
-TEST_CASE("A fetch that is overtaken before it has begun still changes its session") {
+TEST_CASE("A fetch that a newer fetch replaces before it starts still updates its session") {
   FollowerSession s;
   s.Write(2);
-  (void)s.one.Fetch(s.Naming(1, 0));  // the session is busy until this log is open
+  (void)s.one.Fetch(s.Naming(1, 0));  // keeps the session busy until partition 1's log is open
   (void)s.one.Fetch(s.Naming(2, 1));
   (void)s.one.Fetch(s.Naming(3, 0));
   s.one.machine.Run();
@@ -486,7 +487,7 @@ TEST_CASE("A fetch that is overtaken before it has begun still changes its sessi
 
 TEST_CASE("A session ends when too many of its fetches wait for the disk") {
   FollowerSession s;
-  const auto first = s.one.Fetch(s.Naming(1, 0));  // the session is busy until this log is open
+  const auto first = s.one.Fetch(s.Naming(1, 0));  // keeps the session busy until partition 1's log is open
   for (int i = 0; i < 100; ++i) (void)s.one.Fetch(s.Naming(2, 0));
   CHECK(first->has_value());
   const auto last = s.one.Fetch(s.Naming(2, 0));
@@ -494,7 +495,7 @@ TEST_CASE("A session ends when too many of its fetches wait for the disk") {
   CHECK(last->value().error_code == wire::kFetchSessionIdNotFound);
 }
 
-TEST_CASE("A follower's position that arrives before the leader knows its epoch counts once the epoch is known") {
+TEST_CASE("A follower's fetch offset in a future leader epoch takes effect once the leader learns of that epoch") {
   FollowerSession s;
   s.Write(0);
   wire::FetchRequest early = s.Naming(0, 1);

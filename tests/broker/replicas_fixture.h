@@ -129,7 +129,8 @@ class OneBroker final : public ProducerIdSource {
     image_ = built.image;
     replicas->OnMetadata(image_, built.delta);
   }
-  // Applies records while the broker is stopped. It sees no delta, as when it catches up from a snapshot.
+  // Applies metadata records while the broker is stopped. The broker later gets only the resulting state, as if it had
+  // loaded a snapshot.
   void ApplyUnseen(std::vector<metadata::Record> records) { image_ = Build(std::move(records)).image; }
   TopicId CreateTopic(const std::string& name, int partitions = 1, ReplicaList on = {NodeId(1)}) {
     const TopicId id(Uuid(7, ++last_topic_));
@@ -149,7 +150,7 @@ class OneBroker final : public ProducerIdSource {
     return Ask<wire::ProduceResponse>(
         [&](auto answer) { replicas->Produce(context, version, std::move(request), nullptr, std::move(answer)); });
   }
-  // Sends one batch to one partition. The fixture keeps the batch's bytes alive until it is destroyed.
+  // Sends one batch to one partition. The batch's bytes stay valid for the lifetime of the fixture.
   Later<wire::ProduceResponse> Send(const std::string& topic, std::string batch, int16_t acks = -1, int partition = 0,
                                     int16_t version = 12) {
     wire::ProduceRequest request;
@@ -242,7 +243,7 @@ class OneBroker final : public ProducerIdSource {
   int blocks_asked = 0;
   bool controller_answers = true;
   bool has_quorum = true;
-  int64_t unapplied_metadata = 0;  // committed metadata records that the broker's image lacks
+  int64_t unapplied_metadata = 0;  // the number of committed metadata records that the broker hasn't applied yet
 
  private:
   metadata::BuiltImage Build(std::vector<metadata::Record> records) {

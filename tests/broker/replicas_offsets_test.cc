@@ -138,7 +138,7 @@ TEST_CASE("a compacted topic keeps the newest record of each key", "[replicas]")
     broker.machine.RunFor(absl::Seconds(3));
   }
   broker.machine.RunFor(absl::Minutes(2));
-  broker.Crash();  // forces reads from the files by dropping the cache
+  broker.Crash();  // empties the cache, so that the reads below go to the files
   broker.Start();
   std::vector<std::string> left;
   for (int64_t next = 0; next < 60;) {
@@ -153,7 +153,7 @@ TEST_CASE("a compacted topic keeps the newest record of each key", "[replicas]")
   CHECK(std::vector<std::string>(left.end() - 3, left.end()) == std::vector<std::string>{"57", "58", "59"});
 }
 
-TEST_CASE("a topic's settings take effect while it is in use", "[replicas]") {
+TEST_CASE("changed topic settings take effect while the topic is in use", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders");
   const std::string batch = Sent{.values = {std::string(500, 'x')}}.Build();

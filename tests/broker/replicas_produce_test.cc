@@ -103,7 +103,7 @@ TEST_CASE("one bad partition doesn't keep the others of a request from being wri
   CHECK(response.responses.at(1).partition_responses.at(0).error_code == wire::kUnknownTopicOrPartition);
 }
 
-TEST_CASE("while brokers of the previous release may be running, records are refused with an explanation",
+TEST_CASE("while quorate.version is too low for records, a Produce request is refused with an explanation",
           "[replicas]") {
   OneBroker broker({}, 0);
   broker.CreateTopic("orders");
@@ -163,16 +163,16 @@ TEST_CASE("batches that follow a batch refused during a leader change get a retr
   CHECK(send(2) == wire::kNotLeaderOrFollower);
   CHECK(send(1) == 0);
   CHECK(send(2) == 0);
-  // The same holds if the earlier batch was accepted, and then lost in a leader change.
+  // The error is also retriable if the earlier batch was accepted and then lost in a leader change.
   lead(kNoNode);
   lead(NodeId(1));
   CHECK(send(4) == wire::kNotLeaderOrFollower);
-  // A gap that lasts is reported as a sequence error.
+  // After a few seconds the missing batch is no longer expected, so the gap is a sequence error.
   broker.machine.RunFor(absl::Seconds(6));
   CHECK(send(4) == wire::kOutOfOrderSequenceNumber);
 }
 
-TEST_CASE("a new producer's second batch isn't taken before its first, which came during a change of leader (K-I5)",
+TEST_CASE("a new producer's second batch is refused until its first batch is retried after a leader change (K-I5)",
           "[replicas]") {
   OneBroker broker;
   const PartitionId id{broker.CreateTopic("orders"), 0};
@@ -190,7 +190,8 @@ TEST_CASE("a new producer's second batch isn't taken before its first, which cam
   CHECK(send(10, 1) == wire::kNotLeaderOrFollower);
   CHECK(send(10, 0) == 0);
   CHECK(send(10, 1) == 0);
-  // A producer whose state has expired continues at its old sequence, after a short delay.
+  // An unknown producer with a nonzero sequence may be one whose state has expired. The broker accepts its batch after
+  // a short delay.
   CHECK(send(11, 5) == wire::kNotLeaderOrFollower);
   broker.machine.RunFor(absl::Seconds(6));
   CHECK(send(11, 5) == 0);
@@ -224,7 +225,7 @@ TEST_CASE("records with acks=0 are written, and their errors are still reported"
   CHECK(broker.ReadNow("orders", 0).high_watermark == 1);
 }
 
-TEST_CASE("while the journal has no room, producers wait in order instead of failing", "[replicas]") {
+TEST_CASE("while the journal's write queue is full, batches wait in order instead of failing", "[replicas]") {
   OneBroker broker;
   broker.machine.options.queue_bytes = 4096;
   broker.Stop();
@@ -265,7 +266,7 @@ TEST_CASE("a broker that restarts deletes the topics that were deleted while it 
   broker.Apply({metadata::RemoveTopicRecord{gone}});
   broker.Crash();  // the broker hasn't handled the deletion yet
   broker.Start();
-  broker.machine.RunFor(absl::Seconds(1));  // the journal writes the deleted log out, then sets it aside
+  broker.machine.RunFor(absl::Seconds(1));  // gives the journal time to remove the deleted topic's log
   CHECK(broker.machine.journal->Partitions().size() == 1);
   CHECK(broker.ReadNow("kept", 0).high_watermark == 1);
 }
@@ -331,16 +332,16 @@ TEST_CASE("a broker returns a non-retriable error only if the quorum confirms th
                                          wire::kOffsetOutOfRange, wire::kOffsetOutOfRange};
   const std::vector<int16_t> retries(verdicts.size(), wire::kNotLeaderOrFollower);
   CHECK(errors("orders") == verdicts);
-  SECTION("it is cut off") {
+  SECTION("the broker is cut off from the quorum") {
     broker.has_quorum = false;
     CHECK(errors("orders") == retries);
     CHECK(errors("alone") == verdicts);
   }
-  SECTION("it wakes from a pause, and its metadata are behind") {
+  SECTION("the broker resumes after a pause, and its metadata is stale") {
     broker.unapplied_metadata = 1;
     CHECK(errors("orders") == retries);
   }
-  SECTION("the metadata name its successor, and the replica hasn't heard of that yet") {
+  SECTION("the metadata names a new leader, but the replica hasn't applied the change yet") {
     broker.Apply({metadata::PartitionChangeRecord{id, {}, NodeId(2), {}, {}}});
     const Sent ahead{.producer = 9, .producer_epoch = 1, .sequence = 7};
     CHECK(broker.SendNow("orders", ahead.Build()).error_code == wire::kNotLeaderOrFollower);

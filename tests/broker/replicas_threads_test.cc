@@ -21,7 +21,7 @@ constexpr int kPartitions = 3;
 constexpr int kProducers = 4;
 constexpr int kBatchesEach = 150;  // per producer
 
-// Waits for a call's response.
+// Invokes `call` with a callback, and blocks until the callback receives the response.
 template <typename Response, typename Call>
 Response Wait(Call call) {
   struct State {
@@ -134,7 +134,8 @@ bool ProduceAll(Threads* broker, int producer) {
   return true;
 }
 
-// Avoids Catch's macros, which aren't thread-safe.
+// Returns the records' values. Consumer threads call this function, so it avoids Catch's macros, which aren't
+// thread-safe.
 std::vector<std::string> ValuesOf(const wire::Records& records) {
   std::vector<std::string> values;
   std::string bytes;
@@ -154,7 +155,7 @@ std::vector<std::string> ValuesOf(const wire::Records& records) {
   return values;
 }
 
-// Reads everything in a fetch session, and counts duplicate and reordered records.
+// Reads all records in one fetch session. Returns the number of duplicate or reordered records, or -1 on an error.
 int CountMistakes(Threads* broker) {
   std::map<int, int64_t> next;              // the next offset to fetch, by partition
   std::map<std::pair<int, int>, int> last;  // the number of the last batch read, by partition and producer

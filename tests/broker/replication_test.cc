@@ -6,8 +6,8 @@
 namespace quorate::broker {
 namespace {
 
-// The measured time includes up to 60 ms of producer backoff, and up to 20 ms for the new metadata to arrive.
-TEST_CASE("A leader dies, and its followers go on under the next one long before its session ends") {
+// The limit of 150 ms allows for up to 60 ms of producer backoff, and up to 20 ms for the new metadata to arrive.
+TEST_CASE("After a leader dies, writes resume under a new leader long before the dead broker's session expires") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     ReplicasCluster cluster({.seed = seed, .partitions = 1, .producers = 1});
     const auto produce_until = [&](int64_t acknowledged, absl::Duration time) {

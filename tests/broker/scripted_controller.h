@@ -1,4 +1,4 @@
-// A fake controller that holds ISR change requests until the test responds to them.
+// A fake controller that queues AlterPartition requests in `open`. The test decides when and how to respond.
 #ifndef QUORATE_TESTS_BROKER_SCRIPTED_CONTROLLER_H_
 #define QUORATE_TESTS_BROKER_SCRIPTED_CONTROLLER_H_
 

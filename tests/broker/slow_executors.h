@@ -23,7 +23,7 @@ class SlowExecutors final : public ExecutorFactory {
   class Slow final : public Executor {
    public:
     Slow(ClusterStage& stage, std::unique_ptr<Executor> inner) : stage_(stage), inner_(std::move(inner)) {}
-    // Runs all posted tasks, including those that they post.
+    // Runs all queued tasks, including any tasks that are posted meanwhile.
     ~Slow() override {
       while (!tasks_.empty()) RunNext();
     }

@@ -89,7 +89,7 @@ struct TransactionalBroker {
     request.isolation_level = 1;
     return one.FetchNow(std::move(request)).responses.at(0).partitions.at(0);
   }
-  // The first offsets of the aborted transactions that a fetch reports.
+  // Fetches from `offset`, and returns the first offset of each aborted transaction that the response lists.
   std::vector<int64_t> Aborted(int64_t offset = 0) {
     std::vector<int64_t> firsts;
     const OneBroker::FetchPart part = ReadCommitted(offset);
@@ -156,7 +156,8 @@ TEST_CASE("A transaction is hidden while it is open, and listed once it is abort
   CHECK(broker.Write("late", 1) == wire::kInvalidProducerEpoch);
 }
 
-TEST_CASE("Under the old protocol a batch needs its partition in an open transaction", "[transactions]") {
+TEST_CASE("Under the old transaction protocol, a batch is refused unless its partition was added to the transaction",
+          "[transactions]") {
   TransactionalBroker broker;
   CHECK(broker.Write("early", 0, kOldProduce) == wire::kTransactionAbortable);
   CHECK(broker.Write("early", 0, 10) == wire::kInvalidTxnState);
@@ -170,7 +171,7 @@ TEST_CASE("Under the old protocol a batch needs its partition in an open transac
   CHECK(part.high_watermark == 2);
 }
 
-TEST_CASE("Batches in flight keep their order while the first is verified", "[transactions]") {
+TEST_CASE("Batches keep their order while the coordinator verifies the first batch's transaction", "[transactions]") {
   TransactionalBroker broker;
   for (int32_t sequence = 0; sequence < 5; ++sequence) broker.Send(absl::StrCat(sequence), sequence, kNewProduce);
   broker.one.machine.Run();
@@ -239,7 +240,8 @@ TEST_CASE("A transaction that compaction has removed with its marker isn't repor
   CHECK(part.aborted_transactions.value().empty());
 }
 
-TEST_CASE("A transaction of an old snapshot doesn't stay open after retention has deleted it", "[transactions]") {
+TEST_CASE("A transaction that is open in an old producer snapshot ends when retention deletes its records",
+          "[transactions]") {
   partition::Settings settings;
   settings.retention = absl::Minutes(1);
   TransactionalBroker broker({}, settings);
@@ -248,7 +250,7 @@ TEST_CASE("A transaction of an old snapshot doesn't stay open after retention ha
   CHECK(broker.ReadCommitted().last_stable_offset == 0);
   broker.End(true);
   broker.Restart();
-  broker.one.machine.RunFor(absl::Minutes(6));  // nothing opens the partition meanwhile
+  broker.one.machine.RunFor(absl::Minutes(6));  // retention deletes the records before any request opens the partition
   REQUIRE(broker.one.SendNow("out", Sent{.values = {"later"}}.Build()).error_code == wire::kNone);
   CHECK(broker.ReadCommitted(2).last_stable_offset == 3);
 }
@@ -286,7 +288,7 @@ TEST_CASE("Deleting a group discards its pending offsets", "[transactions]") {
   CHECK(broker.CommittedOffset(true) == -1);
 }
 
-TEST_CASE("Below its level of quorate.version a transactional producer is refused", "[transactions]") {
+TEST_CASE("A transactional producer is refused while quorate.version is too low for transactions", "[transactions]") {
   OneBroker one({}, kQuorateVersionTransactions - 1);
   const auto response = one.Ask<wire::InitProducerIdResponse>([&](auto done) {
     one.replicas->InitProducerId(one.context, 4, {"t", 5000}, std::move(done));

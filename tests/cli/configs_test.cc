@@ -73,7 +73,7 @@ TEST_CASE("With one broker down, configs still shows the others and exits with a
   CHECK_THAT(result.err, Contains("Error while executing config command : broker 2 is out of service."));
 }
 
-TEST_CASE("configs refuses nonsense, and says what is wrong", "[cli]") {
+TEST_CASE("configs refuses invalid arguments, and says what is wrong", "[cli]") {
   FakeCluster cluster;
   cluster.topics["t"].name = "t";
   CHECK(Configs(&cluster, {"--alter", "--topic", "t", "--add-config", "cleanup.policy=burn"}).err ==
@@ -123,7 +123,7 @@ TEST_CASE("configs reads settings from a file", "[cli]") {
   CHECK(configs.at("cleanup.policy") == "compact,delete");
 }
 
-TEST_CASE("configs prints users' values as text", "[cli]") {
+TEST_CASE("configs escapes control characters in the values that it prints", "[cli]") {
   FakeCluster cluster;
   cluster.topics["t"].name = "t";
   cluster.topics["t"].configs["k"] = "a\n\x1b[2J\xff";

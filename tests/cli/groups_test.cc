@@ -45,7 +45,7 @@ TEST_CASE("A group's offsets are printed as in Kafka's table", "[cli]") {
         "                      -               -\n");
 }
 
-TEST_CASE("On a terminal the lag has a bar", "[cli]") {
+TEST_CASE("On a terminal the lag is also drawn as a bar", "[cli]") {
   CHECK(Bar(0, 100, 10, Bars::kBlocks).empty());
   CHECK(Bar(1, 1'000'000, 10, Bars::kBlocks) == "▏");
   CHECK(Bar(55, 100, 10, Bars::kBlocks) == "█████▌");
@@ -128,13 +128,13 @@ TEST_CASE("consumer-groups refuses conflicting options", "[cli]") {
   CHECK_THAT(error({"--delete-offsets", "--group", "g"}), Contains("[topic]"));
 }
 
-TEST_CASE("consumer-groups --list prints names as text, and only those of consumer groups", "[cli]") {
+TEST_CASE("consumer-groups --list escapes control characters in names, and lists only consumer groups", "[cli]") {
   FakeCluster cluster;
   cluster.groups = {{"a\nb\x1b[2J", "Empty", "classic", ""}, {"connect-1", "Stable", "classic", "connect"}};
   CHECK(Run(&cluster, {"kafka-consumer-groups.sh", "--bootstrap-server", "h:1", "--list"}).out == "a\\nb\\x1b[2J\n");
 }
 
-TEST_CASE("An offsets file may have a header and tabs, but no partition twice", "[cli]") {
+TEST_CASE("An offsets file may have a header and tabs, but must not list a partition twice", "[cli]") {
   const GroupOffsets one = {{"g", {{{"a", 0}, 7}}}};
   const auto error = [](const std::string& text) {
     return std::string(ParseOffsetFile(text, "f", "g").status().message());

@@ -37,7 +37,7 @@ TEST_CASE("a wrong reassignment file is refused with its cause", "[cli]") {
   CHECK_THAT(RefusalOf({"reassign-partitions", "--execute", "--reassignment-json-file", path}), Catch::Contains(cause));
 }
 
-TEST_CASE("options that don't fit a move are refused", "[cli]") {
+TEST_CASE("the reassignment commands refuse missing or conflicting options", "[cli]") {
   using Catch::Contains;
   CHECK_THAT(RefusalOf({"reassign-partitions", "--list", "--verify"}), Contains("exactly one action"));
   CHECK_THAT(RefusalOf({"reassign-partitions", "--execute"}), Contains("--reassignment-json-file"));
@@ -49,7 +49,8 @@ TEST_CASE("options that don't fit a move are refused", "[cli]") {
              Contains("two commands"));
 }
 
-TEST_CASE("the warning of an unregistration names the stranded partitions, and those that are offline", "[cli]") {
+TEST_CASE("the warning about unregistering a broker names its partitions, and says which of them are offline",
+          "[cli]") {
   std::vector<TopicDescription> topics(1);
   topics[0].name = "t";
   topics[0].partitions = {{0, NodeId(2), 0, 0, {NodeId(1), NodeId(2)}, {NodeId(2)}},
@@ -62,7 +63,7 @@ TEST_CASE("the warning of an unregistration names the stranded partitions, and t
   CHECK(DescribeStranded(NodeId(3), topics).empty());
 }
 
-TEST_CASE("the list of brokers shows a cordon", "[cli]") {
+TEST_CASE("the list of brokers marks a cordoned broker", "[cli]") {
   FakeCluster cluster;
   cluster.configs[{ConfigResource::Type::kBroker, "3"}]["cordoned.log.dirs"] = "*";
   cluster.brokers_run = true;
@@ -109,7 +110,7 @@ class MovingAdmin final : public AdminClient {
       ReassignmentDescription{PartitionName{"t", 0}, {NodeId(2), NodeId(1)}, {NodeId(2)}, {NodeId(1)}}};
 };
 
-TEST_CASE("decommission --cancel clears the throttles of its moves", "[cli]") {
+TEST_CASE("decommission --cancel clears the throttles of the cancelled reassignments", "[cli]") {
   FakeCluster cluster;
   cluster.topics["t"].name = "t";
   auto& of_topic = cluster.configs[{ConfigResource::Type::kTopic, "t"}];

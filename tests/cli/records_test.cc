@@ -1,5 +1,5 @@
-// Tests records as text: how console-producer parses a line, what console-consumer prints, and how both tools reject an
-// invalid command line. The expected texts come from Kafka 4.4's own tools.
+// Tests how console-producer parses a line, and how console-consumer prints a record. Also tests how both tools reject
+// an invalid command line. The expected texts come from Kafka 4.4's own tools.
 #include <string>
 #include <utility>
 #include <vector>
@@ -85,7 +85,7 @@ TEST_CASE("A record is printed as Kafka's tool prints it", "[cli]") {
   CHECK(Text({{"print.value", "false"}}, ExampleRecord()).empty());
 }
 
-TEST_CASE("Numbers are shown as numbers", "[cli]") {
+TEST_CASE("Numeric deserializers print a value as a decimal number", "[cli]") {
   OutputRecord record = ExampleRecord();
   const auto shown = [&](const std::string& type, const std::string& bytes) {
     record.value = bytes;
@@ -233,7 +233,7 @@ TEST_CASE("console-consumer refuses the properties that it can't honour", "[cli]
   CHECK_THAT(error("groop.id=a"), Contains("error: --command-property: 'groop.id' isn't a property"));
 }
 
-TEST_CASE("A key that a JSON object has twice is refused", "[cli]") {
+TEST_CASE("A duplicate key in a JSON object is refused", "[cli]") {
   const std::string twice = R"({"partitions": [{"topic": "t", "partition": 0, "offset": 1, "offset": -1}]})";
   CHECK_THAT(std::string(ParsePartitionFile(twice, "f.json", true).status().message()),
              Contains("the key 'offset' twice"));

@@ -19,7 +19,7 @@ Layout WithRacks(const std::string& racks) {
   return layout;
 }
 
-// Stripes a topic over the first `brokers` brokers.
+// Adds a topic, and assigns its replicas round-robin to the first `brokers` brokers.
 void Stripe(Layout& layout, const std::string& topic, int partitions, int factor, int brokers) {
   for (int p = 0; p < partitions; ++p) {
     std::vector<NodeId> replicas;
@@ -74,7 +74,7 @@ TEST_CASE("a rebalance gives a new broker its share of each topic and of the lea
   CHECK(IsRebalanced(after));
 }
 
-TEST_CASE("a rebalance puts racks before equal counts, and leaves out brokers that accept nothing") {
+TEST_CASE("a rebalance prefers rack diversity to equal replica counts, and skips brokers that accept no replicas") {
   Layout layout = WithRacks("aaabc");
   layout.brokers.back().accepts = false;
   Stripe(layout, "t", 9, 2, 3);
@@ -82,7 +82,7 @@ TEST_CASE("a rebalance puts racks before equal counts, and leaves out brokers th
   CHECK(ReplicaCounts(layout) == std::vector{3, 3, 3, 9, 0});
 }
 
-TEST_CASE("a rebalance of a random layout is even, minimal without racks, and final") {
+TEST_CASE("rebalancing a random layout is even and idempotent, and copies the minimum when there are no racks") {
   std::mt19937 random(GENERATE(range(1U, 21U)));
   const bool has_racks = random() % 2 == 0;
   Layout before = WithRacks(has_racks ? "abcabc" : "aaaaaa");
@@ -105,7 +105,7 @@ TEST_CASE("a rebalance of a random layout is even, minimal without racks, and fi
   }));
 }
 
-TEST_CASE("an evacuation moves only that broker's replicas, and keeps the racks") {
+TEST_CASE("emptying a broker moves only its own replicas, and keeps each partition's rack diversity") {
   Layout before = WithRacks("abcaab");
   Stripe(before, "t", 12, 3, 3);
   Layout after = before;

@@ -47,7 +47,7 @@ class NodeWithAuthorizer {
     cluster_ = *std::move(made);
   }
 
-  // `line` is split at blanks.
+  // Splits `line` at spaces, and runs it as a quorate command. `input` is the command's standard input.
   CommandResult Run(const std::string& line, std::string input = "") {
     std::vector<std::string> args = absl::StrSplit("quorate " + line, ' ');
     args.insert(args.end(), {"--bootstrap-server", cluster_->bootstrap_servers(), "--timeout-ms", "60000"});
@@ -172,7 +172,7 @@ TEST_CASE("configs manages quotas and SCRAM users, and never shows a password", 
   CHECK(JavaDoubleText(0.0005) == "5.0E-4");
 }
 
-TEST_CASE("--add-scram takes Kafka's spellings, and its errors quote nothing", "[cli]") {
+TEST_CASE("--add-scram accepts Kafka's syntax, and its error messages never quote the password", "[cli]") {
   const std::string salted = SaltPassword(SaslMechanism::kScramSha256, "hush,=]", "salt", 8192);
   const ScramUser expected{"a", ScramMechanism::kSha256,
                            MakeScramCredential(SaslMechanism::kScramSha256, salted, "salt", 8192)};

@@ -15,7 +15,7 @@ namespace {
 
 using PropertyMap = std::map<std::string, std::string>;
 
-TEST_CASE("The images' variables for secrets become keys and accounts", "[cli]") {
+TEST_CASE("The Kafka container images' security variables become configuration keys and accounts", "[cli]") {
   PropertyMap properties = ReadKafkaVariables({{"KAFKA_SSL_KEYSTORE_FILENAME", "node.jks"},
                                                {"KAFKA_TLS_SASL_SSL_CLIENT_AUTH", "required"},
                                                {"KAFKA_CLIENT_USERS", "alice,bob"},
@@ -43,7 +43,8 @@ TEST_CASE("The images' variables for secrets become keys and accounts", "[cli]")
         "KAFKA_CLIENT_PASSWORDS must have one password for each user of KAFKA_CLIENT_USERS");
 }
 
-TEST_CASE("Variables become keys, except those of the JVM and of Kubernetes", "[cli]") {
+TEST_CASE("Environment variables become configuration keys, except the variables of the JVM and of Kubernetes",
+          "[cli]") {
   const KafkaVariables variables = ReadKafkaVariables({{"KAFKA_BROKER_RACK", "apache"},
                                                        {"KAFKA_CFG_BROKER_RACK", "bitnami"},
                                                        {"KAFKA_NODE_ID", "1"},
@@ -66,7 +67,7 @@ TEST_CASE("Variables become keys, except those of the JVM and of Kubernetes", "[
   CHECK(variables.log_level == LogLevel::kWarning);
 }
 
-TEST_CASE("The image's defaults configure a single node, and add no voters to another topology", "[cli]") {
+TEST_CASE("The container image's defaults configure a single node, and add no voters to a broker-only node", "[cli]") {
   PropertyMap alone = {{"node.id", "7"}, {"log.dir", "/d"}};
   AddImageDefaults(&alone);
   CHECK(alone["controller.quorum.voters"] == "7@localhost:9093");
@@ -78,7 +79,7 @@ TEST_CASE("The image's defaults configure a single node, and add no voters to an
   CHECK_FALSE(broker.contains("controller.quorum.voters"));
 }
 
-TEST_CASE("A repeated event is summarised, and hides no other", "[cli]") {
+TEST_CASE("A repeated log event is summarised, and other events are still logged", "[cli]") {
   struct World final : LogSink, Clock {
     [[nodiscard]] bool Enabled(LogLevel /*level*/) const override { return true; }
     void Write(LogLevel /*level*/, absl::string_view /*component*/, absl::string_view line) override {

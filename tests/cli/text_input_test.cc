@@ -22,7 +22,7 @@ std::string Utf16(const std::u16string& text, bool little) {
   return bytes;
 }
 
-// The lines of `bytes`, which arrive in chunks of `piece` bytes.
+// Feeds `bytes` to a LineReader in chunks of `piece` bytes, and returns the lines that it reads.
 std::vector<std::string> Lines(const std::string& bytes, size_t piece) {
   size_t at = 0;
   LineReader reader([&](char* to, size_t size, absl::Duration) -> absl::StatusOr<std::optional<size_t>> {
@@ -60,10 +60,10 @@ TEST_CASE("Bytes in an unknown encoding are left unchanged", "[cli]") {
   CHECK(Lines("gr\xfc\xdf\x65\n", 1) == std::vector<std::string>{"gr\xfc\xdf\x65"});
   CHECK(Lines(std::string("a\0b\rc\n", 6), 2) == std::vector<std::string>{std::string("a\0b\rc", 5)});
   CHECK(DecodeText("\xef\xbb") == "\xef\xbb");              // a truncated byte order mark
-  CHECK(DecodeText("\xff\xfe\x3d\xd8") == "\xef\xbf\xbd");  // half a character
+  CHECK(DecodeText("\xff\xfe\x3d\xd8") == "\xef\xbf\xbd");  // half of a UTF-16 surrogate pair
 }
 
-TEST_CASE("A line reader without input reports that, and continues when input arrives", "[cli]") {
+TEST_CASE("A line reader reports that no input is ready, and continues when input arrives", "[cli]") {
   std::vector<std::optional<std::string>> arrivals = {"on", std::nullopt, "e\ntwo", std::nullopt, ""};
   size_t at = 0;
   LineReader reader([&](char* to, size_t, absl::Duration) -> absl::StatusOr<std::optional<size_t>> {

@@ -1,4 +1,5 @@
-// Tests `quorate transactions` with two open transactions: the coordinator knows the first, and the second hangs.
+// Tests `quorate transactions` with two open transactions. The first is known to its coordinator. The second is a
+// hanging transaction, which no coordinator knows.
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>

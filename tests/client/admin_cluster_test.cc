@@ -25,7 +25,7 @@ T Must(absl::StatusOr<T> result) {
   return *std::move(result);
 }
 
-// Formats the results as "mail-0:3 mail-1:UNKNOWN_TOPIC_OR_PARTITION ".
+// Formats each partition with its offset or error, for example "mail-0:3 mail-1:UNKNOWN_TOPIC_OR_PARTITION ".
 std::string Shown(const absl::StatusOr<std::vector<PartitionOffset>>& results) {
   std::string text;
   for (const auto& [partition, offset, epoch, status] : Must(results)) {
@@ -111,7 +111,7 @@ TEST_CASE("An open transaction is listed, described, and aborted in one partitio
   CHECK(writer().transaction_start == -1);
 }
 
-TEST_CASE("Changes, features and the released subsets work through Kafka's protocol", "[client]") {
+TEST_CASE("Topic changes, features, MaintenanceClient and InspectionClient work through Kafka's protocol", "[client]") {
   const auto cluster = Must(TestCluster::Create({.start_timeout = absl::Seconds(120)}));
   const std::vector<Endpoint> servers = BrokerPort(*cluster, 1);
   const auto admin = Must(AdminClient::Create({.servers = servers}));

@@ -22,7 +22,7 @@ namespace {
 
 class ScriptedBroker {
  public:
-  // `respond` returns the response to a request.
+  // Registers `respond` as the handler of this request type. It takes a request and returns the response.
   template <typename Request, typename Response, typename Respond>
   void Serve(Respond respond) {
     table_.Serve<Request, Response>({.listeners = kafka::kAllListeners},
@@ -70,7 +70,7 @@ TEST_CASE("ListGroups waits for a loading coordinator, and returns 110,000 group
   CHECK(requests == 3);
 }
 
-TEST_CASE("A coordinator that keeps loading is named at the timeout", "[client]") {
+TEST_CASE("If a coordinator is still loading at the timeout, the error names its broker", "[client]") {
   ScriptedBroker broker;
   broker.Serve<wire::ListGroupsRequest, wire::ListGroupsResponse>([](const wire::ListGroupsRequest&) {
     wire::ListGroupsResponse response;
@@ -83,7 +83,7 @@ TEST_CASE("A coordinator that keeps loading is named at the timeout", "[client]"
   CHECK(absl::StrContains(status.message(), "broker 1 doesn't list its groups"));
 }
 
-TEST_CASE("A topic of Apache Kafka is put together from its pages and its configuration", "[client]") {
+TEST_CASE("DescribeTopics combines Apache Kafka's paginated responses with the topic's configuration", "[client]") {
   using Page = wire::DescribeTopicPartitionsResponse;
   ScriptedBroker broker;
   broker.Serve<wire::DescribeTopicPartitionsRequest, Page>([](const wire::DescribeTopicPartitionsRequest& request) {
@@ -119,7 +119,7 @@ TEST_CASE("A topic of Apache Kafka is put together from its pages and its config
   CHECK(KafkaErrorOf(topics->back().status) == wire::kUnknownTopicOrPartition);
 }
 
-TEST_CASE("A change is repeated only if the status in the response's header says that it had no effect", "[client]") {
+TEST_CASE("A change is retried only if the response header says that the first attempt had no effect", "[client]") {
   const Outcome outcome = GENERATE(Outcome::kNotApplied, Outcome::kUnknown);
   std::atomic<int> requests = 0;
   ScriptedBroker broker;

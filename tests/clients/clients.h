@@ -12,14 +12,15 @@ namespace quorate::testing {
 // The timeout for one run of a client. type_page.py has a shorter timeout of its own.
 inline constexpr absl::Duration kClientPatience = absl::Seconds(300);
 
-// The bootstrap servers of a cluster of three brokers.
+// Returns the bootstrap.servers value for a cluster of three brokers.
 std::string ServersOf(const Cluster& cluster);
 
-// Runs the command `probe` to find out whether the client `what` is installed. If it isn't, this prints a notice and
-// returns false, and the test should return. With QUORATE_NO_SKIPS set, as in CI, the test fails instead.
+// Runs the command `probe` to find out whether the client named `what` is installed. For a missing client, prints a
+// notice and returns false, so that the test can skip itself. With QUORATE_NO_SKIPS set, as in CI, the test fails
+// instead.
 bool Have(const std::string& what, const std::vector<std::string>& probe);
 
-// The command that runs a class or a source file with Kafka's Java libraries.
+// Returns the command line that runs a Java class or source file with Kafka's libraries on the class path.
 std::vector<std::string> Java(const std::vector<std::string>& arguments, const std::string& log_level = "warn");
 
 }  // namespace quorate::testing

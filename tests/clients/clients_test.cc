@@ -1,6 +1,6 @@
 // Real, unmodified Kafka clients write to three real nodes and read everything back.
 //
-// A client that isn't installed is skipped with a notice. With QUORATE_NO_SKIPS set, as in CI, that is a failure.
+// A case is skipped with a notice if its client isn't installed. With QUORATE_NO_SKIPS set, as in CI, the case fails.
 #include "clients/clients.h"
 
 #include <string>
@@ -129,13 +129,14 @@ TEST_CASE("Kafka's Java client reads large batches that the broker compressed wi
   CHECK(output.text.find("ok: 8 topics") != std::string::npos);
 }
 
-TEST_CASE("The first record of a partition doesn't wait for the fetches that its followers have parked", "[clients]") {
+TEST_CASE("The first record of a partition is replicated at once, even while the followers' fetches are waiting",
+          "[clients]") {
   if (!Have("kcat", {"/usr/bin/env", "kcat", "-V"})) return;
   Cluster cluster(3, 3, "replica.fetch.wait.max.ms=200000\nreplica.lag.time.max.ms=400000\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
-  // Each broker leads two partitions. When its second partition gets a first record, the followers' fetches are already
-  // parked for its first partition.
+  // Each broker leads two partitions. When the second partition gets its first record, the followers' fetches are
+  // already waiting for data in the first partition. The write must not wait for those fetches to time out.
   REQUIRE(cluster.Create(NewTopic{.name = "wide", .partitions = 6, .replication_factor = 3}, {1, 2, 3}).ok());
   REQUIRE(cluster.WaitUntilKnown("wide", {1, 2, 3}));
   for (int partition = 0; partition < 6; ++partition) {

@@ -12,7 +12,7 @@
 namespace quorate::testing {
 namespace {
 
-// Three nodes for all cases; each case has a topic and a group of its own.
+// All cases share these three nodes. Each case has its own topic and its own group.
 Cluster& NodesForGroups() {
   static Cluster* const cluster = [] {
     static Cluster made(3, 3, "group.initial.rebalance.delay.ms=0\n");
@@ -35,7 +35,7 @@ std::string MakeSharedTopic(const std::string& name) {
   return name;
 }
 
-TEST_CASE("kcat reads a topic once as a group, and only what is new when it comes again", "[clients]") {
+TEST_CASE("kcat reads a topic as a group member, and its second run reads only the new records", "[clients]") {
   if (!Have("kcat", {"/usr/bin/env", "kcat", "-V"})) return;
   const std::string topic = MakeSharedTopic("group-kcat");
   const std::string servers = ServersOf(NodesForGroups());

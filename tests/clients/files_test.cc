@@ -39,7 +39,7 @@ class OneNode {
     INFO(made.text);
     REQUIRE(made.exit_code == 0);
   }
-  // The topic's files with this suffix, in order. All of them belong to partition 0.
+  // Returns the sorted paths of the files of the topic's partition 0 that have this suffix.
   [[nodiscard]] std::vector<std::string> Files(const std::string& topic, const std::string& suffix) const {
     std::vector<std::string> files;
     for (const auto& entry : std::filesystem::directory_iterator(Directory(topic))) {
@@ -99,8 +99,8 @@ TEST_CASE("kafka-dump-log finds no errors in quorate's segments, including compa
   };
   REQUIRE(node.Files("table", ".log").size() > 1);
   node.Start();
-  // The request opens the partition of "table", which lets compaction run. "orders" got the same records and isn't
-  // compacted, so its size is the baseline.
+  // Compaction runs only on an open partition, so this request opens the partition of "table". The topic "orders" got
+  // the same records and isn't compacted, so its size is the baseline.
   RunCommand(Java({"org.apache.kafka.tools.GetOffsetShell", "--bootstrap-server", node.server(), "--topic", "table"}),
              kClientPatience);
   REQUIRE(WaitUntil([&] { return size_of("table") < size_of("orders") * 3 / 4; }, kClientPatience));
@@ -175,8 +175,13 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
   CHECK(read("theirs", "%o %T %s\\n") == sent);
 }
 
-// Writes offsets 0 to 9 with the transactional producers a and b: a plain record, a's record, b's record, b's abort,
-// a's abort, a's record, a's commit, a's record, a's abort, and b's record, whose transaction stays open.
+// Writes offsets 0 to 9, mostly with the transactional producers a and b:
+//   0     a record outside any transaction
+//   1, 4  a's record and its abort marker
+//   2, 3  b's record and its abort marker
+//   5, 6  a's record and its commit marker
+//   7, 8  a's record and its abort marker
+//   9     b's record, whose transaction stays open
 constexpr const char* kTransactionsToExport = R"(
 import os, sys, time
 from confluent_kafka import Producer
@@ -227,7 +232,7 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
   };
   using Catch::Matchers::Contains;
   CHECK_THAT(run(directory, "orders"), Contains("in use"));
-  node.cluster.Kill(1);  // Recent records are only in the journal.
+  node.cluster.Kill(1);  // Recent records are only in the journal (the write-ahead log).
   CHECK_THAT(run(directory, "orders"), Contains("is no partition's directory"));
   std::filesystem::create_directories(directory);
   std::ofstream(directory + "/partition.metadata") << "theirs";
@@ -260,7 +265,8 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
 
   if (!Have("Kafka's tools", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-tools-[0-9]*.jar"}))
     return;
-  // The deleted record is in the segment only if the broker wrote it there from the journal before the kill.
+  // The first segment begins at the deleted offset 0 only if the broker copied that record from the journal into a
+  // segment before the kill. Otherwise the segment begins at offset 1.
   const bool has_deleted = std::filesystem::exists(directory + "/00000000000000000000.log");
   const std::string first = absl::StrCat(directory, "/0000000000000000000", has_deleted ? 0 : 1);
   CHECK_THAT(Dump({first + ".log", first + ".txnindex", directory + "/00000000000000000010.snapshot"}, {}),

@@ -11,7 +11,8 @@
 namespace quorate::testing {
 namespace {
 
-// A gap begins at the last response before the fault, so it may begin up to this long before the fault is recorded.
+// A gap begins at the client's last response, which can precede the fault by up to this long. Report adds this time to
+// the start of a gap before it looks for the fault.
 constexpr absl::Duration kBetweenAnswers = absl::Milliseconds(50);
 
 std::string Summary(std::vector<absl::Duration> times) {

@@ -15,11 +15,11 @@ class Gaps {
  public:
   // Records a fault that is about to be injected.
   void Note(std::string what);
-  // Records how long the cluster took to recover fully from the last noted fault.
+  // Records how long the cluster took to recover fully from the fault that was last passed to Note.
   void NoteWhole(absl::Duration after);
 
-  // Returns a line for each kind of fault, with its count and its median and longest gap. `output` is the producer's
-  // output, which has a line "gap BEGAN ENDED" for each gap, in seconds of the monotonic clock.
+  // Returns one line for each kind of fault. The line gives the number of faults, the median gap and the longest gap.
+  // `output` must have a line "gap BEGAN ENDED" for each gap. Both times are in seconds of the monotonic clock.
   [[nodiscard]] std::string Report(const std::string& output) const;
 
  private:

@@ -1,7 +1,7 @@
-// Three members of a group share a topic while brokers and members are killed, alone and together. Each record must be
+// Three members of a group share a topic. The test kills brokers, members, or both at once. Each record must be
 // processed at least once. No record may be processed after the group has committed a higher offset for its partition.
 //
-// QUORATE_GROUP_KILLS_SECONDS sets the duration; by default the test ends after a few kills. Setting it also prints a
+// By default the test ends after a few kills. Set QUORATE_GROUP_KILLS_SECONDS to run it for that long, and to print a
 // table of how long partitions stalled.
 #include <cstdlib>
 #include <random>
@@ -36,9 +36,10 @@ absl::Duration Wanted() {
 // librdkafka's reconnect backoff grows to ten seconds by default, which would dominate the measured stalls.
 const std::string kSoonAgain = "reconnect.backoff.max.ms=500";
 
-// Measurements use the shortest session timeout that Kafka allows, so that a dead member is detected soon. Tests use a
-// longer timeout, because on a busy machine a live member could be expelled while it still processes a record. The
-// first member is static (KIP-345): after a restart it gets the same partitions without a rebalance.
+// With QUORATE_GROUP_KILLS_SECONDS set, members use the shortest session timeout that Kafka allows, so that a dead
+// member is detected soon. Otherwise the timeout is longer, because a busy machine could get a live member expelled in
+// the middle of a record. Member 1 is static (KIP-345): after a restart it gets the same partitions without a
+// rebalance.
 std::vector<std::string> SettingsOf(int member) {
   std::vector<std::string> settings = {
       absl::StrCat("session.timeout.ms=", Wanted() > absl::ZeroDuration() ? 6000 : 12'000), "heartbeat.interval.ms=500",

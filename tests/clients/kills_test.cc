@@ -1,5 +1,5 @@
-// An ordinary idempotent producer writes at a steady rate while nodes are killed at random: leaders, followers, all at
-// once. Afterwards every acknowledged record must be there, once and in order.
+// An idempotent producer writes at a steady rate while the test kills random nodes, singly or all at once. Afterwards
+// the topic must hold every acknowledged record, once and in order.
 //
 // QUORATE_KILLS sets the number of kills; the default is a few. Setting it also prints a table of how long the producer
 // had to wait after each kind of kill.
@@ -21,10 +21,10 @@ namespace {
 
 constexpr int kKills = 6;
 constexpr int kPartitions = 6;
-// librdkafka's reconnect backoff grows to ten seconds, even after successful connections. With a kill every other
-// second, the backoff would dominate the figures, so measurements shorten it. Ordinary test runs keep the default. With
-// a short backoff, the client sometimes reaches a new leader that doesn't know of its election yet, and librdkafka 2.0
-// may give up when that broker becomes the leader a moment later.
+// librdkafka's reconnect backoff grows to ten seconds, even after successful connections. That backoff would dominate
+// the measured waits, so these settings shorten it when QUORATE_KILLS is set. Other runs keep the default, because a
+// short backoff can make librdkafka 2.0 fail. The client may reach a new leader before that broker knows of its
+// election, and then give up when the broker takes over.
 const std::vector<std::string> kWithoutBackoff = {"reconnect.backoff.ms=10", "reconnect.backoff.max.ms=50",
                                                   "retry.backoff.ms=10", "topic.metadata.refresh.fast.interval.ms=10"};
 
@@ -85,8 +85,8 @@ TEST_CASE("An idempotent producer's records survive kills of any node, once and 
   }
 }
 
-// No follower fetches from a broker that leads nothing, so no follower notices its death. Yet the partition's leader
-// would wait for the dead broker on every record.
+// Followers normally notice a dead broker when their fetches fail, but they don't fetch from a broker that leads
+// nothing. Until that broker leaves the ISR, the partition's leader waits for it on every record.
 TEST_CASE("A broker that leads no partition leaves the ISRs as soon as it dies", "[clients]") {
   Cluster cluster(3, 3, "broker.session.timeout.ms=300000\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);

@@ -1,5 +1,5 @@
 // Runs the commands of the quickstart for Kafka users (docs/manual/quickstart.md) verbatim and in order, with quorate's
-// own tools, and compares the results with the manual's.
+// own tools. Each command must print the output that the page shows.
 #include <string>
 #include <vector>
 

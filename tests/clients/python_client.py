@@ -12,7 +12,7 @@ PATIENCE_S = 60.0
 
 
 def write(servers: str, topic: str, count: int) -> dict[int, list[str]]:
-    """Writes `count` records, and returns the values of each partition in the order of their offsets."""
+    """Writes `count` records. Returns a map from each partition to its values, in offset order."""
     acknowledged: list[tuple[int, int, str]] = []
 
     def on_delivery(error: KafkaError | None, message: Message) -> None:

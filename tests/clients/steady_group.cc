@@ -41,7 +41,7 @@ void SteadyGroup::Kill(int member) {
   members_.erase(member);
 }
 
-// Reads the members' output since the last call, except for an incomplete last line.
+// Parses the lines that the members have printed since the last call. An incomplete line is left for the next call.
 void SteadyGroup::Read() {
   for (Life& life : lives_) {
     std::ifstream in(life.output);
@@ -120,7 +120,7 @@ std::string SteadyGroup::Check(const std::vector<int64_t>& ends) {
   CHECK(late == 0);
   for (size_t i = 0; i < ends.size(); ++i) {
     CAPTURE(i);
-    CHECK(processed[i].size() == static_cast<size_t>(ends[i]));  // offsets have no holes here
+    CHECK(processed[i].size() == static_cast<size_t>(ends[i]));  // the topic has a record at every offset
   }
   return pauses;
 }

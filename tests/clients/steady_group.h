@@ -15,7 +15,7 @@
 
 namespace quorate::testing {
 
-// Any error fails the test.
+// The methods fail the current test case on any error.
 class SteadyGroup {
  public:
   SteadyGroup(const Cluster& cluster, std::string topic, int partitions)
@@ -23,15 +23,16 @@ class SteadyGroup {
 
   // Starts a new process for the member. `settings` are client settings, as KEY=VALUE.
   void Start(int member, const std::vector<std::string>& settings);
-  void Kill(int member);  // SIGKILL
+  void Kill(int member);  // kills the member's process with SIGKILL
 
-  // Waits until each partition has advanced from its current position.
+  // Waits until the group has committed a higher offset for every partition.
   void AwaitProgress();
   // Waits until the group has committed at least `ends`, which has one offset for each partition.
   void AwaitCommitted(const std::vector<int64_t>& ends);
 
-  // Checks that each record before `ends` was processed, and that none was processed after the group had committed a
-  // higher offset for its partition. Returns the partitions' pauses in the format that Gaps::Report reads.
+  // Checks that each record before `ends` was processed. Also checks that no record was processed after the group had
+  // committed a higher offset for its partition. Returns the pauses in each partition's processing, in the format that
+  // Gaps::Report reads.
   [[nodiscard]] std::string Check(const std::vector<int64_t>& ends);
 
  private:

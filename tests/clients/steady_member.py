@@ -23,7 +23,7 @@ COMMIT_S = 0.1
 
 
 def say(*words: object) -> None:
-    """Prints a whole line in one write, because librdkafka writes fragments of log lines to the same file."""
+    """Prints a line with a single write, so that librdkafka's log output to the same file can't split the line."""
     os.write(1, ("\n" + " ".join(map(str, words)) + "\n").encode())
 
 
@@ -55,7 +55,7 @@ class Member:
         offsets = [TopicPartition(self.topic, partition, offset) for partition, offset in self.processed.items()]
         try:
             answers = self.consumer.commit(offsets=offsets, asynchronous=False)
-        except KafkaException as error:  # the next commit retries, or the partitions' next owner does
+        except KafkaException as error:  # a later commit covers these offsets, by this member or the next owner
             say("refused", error, time.monotonic())
             return
         now = time.monotonic()

@@ -40,7 +40,7 @@ SteadyProducer::SteadyProducer(const Cluster& cluster, const std::string& topic,
   REQUIRE(process_ != nullptr);
 }
 
-// Returns the last count of acknowledged records that the producer printed.
+// Returns the number in the last "acknowledged N" line that the producer printed.
 int64_t SteadyProducer::Acknowledged() const {
   int64_t count = 0;
   for (absl::string_view line : absl::StrSplit(output(), '\n')) {

@@ -1,5 +1,5 @@
-// An ordinary idempotent producer (steady_producer.py) that writes to a topic at a steady rate whatever happens to the
-// cluster, and reads everything back in the end.
+// Runs steady_producer.py, an idempotent producer that writes to a topic at a steady rate, even while brokers fail.
+// When it is stopped, it reads all its records back.
 #ifndef QUORATE_TESTS_CLIENTS_STEADY_PRODUCER_H_
 #define QUORATE_TESTS_CLIENTS_STEADY_PRODUCER_H_
 
@@ -13,10 +13,10 @@
 
 namespace quorate::testing {
 
-// Whether the producer can run on this machine; see Have in clients.h.
+// Returns true if the producer's Python client is installed. Have in clients.h describes how a test is skipped.
 bool HaveSteadyProducer();
 
-// Any error fails the test.
+// The methods fail the current test case on any error.
 class SteadyProducer {
  public:
   // `settings` are client settings, as KEY=VALUE.
@@ -25,8 +25,8 @@ class SteadyProducer {
 
   // Waits until `records` more records are acknowledged.
   void AwaitMore(int64_t records);
-  // Stops the producer, which checks that each acknowledged record reads back once and in order. Returns its summary
-  // line.
+  // Stops the producer, and returns the summary line that it prints. Before it exits, the producer checks that the
+  // topic holds each acknowledged record, once and in order.
   std::string Finish();
   // The producer's output so far.
   [[nodiscard]] std::string output() const { return ReadText(output_); }

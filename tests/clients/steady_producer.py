@@ -3,11 +3,15 @@
     steady_producer.py HOST:PORT,… TOPIC RECORDS_PER_SECOND [KEY=VALUE…]
 
 The KEY=VALUE pairs are client settings.
-The values of each partition are consecutive numbers. While it runs, the script prints "acknowledged N" several times a
-second, and "gap BEGAN ENDED" when a partition has acknowledged nothing for a while. At the end it prints "lost SENT" or
-"twice SENT" for each lost or duplicated record, and then a summary line with the counts and the longest gap. BEGAN,
-ENDED and SENT are times in seconds of the monotonic clock. The exit code is 0 if no record was lost, duplicated,
-reordered or given up by the client.
+The values of each partition are consecutive numbers. The script prints these lines:
+
+    acknowledged N    the number of acknowledged records so far, several times a second
+    gap BEGAN ENDED   a period in which one partition acknowledged nothing
+    lost SENT         at the end, for each lost record; SENT is when the record was due to be sent
+    twice SENT        at the end, for each duplicated record
+
+Times are in seconds of the monotonic clock. The last line is a summary with the counts and the longest gap. The exit
+code is 0 if the client delivered every record, and no record was lost, duplicated or reordered.
 """
 
 import itertools
@@ -26,7 +30,7 @@ GAP_S = 0.05
 
 @dataclass
 class Partition:
-    """The state of one partition: how many numbers were sent, which were acknowledged, and the last ack's time."""
+    """Tracks the records that were sent to one partition, and their acknowledgements."""
 
     sent: int = 0
     acknowledged: set[int] = field(default_factory=set)
@@ -87,7 +91,7 @@ class Sender:
 
 
 def read_back(servers: str, topic: str, partitions: int, settings: dict[str, str]) -> list[list[int]]:
-    """Returns the numbers of each partition, in the order of their offsets."""
+    """Reads the topic, and returns one list per partition with the record values in offset order."""
     # The consumer never joins this group: the partitions are assigned manually, and nothing is committed.
     security = {key: value for key, value in settings.items() if key.startswith(("security.", "ssl.", "sasl."))}
     consumer = Consumer({"bootstrap.servers": servers, "group.id": "steady_producer", "enable.auto.commit": False,

@@ -1,4 +1,6 @@
-"""Commits and aborts transactions, and fences a producer. Uses confluent-kafka, which sends AddPartitionsToTxn itself.
+"""Commits and aborts transactions, and fences a producer.
+
+The client is confluent-kafka. It uses the older transaction protocol, in which the client sends AddPartitionsToTxn.
 
 transaction_client.py HOST:PORT,… TOPIC
 """

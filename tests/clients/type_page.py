@@ -4,9 +4,10 @@
 
 The commands are the lines of ```console blocks that begin with "$ ". A command must print the lines that follow it, in
 order, perhaps with other lines in between. In these lines "…" matches any text, and whitespace matches any whitespace.
-Kafka's tools are symbolic links to PROGRAM. Each PORT=PORT pair replaces a port of the page by a free port.
+The script creates each kafka-*.sh tool that the page uses as a symbolic link to PROGRAM. In each PORT=PORT pair, the
+first port appears in the page, and the second is a free port that replaces it.
 
-If a command fails or lacks an expected line, the script repeats it for up to a minute, as a person would.
+If a command fails or doesn't print an expected line, the script retries the command for up to a minute.
 Exits with 0 if all commands succeed.
 """
 

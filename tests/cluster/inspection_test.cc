@@ -1,5 +1,5 @@
-// Tests the commands that show log directories, and groups on the consumer protocol (KIP-848). Only brokers have this
-// state. The output must match that of Kafka's tools.
+// Tests `quorate log-dirs`, and `quorate consumer-groups` with groups on the consumer protocol (KIP-848). Both commands
+// need a real broker. Their output must match the output of Kafka's tools.
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -75,7 +75,7 @@ TEST_CASE("consumer-groups describes groups on the consumer protocol (KIP-848)",
   join.rebalance_timeout_ms = 60'000;
   join.subscribed_topic_names = {"mail"};
   join.topic_partitions.emplace();
-  // FindCoordinator creates the offsets topic.
+  // The group needs the offsets topic, which the first FindCoordinator request creates.
   wire::FindCoordinatorRequest find;
   find.coordinator_keys = {join.group_id};
   int16_t error = -1;

@@ -21,7 +21,7 @@ namespace {
 
 using Catch::Matchers::Contains;
 
-// A node whose only configuration is one of Kafka's files.
+// A quorate node that is configured only by a properties file that was written for Kafka.
 class Borrowed {
  public:
   explicit Borrowed(const std::string& file) : ports_(FreePorts(2)) {
@@ -112,9 +112,10 @@ TEST_CASE("A node starts with configuration files that Kafka accepts", "[cluster
   node.Stop(SIGTERM);
 }
 
-TEST_CASE("A node shuts down gracefully when its terminal closes, and reports that the log has other voters",
-          "[cluster]") {
-  ::signal(SIGHUP, SIG_DFL);  // children would inherit an ignored signal
+TEST_CASE(
+    "A node shuts down gracefully on SIGHUP, and warns if its configured voters differ from the voters in its log",
+    "[cluster]") {
+  ::signal(SIGHUP, SIG_DFL);  // if SIGHUP is ignored here, the node's process would ignore it too
   Borrowed node("latin1.properties");
   node.Format({"--standalone"});
   node.Start({"--override", "controller.quorum.voters=1@elsewhere.example:9093"});

@@ -32,7 +32,8 @@ class LostMajority : public Cluster {
   }
 };
 
-TEST_CASE("Two of three disks are destroyed, and the cluster serves again with the loss stated", "[cluster]") {
+TEST_CASE("After two of three voters lose their disks, recovery reports the lost data and the cluster serves again",
+          "[cluster]") {
   LostMajority cluster;
   for (int id = 1; id <= 4; ++id) cluster.Start(id);
   REQUIRE(cluster.WaitUntilInService({1, 2, 3, 4}));
@@ -57,7 +58,7 @@ TEST_CASE("Two of three disks are destroyed, and the cluster serves again with t
   REQUIRE(flag != std::string::npos);
   cluster.Start(1);
 
-  // Node 4 missed the recovery, so it refuses to run until the operator lets it rejoin.
+  // Node 4 was down during the recovery. It refuses to run until the operator runs recover-quorum --rejoin on it.
   cluster.Start(4);
   REQUIRE(cluster.process(4)->WaitForEnd(absl::Seconds(60)).has_value());
   CHECK_THAT(ReadText(cluster.log(4)), Contains("left behind"));

@@ -1,4 +1,4 @@
-// Runs the commands that an operator uses when a broker is lost permanently, against real processes.
+// Tests the commands that an operator uses when a broker is lost permanently. The brokers are real processes.
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -29,7 +29,7 @@ TEST_CASE("An operator sees a lost broker and unregisters it, and other brokers 
   CHECK(run({"cluster", "cluster-id"}).text == "Cluster ID: " + cluster.cluster_id() + "\n");
   REQUIRE(run({"topics", "--create", "--topic", "t", "--replica-assignment", "3:1:2,1:2:3"}).exit_code == 0);
   const auto brokers = [&] { return Json::parse(run({"brokers", "--output", "json"}).text, nullptr, false); };
-  // Returns an empty value while the cluster can't respond.
+  // Returns broker 3's entry in the list of brokers, or an empty object if the list isn't available.
   const auto state_of_3 = [&] {
     const Json all = brokers();
     return all.is_object() && all["brokers"].size() == 3 ? all["brokers"][2] : Json::object();
@@ -39,7 +39,7 @@ TEST_CASE("An operator sees a lost broker and unregisters it, and other brokers 
   CHECK_THAT(run({"leader-election", "--election-type", "preferred", "--topic", "t", "--partition", "0"}).text,
              Contains("Valid replica already elected for partitions t-0"));
 
-  // Broker 3 dies and returns. Its partition moves to another leader, and moves back on request.
+  // Broker 3 dies and restarts. Another broker leads t-0 until a preferred leader election returns it to broker 3.
   cluster.Kill(3);
   REQUIRE(
       WaitUntil([&] { return state_of_3()["state"] == "fenced" && state_of_3()["leads"] == 0; }, kOperatorPatience));

@@ -38,7 +38,8 @@ class Shell {
     CHECK(output.exit_code == 0);
     return output.text;
   }
-  // Runs a command in the background. The process is the program, not a shell. `output` gets stdout and stderr.
+  // Starts a command in the background, with stdout and stderr in the file `output`. The shell execs the program, so
+  // signals reach the program itself.
   std::unique_ptr<Process> Start(const std::string& command, const std::string& output) {
     return Process::Start({"/bin/sh", "-c", "exec '" + Program() + "' " + command + " --bootstrap-server " + server_},
                           output);
@@ -57,7 +58,7 @@ class Shell {
 TEST_CASE("The console tools turn lines into records, and records into lines", "[cluster]") {
   Shell shell;
   shell.Text("topics --create --topic mail --partitions 2");
-  // First Windows line endings and an unterminated last line, then keys, headers and nulls.
+  // The first input has Windows line endings and an unterminated last line. The second has keys, headers and nulls.
   CHECK(shell.Text("console-producer --topic mail --compression-codec GZIP", "one\r\n\r\nlast").empty());
   const nlohmann::json sent = nlohmann::json::parse(
       shell.Text("console-producer --topic mail --output json --property parse.key=true --property parse.headers=true "
@@ -159,8 +160,8 @@ TEST_CASE("console-consumer measures --timeout-ms from its last record", "[clust
   const auto consumer = shell.Start("console-consumer --topic mail --partition 0 --offset earliest --timeout-ms 1000",
                                     shell.path("read"));
   std::string expected;
-  // The consumer's timer was last reset at `reset_after` or later. So it may exit only if this test stalls for
-  // kTimeout.
+  // The consumer last restarted its timeout no earlier than `reset_after`. It must therefore keep running until
+  // `reset_after` + kTimeout. If a busy machine delays this test past that time, the test ends without a verdict.
   for (absl::Time reset_after = began; reset_after < began + 2 * kTimeout;) {
     const absl::Time sent = absl::Now();
     shell.Text("console-producer --topic mail", "x\n");
@@ -175,7 +176,7 @@ TEST_CASE("console-consumer measures --timeout-ms from its last record", "[clust
   }
 }
 
-TEST_CASE("console-consumer takes its group and its start from properties, and ends on SIGTERM", "[cluster]") {
+TEST_CASE("console-consumer takes group.id and auto.offset.reset from properties, and exits on SIGTERM", "[cluster]") {
   Shell shell;
   shell.Text("topics --create --topic mail --partitions 1");
   shell.Text("console-producer --topic mail", "one\ntwo\n");

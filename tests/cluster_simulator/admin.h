@@ -24,11 +24,11 @@ class Admin {
   void DeleteTopic(const std::string& name);
   void Configure(const std::string& topic, const std::map<std::string, std::string>& settings);
   void Elect(PartitionHistory* partition, bool unclean);
-  // Without `replicas`, cancels the reassignment.
+  // Moves the partition to `replicas`. If `replicas` is nullopt, cancels the partition's reassignment.
   void Reassign(const PartitionHistory& partition, std::optional<std::vector<int32_t>> replicas);
-  // Sets a cluster-wide broker default. Without `value`, deletes that default.
+  // Sets the cluster-wide default of a broker setting. If `value` is nullopt, deletes the default.
   void ConfigureBrokers(const std::string& key, std::optional<std::string> value);
-  // Returns Kafka's error code.
+  // Deletes the records before the offset `below`, and returns Kafka's error code.
   int16_t DeleteRecords(PartitionHistory* partition, int64_t below);
 
  private:

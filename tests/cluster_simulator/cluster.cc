@@ -27,8 +27,8 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
     for (const auto& machine : machines_) writes += machine->disk().writes();
     return writes;
   };
-  // A follower that fetches one batch at a time needs many tasks to copy a log. That doesn't count as a busy loop as
-  // long as disk writes continue.
+  // A follower with a tiny fetch size needs many tasks to copy a log, which looks like a busy loop. This function
+  // recognizes that case by its continuing disk writes.
   auto catches_up = [&, before = disk_writes()]() mutable {
     constexpr int32_t kSmallFetchBytes = 512;
     const auto& broker = plan_.options.broker;
@@ -38,8 +38,8 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
   };
   while (!condition()) {
     if (report_.failed() || scheduler_.Now() >= end) return false;
-    // An extreme setting, such as an interval of 1 ms, may keep a node busy. Drop such settings before reporting a busy
-    // loop.
+    // RunFor returns false if too many tasks ran. An extreme setting, such as an interval of 1 ms, can cause that
+    // without any bug. So report a busy loop only if there was no such setting to remove.
     if (!scheduler_.RunFor(std::min(kStep, end - scheduler_.Now())) && !EndExtremeSettings() && !catches_up()) {
       report_.Violate("busy-loop", "too many tasks run in one second");
       return false;

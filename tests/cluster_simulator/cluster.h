@@ -29,18 +29,19 @@ class Cluster {
   // `observer` runs whenever image() has changed.
   void OnImage(absl::AnyInvocable<void()> observer) { observer_ = std::move(observer); }
 
-  // Restarts each machine that has extreme settings (such as a session of 1 ms), without those settings. Returns
-  // whether any machine had them.
+  // Removes all extreme settings (such as a session timeout of 1 ms), and restarts the machines that had them. Returns
+  // whether any machine was restarted.
   bool EndExtremeSettings();
 
-  // The newest metadata that any node has had. Clients find leaders through it, so they never use a deposed leader
-  // after they have seen its successor.
+  // Returns the newest metadata that any node has had so far. Clients look up leaders here, so a client never goes back
+  // to a former leader.
   const MetadataImage& image();
   std::optional<PartitionInfo> Find(const PartitionId& id) { return image().FindPartition(id.topic, id.partition); }
-  // A random broker, with a preference for running ones.
+  // Returns the id of a random broker. The broker is running, unless no broker is.
   int AnyBroker();
 
-  // `done` gets null if the call fails. A response's records are valid only during `done`.
+  // Sends `request`, and passes `done` a pointer to the response, or null on failure. The records in the response are
+  // valid only until `done` returns.
   template <typename Response, typename Request, typename Done>
   void Send(int broker, const Request& request, int16_t version, absl::Duration timeout, Done done) {
     if (client_ == nullptr) return;

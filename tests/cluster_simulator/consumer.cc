@@ -45,9 +45,9 @@ void ConsumerClient::FindLogStart(const PartitionInfo& info) {
         last_error_ =
             response == nullptr ? wire::kNetworkException : response->topics.at(0).partitions.at(0).error_code;
         if (last_error_ != wire::kNone) return;
-        // ListOffsets identifies the topic by name, so the response may describe a deleted topic of the same name. So
-        // don't report this offset to the ledger. Fetch reports the log start offset instead, because it identifies the
-        // topic by id.
+        // Don't report this offset to the safety checker (Ledger). ListOffsets identifies the topic by name, so the
+        // response may describe a deleted topic of the same name. Fetch identifies the topic by id, so the checker gets
+        // the log start offset from Fetch responses.
         position_ = response->topics.at(0).partitions.at(0).offset;
         Poll();
       });
@@ -111,7 +111,8 @@ void ConsumerClient::OnBatch(const wire::Batch& batch) {
     ledger_->OnCommitted(partition_, ids[0], offset);
     position_ = offset + 1;
   }
-  // Compaction may remove a batch's last records but keeps its last offset, so report the rest of the batch as absent.
+  // Compaction may remove a batch's last records without changing the batch's last offset. Report the offsets after the
+  // last remaining record as absent.
   ledger_->OnAbsent(*partition_, position_, batch.header.next_offset());
   position_ = std::max(position_, batch.header.next_offset());
 }

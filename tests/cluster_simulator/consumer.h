@@ -19,7 +19,7 @@ class ConsumerClient {
 
   // Fetches until the consumer reaches the high watermark or gets an error. Does nothing while a request is in flight.
   void Poll();
-  // The next Poll begins at the log start.
+  // Makes the next Poll read from the log start offset again.
   void Rewind();
   // Rewinds, and fetches from `replica` from now on. With nullopt, fetches from the leader.
   void ReadFrom(std::optional<int> replica) {
@@ -41,12 +41,12 @@ class ConsumerClient {
   Cluster* const cluster_;
   Ledger* const ledger_;
   PartitionHistory* const partition_;
-  int64_t position_ = -1;  // -1: the next Poll first looks up the log start offset
+  int64_t position_ = -1;  // the next offset to fetch, or -1 until the log start offset is looked up
   std::optional<int> replica_;
   bool in_flight_ = false;
   bool at_end_ = false;
   int16_t last_error_ = 0;
-  uint64_t generation_ = 0;  // cancels the callbacks from before a Rewind
+  uint64_t generation_ = 0;  // Rewind increments it, so that responses to earlier requests are ignored
 };
 
 }  // namespace quorate::cluster_simulator

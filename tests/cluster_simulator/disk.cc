@@ -48,7 +48,8 @@ class Disk::WatchedFile final : public File {
     return written;
   }
   absl::Status Sync() override {
-    // Write one byte in place of the zeros that ZeroFill skipped. Otherwise the file would look truncated.
+    // ZeroFill below skips the zeros that preallocate the journal. A journal file that ends exactly at a block boundary
+    // would then look truncated, so append one zero byte.
     if (const uint64_t size = file_->Size().value_or(UINT64_MAX); size < allocated_ && size % 4096 == 0) {
       file_->ZeroFill(size, 1).IgnoreError();
     }
@@ -58,7 +59,8 @@ class Disk::WatchedFile final : public File {
   }
   absl::Status ZeroFill(uint64_t offset, uint64_t length) override {
     if (LacksSpaceUpTo(offset + length)) return ErrnoError("write", path_, ENOSPC);
-    // Writing zeros past the journal's end would dominate the run time, so skip the write and just remember the range.
+    // The journal (write-ahead log) preallocates its files with zeros. Writing them would dominate the run time, so
+    // only remember where the preallocated range ends.
     if (is_journal_ && offset >= file_->Size().value_or(UINT64_MAX)) {
       allocated_ = offset + length;
       return absl::OkStatus();
@@ -104,7 +106,8 @@ absl::StatusOr<uint64_t> Disk::FreeBytes(const std::string& path) {
   return full_ && absl::StartsWith(path, kDataPath) ? 0 : uint64_t{1} << 40;
 }
 
-// The buffer is large, because WatchedFile would miss a record's id marker if it were split between two writes.
+// WatchedFile finds a marker such as "<record 0000042>" only within a single write. A large buffer keeps markers from
+// being split between two writes.
 absl::StatusOr<std::unique_ptr<DirectIo>> Disk::NewDirectIo() {
   return std::make_unique<testing::SimDirectIo>(/*blocks=*/1024);
 }

@@ -1,6 +1,6 @@
-// One machine's disk: the simulated file system, its faults, and the set of records that it holds. Every record's value
-// contains a marker such as "<record 0000042>", and the disk scans all written bytes for such markers. The safety
-// checker (Ledger) thus knows which disks hold a record, without trusting the nodes.
+// Simulates one machine's disk and its faults, and tracks which records the disk holds. Every record's value contains a
+// marker such as "<record 0000042>", and the disk scans all written bytes for such markers. The safety checker (Ledger)
+// thus knows which disks hold a record, without trusting the nodes.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_DISK_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_DISK_H_
 
@@ -37,11 +37,11 @@ class Disk final : public FileSystem {
   absl::Status SyncAll(const std::string& path) override { return files_.SyncAll(path); }
   absl::StatusOr<std::unique_ptr<DirectIo>> NewDirectIo() override;
 
-  // These two faults affect kDataPath only.
+  // A full disk returns ENOSPC, and a failing disk returns EIO. Both faults affect only the files below kDataPath.
   void set_full(bool full) { full_ = full; }
   void set_failing(bool failing) { failing_ = failing; }
 
-  // All calls fail from Freeze until Thaw. `survival` decides which unsynced writes remain.
+  // Freeze simulates a crash: all file operations fail until Thaw. `survival` decides which unsynced writes are kept.
   void Freeze() { files_.Crash(); }
   void Thaw(testing::Survival survival);
   // The non-empty files below `path`.

@@ -61,7 +61,7 @@ void Events::Apply(const Event& event) {
     case EventKind::kPause:
       return machine.Pause();
     case EventKind::kClockJump:
-      // Larger jumps would expire producer ids and committed offsets, and the ledger doesn't model expiry.
+      // Larger jumps would expire producer ids and committed offsets. The safety checker (Ledger) doesn't model expiry.
       return machine.SetClockOffset(absl::Seconds(Pick(random, {-1800, -5, 5, 1800})));
     case EventKind::kRecreateTopic:
       admin_.DeleteTopic(kChangingTopic);
@@ -97,8 +97,8 @@ void Events::Apply(const Event& event) {
       return;
     }
     default:
-      // The remaining events are disk faults. They hit only brokers, because the quorum's simulator covers voters'
-      // disks.
+      // The remaining events are disk faults. They hit only brokers, because a separate simulator for the Raft quorum
+      // tests disk faults on voters.
       return ApplyToBroker(event.kind, machine.is_broker() ? machine : cluster_->At(1), random);
   }
 }
@@ -148,7 +148,8 @@ void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Rando
       return admin_.Configure(topic, {{"unclean.leader.election.enable", "true"}});
     case EventKind::kDeleteRecords:
       if (partition->by_offset.empty()) return;
-      // Sometimes delete all records, which is the only way to leave producer state without a batch in the log.
+      // Sometimes delete all records. That is the only way to test a producer that the partition still knows, although
+      // none of its batches is in the log.
       if (random.Below(3) == 0) {
         admin_.DeleteRecords(partition, partition->by_offset.rbegin()->first + 1);
         return;
@@ -180,7 +181,8 @@ void Events::ApplyToReassignments(EventKind kind, Random& random) {
     }
     return;
   }
-  // With three brokers, a replica can only be added after one was removed, so one event reassigns up to three times.
+  // One event reassigns up to three times. A partition that is on all three brokers must lose a replica before it can
+  // gain one.
   const PartitionHistory& partition = *partitions[random.Below(partitions.size())];
   for (uint64_t steps = 1 + random.Below(3); steps > 0; --steps) {
     std::vector<int32_t> target;
@@ -214,8 +216,8 @@ void Events::RestartFromStalePolicy(Random& random) {
   admin_.Configure(kPermanentTopic, {{"retention.ms", "-1"}, {"cleanup.policy", "delete"}});
   cluster_->RunFor(absl::Seconds(2.5));
   for (Machine* each : Shuffled(random)) each->Kill();
-  // Cleanup policies work only on segments, so run one node alone until its journal has written the last records into
-  // segments.
+  // Retention and compaction work only on segments. Run one node alone for long enough that it moves the last records
+  // from its journal (the write-ahead log) into segments.
   Shuffled(random).front()->Start().IgnoreError();
   cluster_->RunFor(absl::Seconds(12));
   StartAll(random);
@@ -253,9 +255,10 @@ void Events::DamageLastReplica(Machine& last, Random& random) {
 }
 
 void Events::Damage(EventKind kind, Machine& broker, Random& random) {
-  // Usually damage a partition's files. One bit flip in four hits the shared journal or catalog instead.
+  // Usually damage a partition's own files. One bit flip in four hits a file that all partitions share: the journal
+  // (write-ahead log) or the catalog (manifest of segments).
   const bool shared = kind == EventKind::kFlipBit && random.Below(4) == 0;
-  std::vector<std::pair<std::string, std::string>> candidates;  // directory and path
+  std::vector<std::pair<std::string, std::string>> candidates;  // pairs of partition directory and file path
   for (std::string& path : broker.disk().FilesBelow(kDataPath)) {
     const std::string relative = path.substr(sizeof(kDataPath));
     if (shared && (absl::StartsWith(relative, "quorate-journal.") || absl::StartsWith(relative, "quorate-catalog."))) {

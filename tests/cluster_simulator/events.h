@@ -1,4 +1,4 @@
-// Carries out the events of a plan: faults, and the operator's actions.
+// Carries out the events of a simulation's Plan. An event is either a fault or an operator's action.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_EVENTS_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_EVENTS_H_
 
@@ -31,12 +31,13 @@ class Events {
   void StopGracefully(Machine& machine);
   void CutPower(Machine& machine);
   void ReplaceDisk(Machine& broker, bool keep_directory_id);
-  // Restarts all nodes from metadata snapshots that still hold a cleanup policy which the topic no longer has.
+  // Turns on retention or compaction for a topic, snapshots the metadata, and turns the policy off again. Then restarts
+  // all nodes, which load the stale policy from their snapshots and must not apply it.
   void RestartFromStalePolicy(Random& random);
   // Restarts this machine, or all machines, with a few settings drawn from their whole allowed range.
   void RestartWithExtremeSettings(Machine& machine, Random& random);
-  // Stops the two other brokers in turn, so that only `last` is running, and flips a bit in one of its segments. Then
-  // restarts the broker that stopped first, which lacks the newest records.
+  // Stops the two other brokers one after the other, so that only `last` is running. Flips a bit in a segment on
+  // `last`. Then restarts the broker that stopped first, whose log lacks the newest records.
   void DamageLastReplica(Machine& last, Random& random);
   void Damage(EventKind kind, Machine& broker, Random& random);
   void StartAll(Random& random);

@@ -9,8 +9,9 @@ namespace quorate::cluster_simulator {
 
 void CheckOneWitness(Cluster& cluster) {
   const auto& machines = cluster.machines();
-  // The witness is the one broker that can't reach the others. Skip the check if a replica is damaged, because that
-  // replica may leave its ISR at any time, and the check would blame the witness's reports.
+  // The witness is a broker that can't reach the other brokers, and reports them to the controller as unreachable. Skip
+  // the check if any replica is damaged. A damaged replica may leave its ISR at any time, which would look like a
+  // result of the witness's reports.
   const bool damaged = std::ranges::any_of(machines, [](const auto& machine) { return machine->has_damage(); });
   if (cluster.plan().shape != Shape::kDedicated || damaged) return;
   cluster.report().Trace("PHASE one witness");
@@ -29,7 +30,7 @@ void CheckOneWitness(Cluster& cluster) {
     cluster.report().Violate("one-witness", absl::StrCat("only broker ", witness, " misses a broker that is demoted"));
   }
   cluster.network().HealLinks();
-  cluster.RunFor(absl::Seconds(1.5));  // the witness's reports expire
+  cluster.RunFor(absl::Seconds(1.5));  // waits until the controller has forgotten the witness's reports
 }
 
 void CheckShutdownsHaveEnded(Cluster& cluster) {

@@ -6,9 +6,9 @@
 
 namespace quorate::cluster_simulator {
 
-// A firewall rejects one broker's calls to the other brokers, but not to the controller. That broker, the witness,
-// reports the others as unreachable. Its reports alone must not get them fenced or removed from an ISR. Call this only
-// while the cluster is healthy and idle.
+// Checks that a single broker (the witness) can't get other brokers fenced or removed from an ISR. The check rejects
+// the witness's connections to the other brokers, so the witness reports them to the controller as unreachable. Call
+// this function only while the cluster is healthy and idle.
 void CheckOneWitness(Cluster& cluster);
 
 // Checks that no fenced broker is still marked as being in controlled shutdown.

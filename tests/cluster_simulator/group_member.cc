@@ -44,7 +44,7 @@ void GroupMember::Poll() {
     if (coordinator == kNoNode) return;
     return generation_ < 0 ? Join(coordinator.value()) : CheckCommitted(coordinator.value(), log);
   }
-  wire::FindCoordinatorRequest request;  // creates the offsets topic
+  wire::FindCoordinatorRequest request;  // the offsets topic doesn't exist yet, and this request creates it
   request.key = kGroup;
   Send<wire::FindCoordinatorResponse>(cluster_->AnyBroker(), request, 3, kGroupTimeout, [](const auto&) {});
 }

@@ -18,7 +18,8 @@ class GroupMember {
   GroupMember(Cluster* cluster, Ledger* ledger, int32_t partition)
       : cluster_(cluster), ledger_(ledger), partition_(partition) {}
 
-  // Takes the next step, unless a request is in flight.
+  // Joins the group if necessary, and otherwise checks and commits an offset. Does nothing while a request is in
+  // flight.
   void Poll();
 
   [[nodiscard]] size_t commits() const { return acknowledged_.size(); }
@@ -40,7 +41,7 @@ class GroupMember {
   int32_t generation_ = -1;  // -1: the member must join
   bool in_flight_ = false;
   int16_t last_error_ = 0;
-  std::vector<RecordId> acknowledged_;  // a commit's id is also the offset that it commits
+  std::vector<RecordId> acknowledged_;  // the ids of the acknowledged commits; each id is also the committed offset
 };
 
 }  // namespace quorate::cluster_simulator

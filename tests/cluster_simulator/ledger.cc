@@ -62,8 +62,8 @@ std::vector<PartitionHistory*> Ledger::Refresh() {
   return added;
 }
 
-// Once a reassignment removes a replica, its log no longer counts as a copy of the records. That holds even if the
-// replica returns to the broker before the log is deleted.
+// When a reassignment removes a broker from a partition, that broker's log stops counting as a copy of the records. The
+// old log doesn't count even if the broker is added back before it has deleted the log.
 void Ledger::RefreshBrokers(PartitionHistory* partition, const ReplicaList& brokers) {
   const ReplicaList before = std::exchange(partition->brokers, brokers);
   if (before.empty() || before == brokers) return;
@@ -80,8 +80,8 @@ void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& i
   const TopicId& topic = partition->id.topic;
   partition->min_isr = std::stoi(Setting(image, topic, "min.insync.replicas", "1"));
   partition->unclean |= Setting(image, topic, "unclean.leader.election.enable", "false") == "true";
-  // A retention or compaction policy ends once every running node has seen its removal. A node that later starts from
-  // older metadata must not apply the policy, so the ledger doesn't excuse that node's deletions.
+  // A retention or compaction policy counts as active until every running node has seen its removal. A node that
+  // restarts later may load older metadata that still has the policy. Any deletion by that node is a violation.
   const auto applies = [&](bool applied, bool (*has)(const MetadataImage&, const TopicId&)) {
     const auto& machines = cluster_->machines();
     return has(image, topic) || (applied && std::any_of(machines.begin(), machines.end(), [&](const auto& machine) {
@@ -143,7 +143,7 @@ void Ledger::OnCommitted(PartitionHistory* partition, RecordId id, int64_t offse
   record.offset = offset;
   record.committed = true;
   CheckCopies(id);
-  // A partition has one producer, whose record ids grow, so the ids must grow with the offsets.
+  // A partition has one producer, which sends records in the order of their ids. So ids must increase with offsets.
   const bool in_order = (placed == partition->by_offset.begin() || std::prev(placed)->second < id) &&
                         (std::next(placed) == partition->by_offset.end() || std::next(placed)->second > id);
   if (!in_order && !partition->lossy && !partition->unclean) {
@@ -163,8 +163,8 @@ void Ledger::CheckCopies(RecordId id) {
     Machine& machine = cluster_->At(broker.value());
     if (machine.disk().Holds(id) && !machine.IsDamaged(record.partition->name)) return;
   }
-  // No intact copy is left. Excuse an unacknowledged record too, because it may be committed without any client
-  // knowing.
+  // No intact copy is left, so losing this record is not a violation. That also applies to an unacknowledged record,
+  // because it may have been committed without any client knowing.
   record.last_copy_lost = record.partition->lossy = true;
 }
 
@@ -200,8 +200,8 @@ void Ledger::OnAbsent(const PartitionHistory& partition, int64_t from, int64_t t
 void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64_t committed_before,
                         int64_t log_start) {
   if (partition->deleted) return;
-  // The simulated disks track records but not log start offsets. So after any data loss, the log start offset may move
-  // back.
+  // The simulated disks don't track which of them hold the newest log start offset. Any data loss might have destroyed
+  // that offset, so the check applies only until the first loss.
   if (log_start < committed_before && !partition->unclean && data_losses_ == 0) {
     cluster_->report().Violate(
         "log-start", absl::StrCat(partition->name, " started at ", committed_before, " and now at ", log_start));
@@ -215,8 +215,9 @@ void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64
   partition->log_start = log_start;
 }
 
-// A pending log start offset counts as committed after three acknowledged batches. The first batch may be older than
-// the change. The second makes the new offset durable on the leader, and the third carries it to the followers.
+// A new log start offset counts as committed after three more batches are acknowledged. The first batch may have been
+// written before the offset changed. The second batch makes the offset durable on the leader, and the third carries it
+// to the followers.
 void Ledger::OnBatchAcknowledged(PartitionHistory* partition) {
   std::optional<PendingLogStart>& pending = partition->pending_log_start;
   const std::optional<PartitionInfo> info = cluster_->Find(partition->id);

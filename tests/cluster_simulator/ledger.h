@@ -1,5 +1,6 @@
-// The safety checker. It knows every record that was sent, acknowledged or read. A missing record is a violation unless
-// it is excused: no intact disk held it, an unclean election was allowed, or a policy or a request deleted it.
+// Ledger is the simulator's safety checker. It knows every record that was sent, acknowledged or read. A missing record
+// is a violation, unless retention, compaction or DeleteRecords may have deleted it. A loss is also acceptable
+// ("excused") if no intact disk held the record, or if an unclean election was allowed.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_LEDGER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_LEDGER_H_
 
@@ -20,24 +21,25 @@ inline constexpr char kTransactionsTopic[] = "__transaction_state";
 inline constexpr char kOutputTopic[] = "output";
 inline constexpr char kCompactedTopic[] = "compacted";
 
-// Whether the topic is a target of the ordinary producers and consumers, and of the operator's actions.
+// Returns false for the internal topics and the transactional clients' topics. The non-transactional clients and the
+// simulated operator use only the other topics.
 inline bool IsOrdinaryTopic(const std::string& topic) {
   return topic != kOffsetsTopic && topic != kTransactionsTopic && topic != kOutputTopic && topic != kCompactedTopic;
 }
 
-// A log start offset that a leader has reported but may not have replicated. As in Kafka, it can be lost with that
-// leader.
+// A log start offset that a leader has reported, but that its followers may not have yet. As in Kafka, the offset can
+// be lost if that leader fails.
 struct PendingLogStart {
   int64_t offset = 0;
   int32_t leader_epoch = 0;
   int acknowledgements = 0;  // batches acknowledged since the report
 };
 
-// One partition of one incarnation of a topic.
+// The checker's knowledge of one partition. A topic that is deleted and created again gets new histories.
 struct PartitionHistory {
   PartitionId id;
   std::string topic;
-  std::string name;  // also the name of its directory
+  std::string name;  // TOPIC-INDEX, which is also the name of the partition's directory
   int replicas = 0;
   ReplicaList brokers;  // the brokers that hold the replicas
   int min_isr = 1;
@@ -59,7 +61,7 @@ class Ledger {
  public:
   explicit Ledger(Cluster* cluster) : cluster_(cluster) {}
 
-  // Learns topics and their settings from the cluster's newest image. Returns the new partitions.
+  // Updates the topics and their settings from the cluster's newest metadata. Returns the partitions that are new.
   std::vector<PartitionHistory*> Refresh();
   [[nodiscard]] std::vector<PartitionHistory*> LivePartitions();
 
@@ -74,7 +76,8 @@ class Ledger {
   [[nodiscard]] bool IsExcused(RecordId id) const;
   // A consumer found no record in the range of offsets [from, to).
   void OnAbsent(const PartitionHistory& partition, int64_t from, int64_t to);
-  // `committed_before` is the partition's committed_log_start at the time of the request.
+  // Checks a log start offset that a broker has reported. `committed_before` is the value that the partition's
+  // committed_log_start had when the request was sent.
   void OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64_t committed_before, int64_t log_start);
   void OnBatchAcknowledged(PartitionHistory* partition);
   void OnDeleteRequested(const PartitionHistory& partition, int64_t below);
@@ -82,7 +85,7 @@ class Ledger {
   void OnDataDestroyed();
   [[nodiscard]] int data_losses() const { return data_losses_; }
 
-  // Returns the lowest acceptable log end offset: the offset after the last committed record that may not be missing.
+  // Returns the lowest acceptable log end offset. That is the offset after the last record that must still exist.
   [[nodiscard]] int64_t RequiredEnd(const PartitionHistory& partition) const;
   // False if every replica is damaged, in which case the partition may stay offline.
   bool HasIntactReplica(const PartitionHistory& partition);
@@ -105,7 +108,8 @@ class Ledger {
   Cluster* const cluster_;
   std::map<PartitionId, PartitionHistory> partitions_;
   std::vector<Record> records_;
-  // Keyed by partition name, because a delayed DeleteRecords may reach the topic's next incarnation.
+  // The highest offset that DeleteRecords has requested for each partition. The key is the partition's name, because a
+  // delayed request may reach a new topic of the same name.
   std::map<std::string, int64_t> deletable_below_;
   int data_losses_ = 0;
 };

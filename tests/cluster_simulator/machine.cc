@@ -25,7 +25,8 @@ std::vector<Voter> VotersOf(const Plan& plan) {
   return voters;
 }
 
-// Opens the metadata log with smaller segments than the configuration allows, because zero-filling large ones is slow.
+// Creates a node whose metadata log has smaller segments than any configuration allows. Large segments are slow to fill
+// with zeros.
 absl::StatusOr<std::unique_ptr<Node>> CreateNode(const NodeOptions& options, NodeDependencies dependencies) {
   FileStorageOptions storage;
   storage.path = options.metadata_dir();
@@ -141,7 +142,7 @@ void Machine::OnHalt(const absl::Status& cause) {
   halted_ = true;
   const std::string text = absl::StrCat("node ", id(), " halts: ", cause.message());
   report_->Trace(text);
-  // A broker gives up when it can't register in time, as in Kafka.
+  // As in Kafka, a broker halts when it can't register in time. Such a halt isn't a violation.
   const bool could_not_register = node_ != nullptr && node_->status().broker_epoch == kNoBrokerEpoch;
   if (!may_halt_ && !NeedsNewDiskAfterHalt() && !could_not_register) report_->Violate("keeps-running", text);
 }
@@ -187,7 +188,7 @@ void Machine::ReplaceDisk(bool keep_directory_id) {
 void Machine::FailDisk() {
   disk_.set_failing(true);
   disk_is_faulty_ = may_halt_ = true;
-  // A failed sync drops the dirty pages.
+  // A failed sync drops the dirty pages. With quorate.data.flush=none, any record may have been in those pages.
   if (!plan_.syncs()) disk_.ForgetRecords();
 }
 

@@ -26,7 +26,7 @@ class Machine final : private Clock, private ExecutorFactory {
 
   // Does nothing if the process is already running.
   absl::Status Start();
-  // The process dies, and the page cache survives.
+  // Kills the process. Unsynced writes survive, because they are in the page cache.
   void Kill() { End(HostState::kProcessGone, testing::Survival::kAll); }
   void CutPower();
   // The process closes its files and ends. For a graceful stop, call Drain first.
@@ -50,16 +50,17 @@ class Machine final : private Clock, private ExecutorFactory {
   // Ends the faults above, except the clock offset.
   void Heal();
 
-  // `directory` names a partition, or is empty for a file that all partitions depend on.
+  // Marks a partition's directory as damaged. An empty `directory` means that a file shared by all partitions is
+  // damaged.
   void MarkDamaged(const std::string& directory) { damaged_.insert(directory); }
   [[nodiscard]] bool IsDamaged(const std::string& directory) const {
     return damaged_.contains(directory) || damaged_.contains("");
   }
   [[nodiscard]] bool has_damage() const { return !damaged_.empty(); }
 
-  // Whether a halted node needs an empty disk and a new directory id. It does if its disk is damaged. It also does if
-  // its disk was emptied but kept its id, because the quorum refuses a replica whose metadata log has become shorter
-  // under the same directory id.
+  // Whether a halted node needs an empty disk and a new directory id. A node with a damaged disk needs them. So does a
+  // node whose disk was emptied but kept its directory id. The quorum refuses such a node, because its metadata log has
+  // become shorter.
   [[nodiscard]] bool NeedsNewDiskAfterHalt() const { return has_damage() || reuses_replica_key_; }
 
   [[nodiscard]] int id() const { return options_.id.value(); }

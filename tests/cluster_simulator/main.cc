@@ -1,4 +1,5 @@
-// quorate-cluster-sim: runs seeds of the simulator for whole clusters (docs/internals/cluster-simulator.md).
+// The quorate-cluster-sim program simulates a whole cluster once for each given seed. See
+// docs/internals/cluster-simulator.md.
 #include <cstdint>
 #include <iostream>
 #include <map>

@@ -37,7 +37,7 @@ std::vector<Mutant> AllMutants() {
   const std::set<std::string> stalls = {"fails-over", "writable"};
   const std::set<std::string> spins = {"bounded-work", "busy-loop"};
   const absl::Duration lasts = absl::Seconds(3);
-  const absl::Duration settles = absl::Seconds(7);  // a new leader holds back OUT_OF_ORDER_SEQUENCE_NUMBER for 5 s
+  const absl::Duration settles = absl::Seconds(7);  // a new leader returns no OUT_OF_ORDER_SEQUENCE_NUMBER for 5 s
   const Focus new_disk = {IsReplicated, {{kStopAllReplaceDisk}}};
   const Focus restarts = {IsReplicated, {{kGracefulStop, lasts}, {kRestartAll}, {kGracefulStop, lasts}, {kRestartAll}}};
   const Focus missed_deletion = {IsReplicated, {{kGracefulStop, lasts}, {kDeleteRecords}, {kDeleteRecords}}};
@@ -58,7 +58,8 @@ std::vector<Mutant> AllMutants() {
     focus.transactions = true;
     return focus;
   };
-  const Focus::Step traffic = {kHeal, absl::Seconds(11)};  // long enough for the records to reach their segments
+  // This step only lets the clients run. After 11 s their records have moved from the write-ahead log into segments.
+  const Focus::Step traffic = {kHeal, absl::Seconds(11)};
   const Focus late_requests = transactional({IsReplicated, {traffic}});
   const Focus coordinator_changes =
       transactional({Syncs, {{kCrash}, {kHeal, lasts}, {kCrash}, {kHeal, lasts}, {kRestartAll}}});

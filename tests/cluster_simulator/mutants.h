@@ -1,4 +1,4 @@
-// The seeded bugs that the simulator must find. Each has a patch in tests/mutants.
+// Lists the mutants: deliberate bugs that the simulator must find. Each mutant has a patch in tests/mutants.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_MUTANTS_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_MUTANTS_H_
 
@@ -16,7 +16,7 @@ namespace quorate::cluster_simulator {
 struct Focus {
   struct Step {
     EventKind kind;
-    std::optional<absl::Duration> after = std::nullopt;  // empty: the seed decides
+    std::optional<absl::Duration> after = std::nullopt;  // the time until the next event; random if empty
   };
 
   bool (*suits)(const Plan&);
@@ -34,7 +34,8 @@ struct Mutant {
 
 std::vector<Mutant> AllMutants();
 
-// Returns the seed's plan, with its events replaced by those of `focus`. Returns nullopt if `focus.suits` rejects it.
+// Returns the seed's plan with the events of `focus` in place of the random events. Returns nullopt if `focus.suits`
+// rejects the plan.
 std::optional<Plan> DrawFocusedPlan(uint64_t seed, const Focus& focus);
 
 }  // namespace quorate::cluster_simulator

@@ -1,5 +1,5 @@
-// quorate-cluster-mutants: counts the seeds that the simulator needs to find each seeded bug
-// (docs/internals/cluster-simulator.md).
+// The quorate-cluster-mutants program turns on one deliberate bug (a mutant) at a time, and counts how many seeds the
+// simulator needs to find it. See docs/internals/cluster-simulator.md.
 #include <algorithm>
 #include <cstdint>
 #include <iostream>
@@ -67,12 +67,13 @@ Verdict SimulateWith(const Mutant& mutant, const Plan& plan, bool trace) {
   return Simulate(plan, options);
 }
 
-// Prints a row of the table, and returns whether the bug was found.
+// Runs seeds until they expose the bug, and prints the result as a table row. Returns whether the bug was found.
 bool Find(const Mutant& mutant, const Search& search) {
   uint64_t runs = 0;
   uint64_t finds = 0;
   std::string property;
-  const uint64_t last = search.first + search.limit * 1000;  // ends the search if no plan suits the focus
+  // bounds the loop, because DrawFocusedPlan may reject every seed
+  const uint64_t last = search.first + search.limit * 1000;
   for (uint64_t seed = search.first; runs < search.limit && finds < search.finds && seed <= last; ++seed) {
     const std::optional<Plan> plan = search.focused ? DrawFocusedPlan(seed, mutant.focus) : DrawPlan(seed);
     if (!plan.has_value()) continue;

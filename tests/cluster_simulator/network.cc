@@ -11,7 +11,7 @@ namespace quorate::cluster_simulator {
 
 namespace {
 
-// TCP retransmits a dropped request or response at this interval, until the call ends.
+// The simulated network resends a dropped request or response at this interval, like TCP, until the call ends.
 constexpr absl::Duration kRetransmission = absl::Milliseconds(300);
 
 int HostOf(const Endpoint& endpoint) { return endpoint.host.back() - '0'; }
@@ -23,7 +23,8 @@ absl::Status Refused(const Endpoint& to) {
 
 }  // namespace
 
-// Passes a transport's events to the process through a Lane (a simulated thread), so a paused process gets them late.
+// Delivers a transport's events on one of the process's simulated threads (a Lane). A paused process therefore gets the
+// events only when it resumes.
 class PeerRelay final : public PeerHandler {
  public:
   PeerRelay(std::unique_ptr<Transport> transport, Scheduler* scheduler, const Gate* gate,

@@ -1,5 +1,6 @@
-// The network between nodes and clients, with a state for each direction of each link. The quorum's messages travel
-// over InProcessNetwork. This class carries the RPCs itself, because InProcessNetwork can't tell their senders apart.
+// Simulates the network between nodes and clients. Each direction of a link can fail separately. Raft messages travel
+// over InProcessNetwork. This class delivers RPCs itself, because link faults depend on the sender, and
+// InProcessNetwork doesn't know who sent an RPC.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_NETWORK_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_NETWORK_H_
 
@@ -21,7 +22,7 @@ inline constexpr int kClientHost = 0;  // nodes are hosts 1, 2, …
 enum class Link : uint8_t {
   kUp,
   kDropping,   // packets vanish
-  kRejecting,  // a firewall refuses new calls; the other direction's calls work
+  kRejecting,  // a firewall refuses new calls in this direction only
 };
 
 enum class HostState : uint8_t {
@@ -38,7 +39,7 @@ class Network {
   Network(Scheduler* scheduler, absl::Duration latency);
   ~Network();
 
-  // Returns the network as one process sees it. `gate` delays the process's handlers and callbacks.
+  // Returns the network interface for one process. The process's handlers and callbacks wait while `gate` is closed.
   std::shared_ptr<NodeNetwork> Attach(int host, const Gate* gate);
   void SetHostState(int host, HostState state);
   void SetLink(int from, int to, Link link);
@@ -56,7 +57,7 @@ class Network {
   struct PendingCall {
     Client* client = nullptr;
     int from = 0;
-    int served_by = -1;  // -1 until the request has arrived
+    int served_by = -1;  // the host that received the request, or -1 until it has arrived
     Executor::TimerId timer = Executor::kNoTimer;
     RpcReply done;
     absl::Duration response_delay = {};

@@ -1,6 +1,6 @@
-// A Plan holds everything that the seed decides before the simulation starts: the cluster's shape, its settings and the
-// list of events. Each seed uses a random subset of the event kinds (swarm testing). Each event has its own random
-// seed, so removing one event doesn't change the others.
+// A Plan holds everything that the seed decides before the simulation starts: the cluster's topology, its settings and
+// the list of events. Each plan uses a random subset of the event kinds (swarm testing). Each event has its own random
+// number generator, so removing one event doesn't change the others.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_PLAN_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_PLAN_H_
 
@@ -58,7 +58,7 @@ enum class EventKind : uint8_t {
   kExtremeSettings,
   kIdle,
   kHeal,
-  // The kinds below come from a separate random stream, and are inserted between the other events.
+  // DrawPlan draws the kinds below with a separate random number generator, and inserts them between the other events.
   kReassign,
   kCancelReassignment,
   kThrottle,
@@ -76,11 +76,13 @@ struct Event {
 struct Plan {
   uint64_t seed = 0;
   Shape shape = Shape::kCombined;
-  NodeOptions options;  // the part that all nodes share
+  NodeOptions options;  // the options that all nodes share
   absl::Duration latency;
   std::vector<Event> events;
-  Event lasting_fault;      // stays on one broker while the liveness check runs
-  bool calms_down = false;  // idle before lasting_fault, so that the adaptive timeouts are at their minimum
+  Event lasting_fault;  // One broker keeps this fault while the simulator checks that the cluster still makes progress.
+  // If true, the cluster idles before lasting_fault, so that its adaptive failure-detection timeouts reach their
+  // minimum.
+  bool calms_down = false;
   bool transactions = false;
 
   [[nodiscard]] int brokers() const { return shape == Shape::kSingle ? 1 : 3; }

@@ -62,13 +62,13 @@ void ProducerClient::Send() {
   }
 
   if (std::exchange(leader_epoch_, info->leader_epoch) != info->leader_epoch) {
-    // A new leader may make followers truncate earlier attempts of this batch. The simulated Disk doesn't notice a
-    // truncation, so tell each disk to forget its copy.
+    // A new leader may make followers truncate the copies that earlier attempts wrote. Each simulated Disk tracks which
+    // records it holds, but doesn't notice a truncation. So remove this batch from that tracking.
     for (const auto& machine : cluster_->machines()) {
       for (const RecordId id : records_) machine->disk().Forget(id);
     }
-    // Sometimes abandon the batch. A retried batch gets the same offsets again, which would hide a replica that wrongly
-    // keeps the deposed leader's last batches.
+    // Sometimes send different records instead of retrying. A retried batch would land at the same offsets as before. A
+    // replica that wrongly kept the former leader's uncommitted batches would then look correct.
     if (cluster_->scheduler().random().Below(3) == 0) {
       Abandon();
       return Produce();
@@ -102,7 +102,8 @@ void ProducerClient::OnResponse(const wire::ProduceResponse::PartitionProduceRes
     if (!partition_->lossy && !partition_->unclean) {
       return report.Violate("in-sequence", absl::StrCat(partition_->name, " refuses the sequence number ", sequence_));
     }
-    // The broker lacks the previous batch. The consumer's reads later show whether the ledger excuses that loss.
+    // The broker lacks the previous batch, so start over with a new producer id. The safety checker (Ledger) decides
+    // whether that loss is acceptable when the consumer reads the partition.
     report.Count("producer ids given up");
     producer_id_ = -1;
     records_.clear();

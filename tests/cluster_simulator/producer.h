@@ -18,7 +18,7 @@ class ProducerClient {
 
   // Begins a new batch unless one is in flight.
   void Produce();
-  // Gives up the batch in flight, and with it the producer id.
+  // Gives up the batch in flight. The next batch uses a new producer id.
   void Abandon();
 
   [[nodiscard]] bool busy() const { return !records_.empty(); }
@@ -40,7 +40,7 @@ class ProducerClient {
   int32_t sequence_ = 0;
   int32_t leader_epoch_ = -1;  // the leader epoch of the last attempt
   int16_t last_error_ = 0;
-  uint64_t generation_ = 0;  // cancels the callbacks of an abandoned batch
+  uint64_t generation_ = 0;  // Abandon increments it, so that earlier responses and retries are ignored
 };
 
 }  // namespace quorate::cluster_simulator

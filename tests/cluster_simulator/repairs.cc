@@ -12,7 +12,7 @@ namespace {
 
 std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& partition) {
   const std::optional<PartitionInfo> info = cluster.Find(partition.id);
-  // Each replica applies retention by itself, so the leader's log start says nothing about the others.
+  // Skip topics that had retention. Each replica applies retention independently, so its log start offset is unknown.
   if (!info.has_value() || partition.had_retention) return std::nullopt;
   // After a data loss or an unclean election, no intact copy of the damaged range may be left to repair from.
   if (info->replicas.size() > 1 && (partition.lossy || partition.unclean)) return std::nullopt;
@@ -24,8 +24,8 @@ std::optional<int> ReplicaToRepair(Cluster& cluster, const PartitionHistory& par
   return damaged.front();
 }
 
-// Returns the offset after the newest record. It picks that record by id, because older records that were lost may have
-// had higher offsets.
+// Returns the offset after the newest record, which is the record with the highest id. The highest known offset would
+// be wrong, because it may belong to an older record that was lost.
 int64_t EndOfNewestRecord(const PartitionHistory& partition) {
   const auto newest = std::ranges::max_element(partition.by_offset, {}, [](const auto& entry) { return entry.second; });
   return newest == partition.by_offset.end() ? 0 : newest->first + 1;

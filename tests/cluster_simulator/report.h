@@ -1,4 +1,4 @@
-// The outcome of one seed: the first violated property, counters, and a digest of everything that was traced.
+// Collects the outcome of one simulation: the first violated property, counters, and a hash of all trace lines.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_REPORT_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_REPORT_H_
 
@@ -20,7 +20,7 @@ struct RunOptions {
 };
 
 struct Verdict {
-  std::string property;  // empty: the seed passed
+  std::string property;  // the name of the violated property, or empty if the seed passed
   std::string detail;
   uint64_t digest = 0;
   std::map<std::string, uint64_t> counts;

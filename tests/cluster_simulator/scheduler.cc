@@ -12,8 +12,8 @@ Executor::TimerId Scheduler::PostAt(Instant when, Task task) {
   return last_id_;
 }
 
-// The task's destructor may call the scheduler. With extract(), the destructor runs only after the task has left the
-// map.
+// A task's destructor may call the scheduler again. Using extract() ensures that the map is consistent before the
+// destructor runs.
 bool Scheduler::Cancel(TimerId id) { return !tasks_.extract(id).empty(); }
 
 bool Scheduler::RunFor(absl::Duration span) {

@@ -1,6 +1,6 @@
-// Runs a whole simulation on one thread under virtual time. Each thread of a node is a Lane. A lane's tasks start after
-// a seeded delay, which varies the interleaving. A Gate can hold the tasks back, to model a paused process or a slow or
-// hung disk.
+// Runs a whole simulation on one thread in virtual time. A Lane simulates one thread of a node. Each task of a Lane
+// starts after a random delay, so that different seeds produce different interleavings. A Gate can delay or block the
+// tasks, to model a paused process or a slow or hung disk.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_SCHEDULER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_SCHEDULER_H_
 
@@ -32,7 +32,8 @@ class Scheduler final : public Executor, public Clock {
   bool Cancel(TimerId id) override;
   void After(absl::Duration delay, Task task) { PostAt(Now() + delay, std::move(task)); }
 
-  // Runs the tasks that are due within `span`. Returns false if their number indicates a busy loop.
+  // Runs the tasks that are due within `span`. Returns false if so many tasks run per second that a busy loop is
+  // likely.
   bool RunFor(absl::Duration span);
   // Drops all tasks.
   void Clear();
@@ -48,7 +49,7 @@ class Scheduler final : public Executor, public Clock {
   int64_t second_ = 0;
   uint64_t tasks_in_second_ = 0;
   using Due = std::pair<int64_t, TimerId>;
-  std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;  // includes cancelled tasks
+  std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;  // a cancelled task stays here until it is due
   absl::flat_hash_map<TimerId, Task> tasks_;
 };
 

@@ -13,7 +13,7 @@ namespace quorate::cluster_simulator {
 
 namespace {
 
-// A key, and the part of its allowed range in which a healthy cluster makes progress.
+// A configuration key, and the range of its values with which a healthy cluster makes progress.
 struct LiveRange {
   const char* key;
   int64_t min = INT64_MIN;
@@ -105,7 +105,7 @@ config::Values DrawTopicSettings(Random& random) {
   for (const char* key : kTopicKeys) {
     if (random.Below(2) == 0) settings[key] = DrawValue(random, config::Resource::kTopic, {key});
   }
-  // Retention and compaction work on closed segments, so most topics roll often.
+  // Retention and compaction work only on closed segments, so give most topics a short segment.ms.
   const std::string any_age = DrawValue(random, config::Resource::kTopic, {"segment.ms"});
   settings["segment.ms"] = Pick<std::string>(random, {"300", "2000", any_age});
   settings["min.cleanable.dirty.ratio"] = Pick(random, {"0", "0", "0.01", "0.5", "1"});

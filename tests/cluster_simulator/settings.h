@@ -10,12 +10,13 @@
 
 namespace quorate::cluster_simulator {
 
-// Draws a number in [min, max]. It often picks a bound, and otherwise gives each order of magnitude a chance.
+// Draws a number in [min, max]. The result is often min or max. Other results are spread over all orders of magnitude.
 int64_t DrawNumber(Random& random, int64_t min, int64_t max);
 
-// Settings under which a healthy cluster must make progress within the simulator's limits.
+// Draws settings with which a healthy cluster must make progress within the simulator's time limits.
 config::Values DrawBrokerSettings(Random& random);
-// One to three settings from their whole allowed range, such as a session of 1 ms. Only safety must hold under them.
+// Draws one to three settings from their whole allowed range, such as a session timeout of 1 ms. With such settings the
+// cluster may stop making progress, but it must stay safe.
 config::Values DrawExtremeSettings(Random& random);
 // Draws settings that affect the layout of a topic's files, but not which records the topic keeps.
 config::Values DrawTopicSettings(Random& random);

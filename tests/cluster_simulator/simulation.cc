@@ -17,15 +17,15 @@ namespace quorate::cluster_simulator {
 
 namespace {
 
-// Longer than every timeout that a plan draws.
+// The time that the cluster gets to recover. It is longer than any timeout that a plan can configure.
 constexpr absl::Duration kRecoveryLimit = absl::Seconds(75);
-// The time allowed beyond the failure-detection timeout, for electing a controller and a leader and for a client retry.
+// A failover may take this much longer than the failure-detection timeout. The margin covers a controller election, a
+// leader election and a client retry.
 constexpr absl::Duration kFailoverMargin = absl::Seconds(2);
-// The adaptive failure-detection timeout decays while the cluster is idle. This idle time is long enough for it to
-// halve six times from its peak.
+// The adaptive failure-detection timeout shrinks while the cluster is idle. Within kCalmTime it halves six times.
 constexpr absl::Duration kCalmTime = absl::Seconds(30);
 
-Report* current_report = nullptr;  // for the invariant hook, which has no context
+Report* current_report = nullptr;  // global, because the hook passed to SetInvariantHook can't capture state
 
 class Simulation {
  public:
@@ -78,8 +78,8 @@ class Simulation {
       cluster_.RunFor(absl::Seconds(1));
     }
     if (cluster_.plan().seed % 2 == 1) return;
-    // Records move from the journal into segments after ten seconds. Wait for that, because most disk faults need
-    // segments.
+    // Most disk faults damage segments. Wait until the records have moved from the journal (the write-ahead log) into
+    // segments, which takes ten seconds.
     workload_.set_traffic(false);
     cluster_.RunFor(absl::Seconds(12));
     workload_.set_traffic(true);
@@ -130,8 +130,8 @@ class Simulation {
     return "";
   }
 
-  // Whether the partition may stay unavailable, because damage to the only copy of a record needs an operator's
-  // decision.
+  // Whether the partition is allowed to stay unavailable. That is the case when the only copy of a record is damaged,
+  // because an operator must then decide how to continue.
   bool MayBeStuck(const PartitionHistory& partition) {
     const auto& machines = cluster_.machines();
     const bool damaged = std::any_of(machines.begin(), machines.end(),
@@ -149,8 +149,9 @@ class Simulation {
     return healthy >= partition.min_isr;
   }
 
-  // A broker that responds to probes but can't reach the controller never learns that it was elected leader. The
-  // partition then recovers only when that broker's session expires.
+  // Whether the controller has made the faulty node the partition's leader. That node may respond to liveness probes
+  // but be unable to reach the controller, so it never learns of its election. The partition then recovers only when
+  // the node's session expires.
   bool WasGivenToFaultyNode(const PartitionHistory& partition) {
     const PartitionId& id = partition.id;
     const std::optional<PartitionInfo> before = image_before_fault_->FindPartition(id.topic, id.partition);
@@ -159,8 +160,9 @@ class Simulation {
            now->leader.value() == faulty_node_ && now->leader_epoch != before->leader_epoch;
   }
 
-  // Describes a write that should have completed, or returns "". With `early_failover_only`, it skips partitions with
-  // fewer than three replicas, because a failover before the session expires needs two members to remain in the ISR.
+  // Describes a write that should have completed, or returns "". An early failover is one that happens before the
+  // leader's session expires, and it needs two remaining ISR members. So `early_failover_only` skips partitions with
+  // fewer than three replicas.
   std::string PendingWrite(bool early_failover_only) {
     for (Workload::Clients& clients : workload_.clients()) {
       const PartitionHistory& partition = *clients.partition;
@@ -195,7 +197,7 @@ class Simulation {
 
   void CheckLastingFault() {
     const auto& machines = cluster_.machines();
-    // Undetected damage on another node would be a second fault.
+    // This check assumes a single fault. Skip it if a disk is damaged, because the damage may not be detected yet.
     const bool damaged = std::any_of(machines.begin(), machines.end(), [](const auto& m) { return m->has_damage(); });
     if (cluster_.plan().brokers() == 1 || damaged) return CheckIdleWork();
     report_.Trace("PHASE lasting fault");
@@ -207,19 +209,20 @@ class Simulation {
     image_before_fault_ = cluster_.At(fault.node).node()->image();
     events_.Apply(fault);
     WriteEverywhere();
-    // Skip the failover check if followers can't reach their leader and the lag timeout is short. Kafka's lag rule then
-    // applies instead of early failover (docs/internals/failure-detection.md).
+    // Skip the failover check if followers can't reach their leader and replica.lag.time.max.ms is short. The leader
+    // then removes those followers from the ISR, as in Kafka, before they can trigger a failover
+    // (docs/internals/failure-detection.md).
     const bool has_short_lag = cluster_.plan().options.broker.replica_lag_time_max <= absl::Seconds(5);
     if (!has_short_lag || fault.kind != EventKind::kRejectingLinks) {
       const partition::SilenceBounds bounds = node::SilenceBoundsOf(cluster_.plan().options);
       const absl::Duration timeout = cluster_.plan().calms_down ? bounds.min : bounds.max;
       Require("fails-over", timeout + kFailoverMargin, [this] { return PendingWrite(true); });
     }
-    // Allow two lag timeouts. If the ISR is too small for early removal, a hung replica stays in it until the lag
-    // timeout, and may become leader just before that.
+    // Allow replica.lag.time.max.ms to pass twice. A hung replica in a small ISR is removed only after that timeout. It
+    // may become the leader just before its removal, which starts a second wait.
     const absl::Duration limit = kRecoveryLimit + 2 * cluster_.plan().options.broker.replica_lag_time_max;
     Require("writable", limit, [this] { return PendingWrite(false); });
-    // Wait until a full disk has been noticed. Then write to every partition, even those that can't accept it.
+    // Give the broker time to notice a full disk. Then write to every partition, even to partitions that must refuse.
     cluster_.RunFor(absl::Milliseconds(300));
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Produce();
     Require("writable", limit, [this] { return PendingWrite(false); });
@@ -301,7 +304,7 @@ class Simulation {
       }
       return problem;
     };
-    // A new leader's high watermark may lag for a while.
+    // A new leader's high watermark may lag for a while, so wait for the last records before reporting them as lost.
     if (Require("readable", kRecoveryLimit, [&] { return unread(false); })) {
       Require("durable", kRecoveryLimit, [&] { return unread(true); });
     }
@@ -334,8 +337,8 @@ class Simulation {
     });
   }
 
-  // Shuts down one broker after the other (a controlled shutdown), so that the followers become leaders and must serve
-  // the same records.
+  // Begins a controlled shutdown on one broker after another. Each shutdown makes followers into leaders, and the new
+  // leaders must serve the same records.
   void ReadEveryReplica() {
     CheckRepairs(cluster_, workload_, kRecoveryLimit);
     CheckOneWitness(cluster_);
@@ -353,8 +356,9 @@ class Simulation {
     }
   }
 
-  // Drains the last active broker, and restarts the broker that was drained first. The restarted broker can't prove
-  // that its logs are complete, so partitions may go offline. A log line must then name the cause.
+  // Begins a controlled shutdown on the last active broker, and restarts the broker that was shut down first. The
+  // restarted broker can't prove that its logs are complete, so partitions may go offline. A log line must then name
+  // the cause.
   void CheckOfflineCause() {
     const int brokers = cluster_.plan().brokers();
     if (brokers == 1) return;
@@ -383,7 +387,7 @@ class Simulation {
   Events events_;
   Report& report_;
   MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before the lasting fault
-  int faulty_node_ = 0;                  // 0: no node is faulty, and Require restarts halted nodes
+  int faulty_node_ = 0;                  // the id of the faulty node; while it is 0, Require restarts halted nodes
 };
 
 }  // namespace

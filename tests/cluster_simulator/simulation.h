@@ -1,5 +1,6 @@
-// Runs one seed from start to end. It applies the planned events while clients send traffic. Then it checks that the
-// cluster makes progress and does little work when idle. Finally it reads every replica completely.
+// Runs one simulation from start to end. First it applies the plan's events while clients send traffic. Then it checks
+// that the cluster makes progress, and that an idle cluster does little work. Finally it reads every replica
+// completely.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_SIMULATION_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_SIMULATION_H_
 
@@ -10,7 +11,8 @@ namespace quorate::cluster_simulator {
 
 Verdict Simulate(const Plan& plan, const RunOptions& options);
 
-// Removes events for as long as the plan still violates `property`.
+// Returns a smaller plan that still violates `property`. Tries removing each event, and keeps only the necessary
+// events.
 Plan Shrink(Plan plan, const RunOptions& options, const std::string& property);
 
 }  // namespace quorate::cluster_simulator

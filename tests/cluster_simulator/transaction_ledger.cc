@@ -40,7 +40,8 @@ int TransactionLedger::LeaderOf(NamedPartition partition) {
 }
 
 bool TransactionLedger::MayHaveLostData() const {
-  const bool moved = cluster_->report().CountOf("changes of replicas") > 0;  // a reassignment may leave one replica
+  // A reassignment may leave a partition with a single replica. One damaged disk is then enough to lose a record.
+  const bool moved = cluster_->report().CountOf("changes of replicas") > 0;
   return ledger_->data_losses() >= (moved ? 1 : std::min(cluster_->plan().brokers(), 2));
 }
 
@@ -72,8 +73,8 @@ void TransactionLedger::Poll(size_t output) {
       });
 }
 
-// Filters batches as Kafka's consumer does: an aborted transaction hides its producer's batches up to the next abort
-// marker.
+// Filters batches as Kafka's consumer does. From the first offset of an aborted transaction, it skips that producer's
+// batches until the producer's abort marker.
 void TransactionLedger::OnFetched(size_t output, const wire::FetchResponse::PartitionData& data) {
   if (data.error_code != wire::kNone) return;
   Reader& reader = readers_[output];

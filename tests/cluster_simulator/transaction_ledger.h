@@ -1,5 +1,5 @@
-// The checker of transactions. It knows every transaction that was begun, and reads their outputs as a read_committed
-// consumer does.
+// Checks the guarantees of transactions. The checker knows every transaction that was begun, and reads the output
+// partitions like a read_committed consumer.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LEDGER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LEDGER_H_
 
@@ -32,7 +32,7 @@ struct SentTransaction {
   int64_t input = 0;
   std::vector<size_t> outputs = {};  // indexes of kOutputs
   bool commit_requested = false;
-  bool fenced = false;     // a successor had been initialised before the commit was requested
+  bool fenced = false;     // a newer producer took over the transactional id before the commit request
   bool committed = false;  // the commit was acknowledged, or its records were read
   bool aborted = false;    // the abort was acknowledged
 };
@@ -46,14 +46,15 @@ class TransactionLedger {
   // Returns the leader's id, or 0 if the partition has no leader or doesn't exist.
   int LeaderOf(NamedPartition partition);
 
-  // With several brokers, every committed record is on at least two disks. Returns true once so many disks have lost
-  // data that a record may be gone. Violate then reports nothing.
+  // Returns true once so many disks have lost data that a committed record may be gone. That normally takes two disks,
+  // or one disk with a single broker or after a reassignment. From then on, Violate reports nothing.
   [[nodiscard]] bool MayHaveLostData() const;
   void Violate(const std::string& property, const std::string& detail);
 
   void Poll(size_t output);
   void Rewind(size_t output);
-  // The next two check the records that were read since the last Rewind. Each describes a problem, or returns "".
+  // UnstableOutput and PartialTransaction check the records that were read since the last Rewind. Each returns a
+  // description of a problem, or "" if there is none.
   [[nodiscard]] std::string UnstableOutput() const;
   // `committed_offset` is the offset of the loop's group after all its transactions have ended.
   [[nodiscard]] std::string PartialTransaction(const std::string& loop, int64_t committed_offset) const;
