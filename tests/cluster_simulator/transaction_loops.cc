@@ -41,7 +41,8 @@ std::optional<int64_t> StableOffsetIn(const wire::OffsetFetchResponse& response)
 
 }  // namespace
 
-// One incarnation of a loop. It retries each step until it succeeds, and dies on a non-retriable error.
+// One incarnation of the process that runs a consume-transform-produce loop. The process retries each step until the
+// step succeeds. A non-retriable error kills the process.
 class TransactionLoops::Process {
  public:
   Process(TransactionLoops* loops, Loop* loop) : loops_(*loops), ledger_(loops->ledger_), loop_(*loop) {}
@@ -92,7 +93,8 @@ class TransactionLoops::Process {
     });
   }
 
-  // The response is ignored, and may arrive during a later step. `bytes` owns the request's records.
+  // Sends a request and ignores the response, which may arrive during a later step. `bytes` keeps the request's records
+  // alive until then.
   template <typename Response, typename Request>
   void SendAndForget(NamedPartition to, const Request& request, int16_t version, const std::shared_ptr<void>& bytes) {
     const int broker = ledger_.LeaderOf(to);
@@ -193,8 +195,8 @@ class TransactionLoops::Process {
         SendLate<wire::ProduceResponse>(output, request, version, batch);
         return Poll();
       }
-      // Delay the leader's call that verifies the batch with the coordinator, so that the abort marker reaches the
-      // leader before the response to that call.
+      // The partition leader asks the coordinator to verify the batch. Delay that request, so that the abort marker
+      // reaches the leader before the coordinator's response does.
       loops_.delays_next_verification_ = true;
       return SendAndForget<wire::ProduceResponse>(output, request, version, batch);
     }
@@ -263,7 +265,7 @@ class TransactionLoops::Process {
   std::array<int32_t, kOutputs.size()> sequences_ = {};
   int64_t input_ = 0;
   SentTransaction* transaction_ = nullptr;
-  size_t produced_ = 0;  // the number of the transaction's outputs that are written
+  size_t produced_ = 0;  // how many of the transaction's output partitions have been written to
   bool commits_ = false;
   bool needs_new_epoch_ = false;
 };
@@ -318,8 +320,8 @@ void TransactionLoops::Tick() {
   }
 }
 
-// Sends a non-transactional record with acks=1. An isolated leader still accepts such records, and so has to truncate
-// its log later.
+// Sends a non-transactional record with acks=1. A leader that is cut off from its followers still accepts such a
+// record, and must later truncate it.
 void TransactionLoops::SendPlainRecord(NamedPartition output) {
   const int leader = ledger_.LeaderOf(output);
   if (leader == 0) return;

@@ -1,7 +1,7 @@
-// Runs two consume-transform-produce loops: one on the old transaction protocol, and one on KIP-890's protocol. A
-// loop's process is replaced now and then, and the old process may go on as a zombie. Some requests are sent again
-// after a delay, and some transaction calls between brokers are delayed. The loops draw all their choices from a
-// separate random stream.
+// Runs two consume-transform-produce loops: one on the old transaction protocol, and one on KIP-890's protocol. Now and
+// then a new process takes over a loop, and the old process may go on as a zombie. Some client requests are sent again
+// after a delay. Some transaction requests between brokers are delayed too. The loops use their own random number
+// generator.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LOOPS_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_TRANSACTION_LOOPS_H_
 
@@ -21,16 +21,17 @@ class TransactionLoops {
   TransactionLoops(Cluster* cluster, Ledger* ledger);
   ~TransactionLoops();
 
-  // Creates the topics. The offsets topic exists already.
+  // Creates the output topics. The offsets topic must exist already.
   void Start();
   // Lets each process take its next step.
   void Tick();
   // Kills all processes, and leaves their transactions to the coordinator.
   void Stop();
-  // Begins to read the outputs anew.
+  // Starts reading the output partitions again from the beginning.
   void Rewind();
 
-  // Call these checks repeatedly. Each sends the requests that it needs, and describes a problem or returns "" if none.
+  // The final checks, which the caller repeats until they pass. Each check sends the requests that it needs. It returns
+  // a description of the problem, or "" if there is none.
   std::string OpenTransaction();
   std::string UnstableOffset();
   std::string PartialTransaction();

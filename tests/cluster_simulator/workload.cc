@@ -19,7 +19,7 @@ void Workload::Tick() {
   cluster_->scheduler().After(absl::Milliseconds(50), [this] { Tick(); });
   if (!traffic_) return;
   Random& random = cluster_->scheduler().random();
-  // A client's call may add clients, which would invalidate an iterator.
+  // Use an index: a client's request may cause `clients_` to grow, which would invalidate an iterator.
   for (size_t i = 0; i < clients_.size(); ++i) {  // NOLINT(modernize-loop-convert)
     Clients& clients = clients_[i];
     if (clients.partition->deleted) continue;

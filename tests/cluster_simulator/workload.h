@@ -1,5 +1,5 @@
-// The clients: a producer and a consumer for each partition, a group with two members, and in some seeds
-// transactional loops.
+// The clients of the simulated cluster. Each partition has a producer and a consumer, and one consumer group has two
+// members. Some random seeds also run transactional producers (TransactionLoops).
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_WORKLOAD_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_WORKLOAD_H_
 
@@ -22,7 +22,7 @@ class Workload {
 
   Workload(Cluster* cluster, Ledger* ledger);
 
-  // While traffic is off, clients start no new requests, but producers still retry their batches in flight.
+  // While traffic is off, clients start no new requests. Producers still retry the batches that they have already sent.
   void set_traffic(bool on) { traffic_ = on; }
   std::deque<Clients>& clients() { return clients_; }
   std::deque<GroupMember>& members() { return members_; }

@@ -1,4 +1,5 @@
-// Real-world configuration files that Kafka 4.4 accepts. Each must parse, validate and give the expected options.
+// Tests real-world configuration files that Kafka 4.4 accepts. quorate must accept each file too, and read the expected
+// options from it.
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -52,7 +53,7 @@ TEST_CASE("Twelve configuration files that Kafka accepts are accepted") {
   CHECK(count == 12);
 }
 
-TEST_CASE("Keys of other products share one warning line") {
+TEST_CASE("Keys that belong to other products are reported together in one warning") {
   const Read vendor = ParseKafkaFile("vendor.properties");
   REQUIRE(vendor.warnings.size() == 1);
   CHECK(absl::StartsWith(vendor.warnings[0], "vendor.properties: 12 keys have no effect here: "));
@@ -87,7 +88,7 @@ TEST_CASE("A typo is still reported in a file written for Kafka") {
   CHECK(absl::StrContains(problem("log.cleaner.io.max.bytes.per.second=fast\n"), "=fast: must be a number"));
 }
 
-TEST_CASE("A controller may bind a wildcard address without an advertised address, but a broker may not") {
+TEST_CASE("A controller may bind a wildcard address without advertising an address, but a broker may not") {
   const Read controller = ParseKafkaFile("controller.properties");
   CHECK(controller.options.listeners[0] == Endpoint{"CONTROLLER", "0.0.0.0", 9093});
   CHECK(controller.options.advertised_listeners.empty());

@@ -1,5 +1,5 @@
-// Checks the table of configuration keys against a real Kafka 4.4: the topic keys with their types and defaults, and
-// the error messages.
+// Compares quorate's table of configuration keys with a real Kafka 4.4. The topic keys, their types, their defaults and
+// the error messages must match.
 #include "config/keys.h"
 
 #include <string>
@@ -14,7 +14,7 @@
 namespace quorate::config {
 namespace {
 
-// Kafka 4.4's DescribeConfigs response for a topic: type, name, value.
+// Kafka 4.4's DescribeConfigs response for a topic. Each line has a key's type code, name and default value.
 constexpr char kKafkasTopicKeys[] = R"(
 7 cleanup.policy delete
 3 compression.gzip.level -1
@@ -78,7 +78,7 @@ TEST_CASE("Every configuration key can be looked up, and has a description and a
   CHECK(NearestKey(Resource::kBroker, "my.own.key").empty());
 }
 
-TEST_CASE("Topic defaults have their own key names in the broker's configuration") {
+TEST_CASE("The broker keys that supply topic defaults are in the table of broker keys") {
   for (const Key& key : Keys(Resource::kTopic)) {
     for (const BrokerKey& broker : BrokerKeysOf(key.name)) {
       INFO(std::string(key.name) << " <- " << std::string(broker.name));

@@ -74,7 +74,7 @@ TEST_CASE("Each listener has its own mechanisms, accounts and login") {
   CHECK(options->security.Of("CONTROLLER").login == SaslOptions{SaslMechanism::kPlain, "c", "c-secret"});
 }
 
-TEST_CASE("A SASL setting that wouldn't work stops the start, and no error shows a password") {
+TEST_CASE("An unusable SASL setting prevents startup, and no error shows a password") {
   const auto [line, expected] = GENERATE(table<std::string, std::string>({
       {"sasl.enabled.mechanisms=SCRAM-SHA-512,GSSAPI", "'GSSAPI' isn't supported"},
       {"listener.name.client.sasl.enabled.mechanisms=", "must name the mechanisms of CLIENT"},
@@ -97,7 +97,7 @@ TEST_CASE("A SASL setting that wouldn't work stops the start, and no error shows
   CHECK_FALSE(absl::StrContains(message, "hunter2"));
 }
 
-TEST_CASE("An application's listener is never weaker than its name or its entry") {
+TEST_CASE("Validation refuses security settings for an unknown listener, and an unsecured listener named SASL_SSL") {
   NodeOptions options = SingleNodeOptions("/data");
   options.security.listeners["plaintext"].sasl = SaslServerOptions{{SaslMechanism::kScramSha512}};
   CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "isn't among the listeners"));
@@ -169,7 +169,7 @@ TEST_CASE("Config providers supply secrets") {
   CHECK_FALSE(absl::StrContains(password("x", "num.partitions=${e:QUORATE_TEST_SECRET}"), "from-variable"));
 }
 
-TEST_CASE("A client's properties are Java's or librdkafka's") {
+TEST_CASE("A client accepts the property names of both the Java client and librdkafka") {
   const SaslOptions alice{SaslMechanism::kScramSha512, "alice", "a\"b"};
   std::map<std::string, std::string> properties = {
       {"security.protocol", "sasl_ssl "},

@@ -84,7 +84,7 @@ TEST_CASE("A wrong password and an unknown user get the same refusal") {
   CHECK(LogIn(*accounts, {mechanism, "nobody", "nobody"}) == refusal);
 }
 
-TEST_CASE("An unknown user has a stable salt that looks real") {
+TEST_CASE("An unknown user gets a fake salt that never changes and has the length of a real salt") {
   const ScramCredential first = OneAccount("user", "x")->CredentialOf(kScramSha512, "nobody");
   CHECK(first == OneAccount("other", "y")->CredentialOf(kScramSha512, "nobody"));
   CHECK(first.salt != OneAccount("user", "x")->CredentialOf(kScramSha512, "somebody").salt);
@@ -131,7 +131,7 @@ TEST_CASE("Malformed first tokens are refused") {
   CHECK(KafkaErrorOf(accounts->Begin("GSSAPI", "nonce").status()) == kafka_errors::kUnsupportedSaslMechanism);
 }
 
-TEST_CASE("A SCRAM client refuses a server that doesn't know the user, or asks for too little or too much") {
+TEST_CASE("A SCRAM client refuses a wrong server signature, a wrong nonce and an extreme iteration count") {
   const auto login = std::make_shared<SaslLogin>(SaslOptions{kScramSha256, "user", "pencil"});
   const auto accepts = [&](const std::string& first, const std::string& final) {
     const std::unique_ptr<SaslClient> client = login->Begin(kRfcClientNonce);
@@ -144,7 +144,7 @@ TEST_CASE("A SCRAM client refuses a server that doesn't know the user, or asks f
   CHECK_FALSE(accepts(absl::StrReplaceAll(kRfcServerFirst, {{"r=rOpr", "r=xOpr"}}), ""));
 }
 
-TEST_CASE("JAAS has Java's words, quotes, escapes and comments") {
+TEST_CASE("The JAAS parser handles words, quotes, escapes and comments as Java does") {
   const absl::StatusOr<LoginModule> module = ParseJaasValue(
       "a.b.Module REQUIRED /* why */ user_a-b=1x 'user_c d' = 'e\"f' p=\"a\\\"\\\\;//\\t\\101\" ; // end");
   REQUIRE(module.ok());
@@ -159,7 +159,7 @@ TEST_CASE("JAAS has Java's words, quotes, escapes and comments") {
   CHECK(file->at("x.KafkaServer").empty());
 }
 
-TEST_CASE("A JAAS error names the place, and quotes nothing") {
+TEST_CASE("A JAAS error gives the line and column, and quotes none of the input") {
   for (const char* text : {"", "M", "M hunter2;", "M required p=\"hunter2\"", "M required p=\"hunter2;",
                            "M required hunter2;", "M required p=hunter2!x;", "M required; hunter2 required;"}) {
     const std::string message(ParseJaasValue(text).status().message());

@@ -449,7 +449,7 @@ transaction.state.log.load.buffer.size transaction.state.log.min.isr transaction
 transaction.state.log.replication.factor transaction.state.log.segment.bytes transaction.two.phase.commit.enable
 transactional.id.expiration.ms unclean.leader.election.enable)";
 
-TEST_CASE("No Kafka key is mistaken for a typo") {
+TEST_CASE("None of Kafka's keys is mistaken for a typo") {
   int count = 0;
   for (absl::string_view key : absl::StrSplit(kKafkasBrokerKeys, absl::ByAnyChar(" \n"), absl::SkipEmpty())) {
     INFO(std::string(key));
@@ -474,7 +474,7 @@ TEST_CASE("A listener may have its own max.connections") {
   CHECK_FALSE(Parse(absl::StrCat(kCombined, "listener.name.plaintext.max.connections=many\n")).options.ok());
 }
 
-TEST_CASE("A key that restricts access and wouldn't work stops the start") {
+TEST_CASE("An access restriction that is misspelled or unsupported prevents startup") {
   const std::pair<const char*, const char*> refused[] = {
       {"create.topic.policy.class.name", "can't enforce it"},
       {"alter.config.policy.class.name", "can't enforce it"},
@@ -547,7 +547,7 @@ TEST_CASE("Shell syntax in a directory's name is kept, with a warning") {
   CHECK_FALSE(absl::StrContains(Parse(With("/tmp/kraft-combined-logs", "/disk#1/a~b")).warnings, "literally"));
 }
 
-TEST_CASE("A file for ZooKeeper gets the lines that make it work") {
+TEST_CASE("The error for a ZooKeeper-mode file lists the lines to add, and those lines make the file valid") {
   const std::string old_file =
       "broker.id=7\nzookeeper.connect=z:2181\nlog.dirs=/data\nlisteners=OUTER://:9093\n"
       "listener.security.protocol.map=OUTER:PLAINTEXT\n";
@@ -594,7 +594,7 @@ TEST_CASE("What the quorum or the controller would refuse later is refused with 
   CHECK(absl::StrContains(message, "at most 255"));
 }
 
-TEST_CASE("Fields, the table of keys and the file agree about every default") {
+TEST_CASE("Each field of NodeOptions has the same default as its key in the table of keys") {
   NodeOptions defaults;
   for (const config::Field& field : config::FieldsOf(defaults)) {
     INFO(std::string(field.key));
@@ -604,7 +604,7 @@ TEST_CASE("Fields, the table of keys and the file agree about every default") {
   }
 }
 
-TEST_CASE("Each plain value of a file reaches its field, in its unit") {
+TEST_CASE("Each simple value in a file sets its field of NodeOptions, converted from the key's unit") {
   const Result result = Parse(absl::StrCat(kDynamic,
                                            "quorate.data.flush=none\nconnections.max.idle.ms=-1\n"
                                            "offsets.retention.minutes=5\nauto.create.topics.enable=false\n"

@@ -31,7 +31,7 @@ absl::StatusOr<NodeOptions> ParseTlsNode(const std::string& more, std::vector<st
   return ParseServerProperties(kTlsNode + more, "f", {}, warnings);
 }
 
-TEST_CASE("A listener's own ssl key overrides the plain one, key by key") {
+TEST_CASE("A listener's own ssl key overrides the same key without a prefix, and leaves other keys alone") {
   std::vector<std::string> warnings;
   const auto options = ParseTlsNode(R"(ssl.client.auth=REQUIRED
 ssl.principal.mapping.rules=RULE:^CN=(.*?),.*$/$1/,DEFAULT
@@ -69,7 +69,7 @@ quorate.http.listener=https://:9644
         TlsClientAuth::kRequired);
 }
 
-TEST_CASE("An ssl key that wouldn't work stops the start") {
+TEST_CASE("An unusable ssl setting prevents startup") {
   const auto refusal = [](const std::string& line) { return ParseTlsNode(line).status().ToString(); };
   CHECK_THAT(refusal("ssl.client.auth=true"), Contains("must be none, requested or required"));
   CHECK_THAT(refusal("ssl.keystore.type=PKCS11"), Contains("must be JKS, PKCS12 or PEM"));
@@ -82,7 +82,7 @@ TEST_CASE("An ssl key that wouldn't work stops the start") {
   CHECK_THAT(refusal("quorate.http.listener=:9644\nlistener.name.http.ssl.client.auth=required"), Contains("https://"));
 }
 
-TEST_CASE("No warning shows a key whose lines lack their backslashes") {
+TEST_CASE("No warning shows a multi-line private key that lacks its continuation backslashes") {
   for (const std::string start : {"ssl.keystore.key=", "ssl.keystore.key=\n"}) {
     std::vector<std::string> warnings;
     const auto options = ParseTlsNode(
@@ -106,7 +106,7 @@ TEST_CASE("A password that slipped onto a line of its own isn't shown") {
   }
 }
 
-TEST_CASE("Settings that restrict nothing without an authorizer draw a warning") {
+TEST_CASE("ACL settings cause a warning if no authorizer is configured") {
   const auto warned = [](const std::string& more) {
     std::vector<std::string> warnings;
     REQUIRE(ParseTlsNode(more, &warnings).status() == absl::OkStatus());
@@ -119,7 +119,7 @@ TEST_CASE("Settings that restrict nothing without an authorizer draw a warning")
   }
 }
 
-TEST_CASE("Only a listener's store locations may be set at run time, and only for one broker") {
+TEST_CASE("Only a listener's keystore and truststore paths may be set at run time, and only for one broker") {
   const auto check = [](const std::string& key, const std::string& value, bool for_all) {
     return config::CheckBrokerConfigs({{key, value}}, for_all).ToString();
   };

@@ -18,7 +18,7 @@ std::string Shown(const std::vector<Setting>& settings) {
   });
 }
 
-TEST_CASE("Without a value anywhere, the typed defaults are those of the table") {
+TEST_CASE("If no source sets a value, each topic setting has its default from the table of keys") {
   CHECK(Resolve({}) == TopicSettings{});
   for (const Key& key : Keys(Resource::kTopic)) CHECK(ValueOf(key.name, {}) == *key.value);
 }
@@ -45,7 +45,7 @@ TEST_CASE("Larger time units in the file are converted to milliseconds, and a ne
   CHECK(Resolve({.file = &minutes}).retention_ms == -1);
 }
 
-TEST_CASE("Each kind of value reaches its field") {
+TEST_CASE("Each type of value is parsed into its field of TopicSettings") {
   const Values topic = {{"cleanup.policy", "compact, delete"},
                         {"compression.type", " zstd"},
                         {"message.timestamp.type", "LogAppendTime"},

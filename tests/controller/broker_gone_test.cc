@@ -24,7 +24,7 @@ BrokerGoneRequest Silent(const Cluster& cluster, int reporter, int silent) {
   return request;
 }
 
-// Has the leader propose this ISR, and returns Kafka's error code.
+// Sends AlterPartition from the partition's leader with `isr` as the new ISR. Returns Kafka's error code.
 int16_t ProposeIsr(Cluster& cluster, const PartitionId& id, std::initializer_list<int> isr) {
   const PartitionInfo now = cluster.At(id);
   AlterPartitionRequest::Partition change{id, now.leader_epoch, {}, now.recovery, now.partition_epoch};
@@ -51,7 +51,7 @@ TEST_CASE("a broker that can't reach the others can't get them fenced") {
   CHECK(cluster.log().size() == logged);
 }
 
-TEST_CASE("brokers that die together are fenced once the controller misses them, unless it is the only witness") {
+TEST_CASE("after a silence, one report fences a broker, unless the reporter runs on the controller's node") {
   ControllerConfig config = TestConfig();
   config.self = NodeId(GENERATE(3, 9));
   Cluster cluster(config);
@@ -62,7 +62,7 @@ TEST_CASE("brokers that die together are fenced once the controller misses them,
   CHECK(Fences(cluster, Report(cluster, 3, 1)) == (config.self == NodeId(9)));
 }
 
-TEST_CASE("a broker that two others can't reach loses its leaderships, and leaves the ISRs above the floor") {
+TEST_CASE("a broker that two others can't reach loses its leaderships, and leaves ISRs that stay large enough") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   const PartitionId three = cluster.CreateOn("three", {1, 2, 3});
@@ -88,7 +88,7 @@ TEST_CASE("a broker that two others can't reach loses its leaderships, and leave
   CHECK(ProposeIsr(cluster, three, {1, 2, 3}) == 0);
 }
 
-TEST_CASE("a leader resigns to members of the ISR, and balancing waits longer after each time") {
+TEST_CASE("a leader resigns in favor of an ISR member, and each resignation doubles the wait for rebalancing") {
   ControllerConfig config = TestConfig();
   config.broker_session_timeout = absl::Hours(10);
   Cluster cluster(config);
@@ -110,7 +110,7 @@ TEST_CASE("a leader resigns to members of the ISR, and balancing waits longer af
   }
 }
 
-TEST_CASE("the only member of an ISR resigns to an eligible leader replica, and isn't eligible itself") {
+TEST_CASE("the only ISR member hands leadership to an eligible leader replica (ELR), and doesn't join the ELR") {
   ControllerConfig config = TestConfig();
   config.min_insync_replicas = 3;
   Cluster cluster(config);
@@ -143,7 +143,7 @@ TEST_CASE("a broker that has shut down gracefully is fenced, and still gets repl
   CHECK(cluster.Create({"new", 1, 3}).status.ok());
 }
 
-TEST_CASE("a broker that refuses all others, and wasn't heard since, is fenced at once") {
+TEST_CASE("a broker that refuses all other brokers' connections and sends no heartbeat is fenced at once") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   const PartitionId id = cluster.CreateOn("t", {1, 2});
@@ -183,7 +183,8 @@ TEST_CASE("a new controller that has had no heartbeat yet accepts a report that 
   CHECK(Fences(cluster, report));
 }
 
-// A broker behind a firewall reports all others as dead. Its reports must not get them fenced repeatedly.
+// A broker behind a firewall reports all other brokers as dead. Such reports must not get a healthy broker fenced again
+// and again.
 TEST_CASE("a broker that returned after a false report is fenced again only when its heartbeats stop") {
   Cluster cluster;
   cluster.Start({1, 2});

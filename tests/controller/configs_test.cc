@@ -1,5 +1,5 @@
-// Tests changes to topic and broker settings, and their effect on the controller's decisions. Errors must match
-// Kafka's.
+// Tests changes to topic and broker settings, and how the settings affect the controller's decisions. The controller
+// must return the same errors as Kafka.
 #include "controller/configs.h"
 
 #include <string>
@@ -147,7 +147,7 @@ TEST_CASE("broker settings are set for one broker or as the cluster default") {
   CHECK(cluster.image()->BrokerConfigs(NodeId(1)) == ConfigMap{{"log.retention.ms", "6"}});
 }
 
-TEST_CASE("while nodes of the first release may be there, nothing is configured") {
+TEST_CASE("config changes are refused while the cluster may still contain nodes of the first release") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 0;
   Cluster cluster(config);
@@ -161,8 +161,8 @@ TEST_CASE("while nodes of the first release may be there, nothing is configured"
   CHECK(cluster.Create(topic).status.ok());
 }
 
-// Creates a topic on brokers 1 and 2, and shrinks its ISR to broker 1, so that fencing broker 1 leaves no replica in
-// sync.
+// Creates a topic on brokers 1 and 2, and shrinks its ISR to broker 1. If the test then fences broker 1, no live
+// replica is in sync.
 PartitionId LoseTheIsr(Cluster& cluster, const std::string& topic) {
   const PartitionId id = cluster.CreateOn(topic, {1, 2});
   const PartitionInfo now = cluster.At(id);
@@ -188,7 +188,8 @@ TEST_CASE("unclean leader election is enabled for each topic separately") {
   REQUIRE(cluster.Take(cluster.controller().Tick(cluster.ctx())).ok());
   CHECK(cluster.At(strict).leader == kNoNode);
 
-  // A later default applies to all topics without their own setting. The election happens at the next tick.
+  // A new cluster default applies to every topic that has no setting of its own. The controller elects a leader at its
+  // next Tick().
   CHECK(cluster.controller().NextDeadline() > cluster.now());
   REQUIRE(Alter(cluster, kAllBrokers, {{"unclean.leader.election.enable", "true"}}).ok());
   CHECK(cluster.controller().NextDeadline() <= cluster.now());

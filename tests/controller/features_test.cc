@@ -13,7 +13,7 @@ absl::Status Update(Cluster& cluster, const UpdateFeaturesRequest::Feature& feat
   return cluster.Take(cluster.controller().UpdateFeatures({{feature}}, cluster.ctx())).status();
 }
 
-TEST_CASE("a feature update to the current level changes nothing, and other updates are refused with a reason") {
+TEST_CASE("updating a feature to its current level changes nothing, and other updates are refused with a reason") {
   Cluster cluster;
   cluster.Start({1});
   const std::string metadata(kMetadataVersionFeature);

@@ -1,4 +1,4 @@
-// Leadership returns to the preferred replicas automatically.
+// Tests that the controller automatically moves each partition's leadership back to the preferred replica.
 #include <string>
 #include <vector>
 
@@ -95,7 +95,7 @@ void CreateMoved(Cluster& cluster) {
   REQUIRE(cluster.image()->LeaderCount(NodeId(1)) == 0);
 }
 
-TEST_CASE("An election request for all partitions is processed in slices") {
+TEST_CASE("An ElectLeaders request for all partitions is split into decisions of at most 500 records") {
   Cluster cluster(Config(absl::InfiniteDuration()));
   cluster.Start({1, 2});
   CreateMoved(cluster);
@@ -109,12 +109,12 @@ TEST_CASE("An election request for all partitions is processed in slices") {
   CHECK(cluster.image()->LeaderCount(NodeId(1)) == 2400);
 }
 
-TEST_CASE("Thousands of partitions return to their preferred leaders in slices, even if some appends are refused") {
+TEST_CASE("Thousands of partitions return to their preferred leaders in batches, even if one batch is lost") {
   Cluster cluster(Config(absl::Seconds(60)));
   cluster.Start({1, 2});
   CreateMoved(cluster);
   cluster.Pass(absl::Seconds(60));
-  // This decision is never applied.
+  // Drop this decision without applying it, as if the metadata log had refused the append.
   REQUIRE(cluster.controller().Tick(cluster.ctx())->records.size() == 500);
   size_t moved = 0;
   while (cluster.controller().NextDeadline() <= cluster.now()) {

@@ -22,7 +22,7 @@ std::vector<int16_t> ElectionErrors(Cluster& cluster, bool unclean, std::optiona
   return errors;
 }
 
-TEST_CASE("a preferred replica that is back in sync leads when asked to") {
+TEST_CASE("ElectLeaders makes the preferred replica the leader once that replica is back in sync") {
   Cluster cluster;
   cluster.Start({1, 2});
   const PartitionId moved = cluster.CreateOn("moved", {1, 2});

@@ -1,6 +1,7 @@
-// The controller elects a leader from the ISR if it can, and next from the eligible leader replicas (ELR). As a last
-// resort it elects the replica with the best log. A restarted broker "has proof" if it presents its previous broker
-// epoch, which shows that it lost no data.
+// Tests how the controller picks a leader after failures. It prefers an ISR member, and then an eligible leader replica
+// (ELR). As a last resort it compares the logs that the replicas report, and elects the most complete one. In these
+// tests, a restarted broker "has proof" if it registers with its previous broker epoch. That epoch shows that the
+// broker lost no data.
 #include "controller/log_recovery.h"
 
 #include <cstdint>
@@ -97,24 +98,24 @@ TEST_CASE("an eligible replica leads when the last member of the ISR has lost it
   CHECK(now.recovery == LeaderRecoveryState::kRecovered);
 }
 
-TEST_CASE("eligibility ends") {
+TEST_CASE("a replica leaves the ELR") {
   ProofCluster c("2");
   c.Stop({3, 2});
   REQUIRE(c.At(c.id).elr == Nodes({2}));
-  SECTION("with a restart without proof") { c.Restart(2, false); }
-  SECTION("with the broker's removal") { REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(2)}, c.ctx())).ok()); }
-  SECTION("with a change of min.insync.replicas") {
+  SECTION("when its broker restarts without proof") { c.Restart(2, false); }
+  SECTION("when it is unregistered") { REQUIRE(c.Take(c.controller().UnregisterBroker({NodeId(2)}, c.ctx())).ok()); }
+  SECTION("when min.insync.replicas changes") {
     REQUIRE(c.Configure(kProofTopic, "retention.ms", "1000").ok());
     REQUIRE(c.At(c.id).elr == Nodes({2}));
     REQUIRE(c.Configure(kProofTopic, "min.insync.replicas", "1").ok());
   }
-  SECTION("with damage") {
+  SECTION("when it reports a damaged log") {
     c.Restart(2, true);
     c.Report(2, {0, 10, 10});
     REQUIRE(c.At(c.id).elr == Nodes({2}));
     c.Report(2, {0, 4, 10});
   }
-  SECTION("when the ISR has its minimum again") {
+  SECTION("when the ISR is back at its minimum size") {
     c.Restart(3, true);
     const PartitionInfo now = c.At(c.id);
     const AlterPartitionRequest::Partition grown{
@@ -125,7 +126,7 @@ TEST_CASE("eligibility ends") {
   CHECK(c.At(c.id).leader == NodeId(1));
 }
 
-TEST_CASE("min.insync.replicas of the controller's file becomes that of all brokers") {
+TEST_CASE("min.insync.replicas from the controller's properties file becomes the cluster default") {
   ControllerConfig config = TestConfig();
   config.min_insync_replicas = 2;
   ProofCluster c("1", config);
@@ -141,29 +142,29 @@ TEST_CASE("min.insync.replicas of the controller's file becomes that of all brok
   CHECK(c.At(plain).elr.empty());
 }
 
-TEST_CASE("without proof the best log leads once every replica has reported") {
+TEST_CASE("if no broker has proof, the replica with the best log is elected once every replica has reported") {
   ProofCluster c(GENERATE("1", "2", "3"));
   c.RestartAllWithoutProof();
   CHECK(absl::StrContains(c.Report(1, {3, 900, 900}), "logs of these brokers: 2,3"));
   CHECK(c.Report(1, {3, 900, 900}).empty());
   c.Report(2, {4, 50, 100});
   REQUIRE(c.At(c.id).leader == kNoNode);
-  SECTION("at once") { CHECK(absl::StrContains(c.Report(3, {4, 100, 100}), "offset 100 on may be missing")); }
-  SECTION("to a new controller") {
+  SECTION("elected at once") { CHECK(absl::StrContains(c.Report(3, {4, 100, 100}), "offset 100 on may be missing")); }
+  SECTION("a new controller needs all reports again") {
     c.Elect();
     c.Report(3, {4, 100, 100});
     c.Report(1, {3, 900, 900});
     REQUIRE(c.At(c.id).leader == kNoNode);
     c.Report(2, {4, 50, 100});
   }
-  SECTION("under its current broker epoch") {
+  SECTION("a broker that restarts must report again") {
     c.Stop({1});
     c.Restart(1, false);
     c.Report(3, {4, 100, 100});
     REQUIRE(c.At(c.id).leader == kNoNode);
     c.Report(1, {});
   }
-  SECTION("once its broker is unfenced") {
+  SECTION("the broker with the best log must be unfenced first") {
     c.Stop({3});
     CHECK(absl::StrContains(c.Report(3, {4, 100, 100}), "better log: 3"));
     REQUIRE_FALSE(c.Send(c.Beat(3)).is_fenced);
@@ -175,7 +176,7 @@ TEST_CASE("without proof the best log leads once every replica has reported") {
   CHECK(now.lossy_leader_epoch == now.leader_epoch);
 }
 
-TEST_CASE("a longer log with a hole leads before a shorter intact one") {
+TEST_CASE("a longer log with a hole wins the election over a shorter intact log") {
   ProofCluster c(GENERATE("1", "2", "3"));
   c.RestartAllWithoutProof();
   c.Report(1, {});
@@ -184,7 +185,7 @@ TEST_CASE("a longer log with a hole leads before a shorter intact one") {
   CHECK(c.At(c.id).leader == NodeId(2));
 }
 
-TEST_CASE("a sole replica without proof leads again, in a lossy epoch") {
+TEST_CASE("a sole replica without proof leads again, and its leader epoch is marked as possibly losing data") {
   ProofCluster c("1");
   const PartitionId sole = c.CreateOn("sole", {1});
   c.Stop({1});
@@ -230,7 +231,7 @@ TEST_CASE("a replica in a failed directory loses its roles, and wins no unclean 
   CHECK(c.At(c.id).leader == NodeId(2));
 }
 
-TEST_CASE("a broker without proof leaves many ELRs in slices") {
+TEST_CASE("a broker without proof is removed from many ELRs a few records at a time") {
   ControllerConfig config = TestConfig();
   config.slice_records = 4;
   ProofCluster c("2", config, 20);
@@ -242,7 +243,7 @@ TEST_CASE("a broker without proof leaves many ELRs in slices") {
   for (int32_t p = 0; p < 20; ++p) CHECK(c.At({c.id.topic, p}).elr.empty());
 }
 
-TEST_CASE("below level 3 a last member without proof doesn't lead, and no new field is written") {
+TEST_CASE("below quorate.version 3, the last ISR member doesn't lead without proof, and no new field is written") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 2;
   ProofCluster c("2", config);

@@ -20,7 +20,7 @@ absl::Status Extend(Cluster& cluster, const GrownTopic& topic, bool validate_onl
   return response->topics[0].status;
 }
 
-TEST_CASE("new partitions have as many replicas as the others, and leaders") {
+TEST_CASE("each new partition has a leader, and as many replicas as the existing partitions") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   const TopicId id = cluster.Create({"t", 2, 2}).id;

@@ -1,4 +1,5 @@
-// Tests adding replicas to a partition. The controller adds them to __consumer_offsets by itself as brokers register.
+// Tests adding replicas to a partition. As brokers register, the controller automatically adds replicas to the
+// partitions of __consumer_offsets.
 #include "controller/cluster.h"
 #include "controller/partition_change.h"
 #include "controller/topics.h"
@@ -43,7 +44,7 @@ TEST_CASE("the offsets topic gets replicas as brokers come, up to the configured
   CHECK(c.At(other).replicas == Nodes({1}));
 }
 
-TEST_CASE("the transactions' topic gets replicas up to a number of its own") {
+TEST_CASE("__transaction_state gets replicas up to its own configured replication factor") {
   ControllerConfig config = TestConfig();
   config.transactions_replication_factor = 2;
   Cluster c(config);
@@ -56,8 +57,8 @@ TEST_CASE("the transactions' topic gets replicas up to a number of its own") {
 
 TEST_CASE("the offsets topic keeps its replicas") {
   ControllerConfig config = TestConfig();
-  SECTION("if they are the configured number") { config.offsets_replication_factor = 1; }
-  SECTION("below level 3") { config.quorate_version_max = 2; }
+  SECTION("if it already has the configured number") { config.offsets_replication_factor = 1; }
+  SECTION("if quorate.version is below 3") { config.quorate_version_max = 2; }
   Cluster c(config);
   c.Start({1, 2});
   const PartitionId offsets = c.CreateOn("__consumer_offsets", {1});

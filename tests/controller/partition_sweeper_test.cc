@@ -1,5 +1,6 @@
-// Tests events that affect more partitions than one controller decision may change. The controller splits the work into
-// slices, and must finish it even if the controller fails over or the broker restarts between two slices.
+// Tests events that affect more partitions than the controller may change in one batch of metadata records. The
+// controller splits such work into several batches, called slices. The work must finish even if the controller fails
+// over, or the broker restarts, between two slices.
 #include "controller/partition_sweeper.h"
 
 #include <string>
@@ -124,7 +125,7 @@ TEST_CASE("F-B03: a broker that lost its disk leaves all ISRs before it is regis
     large.cluster.PartitionSweeper();
   }
   REQUIRE(large.image().IsrCount(NodeId(3)) == kPartitions);
-  // Broker 3 died last, so it is the only member of the ISRs and stays in them.
+  // Broker 3 died last. It is therefore the only member of every ISR, and fencing doesn't remove it.
   REQUIRE(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, false), large.cluster.ctx())).ok());
 
   Large together;
@@ -162,7 +163,7 @@ TEST_CASE("F-B06: after a power loss, the first broker to return becomes leader,
   CHECK(large.cluster.controller().unclean_elections() == 0);
 }
 
-TEST_CASE("a broker in controlled shutdown may stop once it has left everything, and the others know") {
+TEST_CASE("a broker in controlled shutdown may stop once it has left all ISRs and the other brokers know that") {
   for (const bool changes_controller : {false, true}) {
     Large large;
     const auto beat = [&](int id, bool shuts_down = false) {
@@ -201,7 +202,8 @@ TEST_CASE("a broker with many partitions is removed, and its id is free once it 
   CHECK(large.cluster.TakeLargest() <= kSlice);
 }
 
-TEST_CASE("a slice isn't decided on a draft whose records its image lacks", "[controller][invariant]") {
+TEST_CASE("the sweeper asserts that its Draft has no records that the metadata image lacks",
+          "[controller][invariant]") {
   Large large;
   large.Die(1);
   const ControllerConfig config = Large::Config();

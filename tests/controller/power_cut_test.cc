@@ -1,5 +1,6 @@
 // Tests elections after brokers fail together. Every ISR member has all acknowledged records, so any member that
-// returns with its data may lead. The partition needn't wait for the broker whose death was noticed last.
+// returns with its data may lead. The partition doesn't have to wait for the broker that the controller happened to
+// fence last.
 #include <vector>
 
 #include "controller/cluster.h"
@@ -59,7 +60,7 @@ TEST_CASE("F-B06: brokers register again before the controller notices that thei
   CHECK(TickOnce(cluster).empty());
 }
 
-TEST_CASE("F-B03: a broker that can't prove that it has everything leaves the ISRs before it could lead") {
+TEST_CASE("F-B03: a broker that can't prove that it lost no data leaves the ISRs before it can be elected") {
   const auto other_directory = [] {
     BrokerRegistrationRequest request = Back(1);
     request.log_dirs = {DirectoryId(Uuid(600, 1))};
@@ -97,7 +98,7 @@ TEST_CASE("F-B03: a broker that can't prove that it has everything leaves the IS
   }
 }
 
-TEST_CASE("A broker that returns with an added directory has lost no data, but one with a missing directory has") {
+TEST_CASE("A broker that returns with an added log directory is trusted to have all its data") {
   Cluster cluster;
   BrokerRegistrationRequest first = Registration(1, 1);
   first.log_dirs.push_back(DirectoryId(Uuid(600, 2)));
@@ -118,7 +119,7 @@ TEST_CASE("A broker that returns with an added directory has lost no data, but o
   CHECK(cluster.At(p).leader == kNoNode);
 }
 
-TEST_CASE("Brokers that died together are fenced together, though each was last heard at another moment") {
+TEST_CASE("Brokers that died together are fenced together, although their last heartbeats came at different times") {
   Cluster cluster;
   cluster.Start({1, 2, 3, 4});
   const PartitionId p = cluster.CreateOn("t", {1, 2, 3});
@@ -132,8 +133,8 @@ TEST_CASE("Brokers that died together are fenced together, though each was last 
   CHECK(TickOnce(cluster).empty());
   const Instant deadline = cluster.controller().NextDeadline();
   CHECK(deadline > cluster.now());
-  // Until that deadline, broker 1 gets DUPLICATE_BROKER_REGISTRATION. Otherwise it would be fenced before brokers 2 and
-  // 3, and drop out of the ISR.
+  // Until that deadline, the controller rejects broker 1's registration with DUPLICATE_BROKER_REGISTRATION. Accepting
+  // it would fence broker 1 before brokers 2 and 3, and so drop broker 1 from the ISR.
   CHECK(KafkaErrorOf(cluster.controller().RegisterBroker(Back(1), cluster.ctx()).status()) == 101);
   cluster.Pass(deadline - cluster.now());
   CHECK(TickOnce(cluster) == Nodes({1, 2, 3}));

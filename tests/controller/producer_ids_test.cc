@@ -1,4 +1,4 @@
-// Producer ids are allocated in blocks, and no id is allocated twice.
+// Tests that the controller allocates producer ids in blocks, and never allocates an id twice.
 #include "controller/cluster.h"
 #include "controller/errors.h"
 #include "controller/registry.h"
@@ -41,7 +41,7 @@ TEST_CASE("a block that isn't committed yet isn't offered again") {
   CHECK(second->response.first == first->response.first + first->response.count);
 }
 
-TEST_CASE("a broker that was replaced or isn't known gets no ids") {
+TEST_CASE("a broker with a stale epoch or an unknown id gets no producer ids") {
   Cluster cluster;
   cluster.Start({1});
   AllocateProducerIdsRequest request = RequestOf(cluster, 1);

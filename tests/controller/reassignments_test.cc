@@ -44,7 +44,7 @@ struct Reassigning : Cluster {
   PartitionId id;
 };
 
-TEST_CASE("a removed leader hands over when the new replica is in sync, also under a new controller") {
+TEST_CASE("a leader that is being removed steps down once the new replica is in sync, even after a failover") {
   Reassigning c({1, 2});
   REQUIRE(c.MoveTo({3, 2}) == 0);
   CHECK(c.now_is().replicas == Nodes({3, 2, 1}));
@@ -69,7 +69,7 @@ TEST_CASE("a reassignment that adds nothing completes at once, and only a remova
   CHECK(c.now_is().leader_epoch == 1);
 }
 
-TEST_CASE("a reassignment doesn't trade a replica in sync for one that isn't") {
+TEST_CASE("a reassignment keeps an in-sync replica until its replacement is in sync") {
   Reassigning c({1, 2, 3});
   c.SetIsr({1, 2});
   REQUIRE(c.MoveTo({2, 3}) == 0);
@@ -119,7 +119,7 @@ TEST_CASE("a cancellation never drops the only complete replica") {
   CHECK(c.now_is().leader == NodeId(1));
 }
 
-TEST_CASE("replicas that are being added don't raise the ELR's minimum ISR size, and leave the ELR on cancellation") {
+TEST_CASE("replicas being added don't raise the minimum ISR size, and a cancellation drops them from the ELR") {
   Reassigning c({1, 2});
   c.SetMinIsr("3");
   REQUIRE(c.MoveTo({1, 2, 3, 4}) == 0);
@@ -144,7 +144,7 @@ TEST_CASE("an invalid reassignment is refused") {
   CHECK(c.now_is().partition_epoch == 0);
 }
 
-TEST_CASE("reassignments, throttle rates and cordons need level 4") {
+TEST_CASE("reassignments, throttle rates and cordoning a broker need quorate.version 4") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 3;
   Reassigning c({1}, config);

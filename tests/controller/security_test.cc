@@ -45,7 +45,7 @@ ErrorCodes ChangeUsers(Cluster& cluster, std::vector<metadata::ScramCredentialRe
   return codes;
 }
 
-TEST_CASE("Q28: each ACL is judged by itself, and creating one twice is no error") {
+TEST_CASE("Q28: each ACL of a request is validated separately, and creating an ACL twice is no error") {
   Cluster cluster;
   const auto with = [](auto member, auto value) {
     AclBinding acl = ReadAcl("t");
@@ -123,7 +123,7 @@ TEST_CASE("Q36: SCRAM users are refused with Kafka's codes") {
   CHECK(cluster.image()->state().scram().table()->size() == 0);
 }
 
-TEST_CASE("Q37: the formatted users are written once, so a deleted one stays deleted") {
+TEST_CASE("Q37: the users from `storage format` are written only once, so a deleted user stays deleted") {
   ControllerConfig config = TestConfig();
   config.bootstrap_users = {{"admin", ScramMechanism::kSha256, *SetUser("admin").credential}};
   Cluster cluster(config);
@@ -176,7 +176,7 @@ TEST_CASE("a full security table refuses new entries, but accepts changes to exi
   }
 }
 
-TEST_CASE("ACLs, SCRAM users and quotas need level 5") {
+TEST_CASE("ACLs, SCRAM users and quotas need quorate.version 5") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 4;
   Cluster cluster(config);

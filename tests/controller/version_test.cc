@@ -34,7 +34,8 @@ TEST_CASE("quorate.version rises when all brokers and the whole quorum know the 
   RaiseVersionResponse answer = Raise(updated, cluster, {NodeId(5), 0});
   CHECK(answer.level == 0);
   CHECK(answer.waits_for == "node 5 knows levels up to 0");
-  // A registered broker that is down may return with its old release, so it holds the level back.
+  // A registered broker that is down may come back with its old release. The controller must therefore not raise the
+  // level yet.
   answer = Raise(updated, cluster, {NodeId(1), kQuorateVersionMax});
   CHECK(answer.level == 0);
   CHECK(answer.waits_for == "the registered broker 3 knows levels up to 0");
@@ -46,7 +47,7 @@ TEST_CASE("quorate.version rises when all brokers and the whole quorum know the 
   CHECK(answer.waits_for.empty());
 }
 
-TEST_CASE("Level 3 waits for a replica that may have missed an unclean election") {
+TEST_CASE("quorate.version doesn't rise to 3 while a replica may have missed an unclean election") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = kQuorateVersionElr - 1;
   Cluster cluster(config);
@@ -57,7 +58,7 @@ TEST_CASE("Level 3 waits for a replica that may have missed an unclean election"
   SECTION("all replicas are in sync") {
     CHECK(Raise(updated, cluster, {NodeId(1), kQuorateVersionMax}).level == kQuorateVersionElr);
   }
-  SECTION("the former leader isn't") {
+  SECTION("the former leader is out of sync") {
     cluster.Fence(1);
     const RaiseVersionResponse response = Raise(updated, cluster, {NodeId(1), kQuorateVersionMax});
     CHECK(response.level == kQuorateVersionElr - 1);

@@ -1,4 +1,7 @@
-"""Checks the Markdown pages: their links and anchors, the index in docs/README.md, and page paths in source files."""
+"""Checks the links and anchors of the Markdown pages.
+
+Also checks that docs/README.md lists every page under docs/, and that each page named in a source file exists.
+"""
 
 import re
 from collections.abc import Iterator
@@ -8,7 +11,7 @@ from pages import FOLDERS, ROOT, all_pages, finish, prose
 
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)\s]*))?\)")
 PAGE_PATH = re.compile(r"\b(?:docs|bench|tests)/[\w/-]+\.md\b")
-FROZEN = ROOT / "tests/release/0.1"  # copies of a release's files
+FROZEN = ROOT / "tests/release/0.1"  # holds copies of release 0.1's files, which name that release's pages
 
 
 def anchors(page: Path) -> set[str]:

@@ -1,4 +1,4 @@
-"""Compares the manual with the program: the Kafka APIs that a running node advertises, and the flags of each command.
+"""Checks that the manual agrees with the program on the advertised Kafka APIs and on each command's flags.
 
     check_program.py PROGRAM
 """
@@ -22,7 +22,7 @@ OPTIONAL_COMMANDS = {"console-producer", "console-consumer"}
 
 
 def advertised(port: int) -> dict[int, str]:
-    """Sends ApiVersions in version 0, and returns the versions of each API key."""
+    """Sends an ApiVersions v0 request, and returns the supported version range for each API key."""
     with socket.create_connection(("127.0.0.1", port), TIMEOUT_S) as connection:
         request = struct.pack(">hhih", API_VERSIONS, 0, 1, -1)
         connection.sendall(struct.pack(">i", len(request)) + request)
@@ -36,7 +36,7 @@ def advertised(port: int) -> dict[int, str]:
 
 
 def advertised_by_node(program: str, directory: Path) -> list[dict[int, str]]:
-    """The APIs of a node's broker listener and of its controller listener."""
+    """Starts a node, and returns the APIs that its broker listener and its controller listener advertise."""
     with socket.create_server(("127.0.0.1", 0)) as first, socket.create_server(("127.0.0.1", 0)) as second:
         broker, controller = first.getsockname()[1], second.getsockname()[1]
     properties, log = directory / "server.properties", directory / "log"

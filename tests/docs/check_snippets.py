@@ -2,9 +2,9 @@
 
     check_snippets.py COMPILER [INCLUDE_DIRECTORY;...]
 
-A snippet below a line `<!-- from PATH -->` quotes a program that a test runs. Its lines must be in that file, in the
-same order, and `// …` stands for lines that are left out. All other snippets are compiled together, each in a namespace
-of its own.
+A snippet below a line `<!-- from PATH -->` quotes the source file PATH, a program that some test runs. The snippet's
+lines must appear in that file in the same order. `// …` stands for lines that are left out. All other snippets are
+compiled together, each in a namespace of its own.
 """
 
 import re

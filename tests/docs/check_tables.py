@@ -30,7 +30,7 @@ def keys_of(file: str) -> dict[str, Key]:
     keys = {}
     for match, end in zip(matches, [match.start() for match in matches[1:]] + [len(text)], strict=True):
         wrappers, name, default = match.groups()
-        # The strings after a topic key's closing parenthesis name its broker keys.
+        # A topic key's definition ends with the names of the broker keys that supply its default.
         broker_keys = re.findall(r'"([a-z0-9]+(?:\.[a-z0-9]+)+)"', text[match.end():end])
         value = {"kNone": None, "kEndless": "no limit", '""': None}.get(default, default.strip('"'))
         is_dynamic = "ClusterWide" in wrappers or "PerBroker" in wrappers
@@ -41,7 +41,7 @@ def keys_of(file: str) -> dict[str, Key]:
 
 
 def default_of(cell: str) -> str | None:
-    """Returns the default in a table cell: a single value in backticks. Words such as "required" mean no default."""
+    """Returns the default value that a table cell shows in backticks, or None for words such as "required"."""
     if cell == "no limit":
         return cell
     return cell.strip("`") if re.fullmatch(r"`[^`]+`", cell) else None

@@ -25,7 +25,7 @@ def prose(page: Path) -> str:
 
 
 def rows(page: Path, *header: str) -> list[list[str]]:
-    """Returns the rows of every table whose header begins with these cells."""
+    """Returns the body rows of every table in `page` whose first column titles equal `header`."""
     found = []
     for table in re.findall(r"(?:^\|.*\n)+", prose(page), re.MULTILINE):
         head, _, *body = [[cell.strip() for cell in line[1:-1].split("|")] for line in table.splitlines()]

@@ -1,5 +1,5 @@
-// Fuzzes protocol detection and frame boundaries with the raw bytes of a connection. The first input byte decides how
-// the stream is split into reads, and the frames must not depend on that split.
+// Fuzzes protocol detection and frame parsing with the raw bytes of a connection. The first input byte sets the size of
+// each read. The parsed frames must be the same for every read size.
 #include <algorithm>
 #include <cstring>
 #include <optional>

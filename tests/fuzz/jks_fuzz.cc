@@ -4,7 +4,8 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace quorate;
   const absl::string_view bytes = fuzz::AsText(data, size);
-  // Without a password the parser skips the integrity check, so it goes on to parse mutated entries.
+  // An empty password makes the parser skip the integrity check. Otherwise that check would reject mutated input before
+  // the entries are parsed.
   const absl::StatusOr<std::vector<net::JksEntry>> entries = net::ParseJks(bytes, "");
   fuzz::Promise(entries.ok() || !net::ParseJks(bytes, "store-password").ok(), "a password only adds a check");
   if (!entries.ok()) return 0;

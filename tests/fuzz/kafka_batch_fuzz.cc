@@ -1,4 +1,4 @@
-// Fuzzes the checks of a produced batch. The input is a partition's records in a Produce request.
+// Fuzzes the validation of a record batch. The input is the `records` field of one partition in a Produce request.
 #include <string>
 
 #include "fuzz/fuzz.h"
@@ -10,7 +10,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string bytes(fuzz::AsText(data, size));
   wire::Batch batch;
   if (!wire::TakeProducedBatch(bytes, 9, &batch).ok()) return 0;
-  // Correct the CRC, so that the checks after it run too.
+  // Correct the CRC. Otherwise almost every input would fail the CRC check and never reach the later checks.
   wire::BatchHeader header = batch.header;
   header.crc = wire::CrcOf(header, batch.records());
   wire::WriteBatchHeader(header, bytes.data());

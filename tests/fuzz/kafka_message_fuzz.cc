@@ -1,5 +1,5 @@
-// Fuzzes the codecs of Kafka's message bodies. The first input byte chooses the API. The second chooses the version,
-// and its top bit chooses between request and response.
+// Fuzzes the codecs of Kafka's message bodies. The first input byte chooses the API. The second byte holds the version
+// in its low seven bits, and its top bit is set for a request.
 #include <string>
 
 #include "fuzz/fuzz.h"

@@ -1,4 +1,5 @@
-// Fuzzes SASL logins. Each line of the input is a token. The tokens go to a server of each mechanism, and to a client.
+// Fuzzes SASL logins. Each line of the input is one SASL token. The same tokens are fed to a server for each mechanism,
+// and then to a SCRAM client.
 #include <memory>
 #include <optional>
 #include <string>

@@ -1,5 +1,5 @@
-// Fuzzes the TCP protocol between nodes. The input is one frame without its length. If a body can be decoded, encoding
-// it again must give the same bytes.
+// Fuzzes the TCP protocol between nodes. The input is one frame without its length prefix. If the frame's body can be
+// decoded, encoding the result must reproduce the body.
 #include <string>
 
 #include "fuzz/fuzz.h"

@@ -1,4 +1,5 @@
-// Checks the uniform and the range assignor against Kafka's results, and checks their properties by brute force.
+// Tests the uniform assignor and the range assignor. Fixed cases compare their assignments with Kafka's, and random
+// cases check general properties such as balance.
 #include "groups/consumer/assignor.h"
 
 #include <algorithm>
@@ -130,7 +131,8 @@ void CheckComplete(const AssignedWorld& world) {
   CHECK(readers.empty());  // no member owns a partition that doesn't exist
 }
 
-// Checks the balance: no partition could move to a subscriber that has at least two partitions fewer than its owner.
+// Checks that the assignment is balanced. If member A has at least two partitions more than member B, then B must not
+// subscribe to the topic of any of A's partitions.
 void CheckEven(const AssignedWorld& world) {
   for (size_t reader = 0; reader < world.members.size(); ++reader) {
     for (size_t other = 0; other < world.members.size(); ++other) {
@@ -142,7 +144,8 @@ void CheckEven(const AssignedWorld& world) {
   }
 }
 
-// Returns the minimum number of moves for equal subscriptions: each member gives up what exceeds its fair share.
+// Returns the fewest partition moves that can balance the group, if all members have the same subscription. Each member
+// must give up the partitions that exceed its fair share.
 size_t FewestMoves(const AssignedWorld& before, const AssignedWorld& after) {
   size_t total = 0;
   for (const Groupie& member : after.members) total += member.assigned.size();
@@ -227,7 +230,7 @@ TEST_CASE("uniform assigns all partitions evenly, with the fewest moves") {
   }
 }
 
-TEST_CASE("range: complete, contiguous, and equal for equal topics") {
+TEST_CASE("range assigns every partition, in contiguous ranges that match across topics of equal size") {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     INFO("seed " << seed);
     Xoshiro random(seed);

@@ -1,4 +1,4 @@
-// Classic groups, rule by rule (K-C1 to K-C37).
+// Tests groups on the classic protocol (JoinGroup and SyncGroup) against the rules K-C1 to K-C37.
 #include "groups/desk.h"
 #include "groups/member.h"
 #include "wire/errors.h"
@@ -58,7 +58,7 @@ TEST_CASE("members of one group have a type and a protocol in common", "[groups]
   CHECK(error({.protocols = {"other", "range"}}) == wire::kMemberIdRequired);
 }
 
-TEST_CASE("a group selects the protocol that all members support and most prefer", "[groups]") {
+TEST_CASE("a group selects the most preferred protocol among those that all members support", "[groups]") {
   Desk desk;
   std::vector<std::unique_ptr<Member>> members;
   const std::vector<std::vector<std::string>> liked = {{"a", "b", "c"}, {"b", "c", "x"}, {"y", "c", "b"}, {"b", "c"}};
@@ -70,7 +70,7 @@ TEST_CASE("a group selects the protocol that all members support and most prefer
   for (auto& member : members) CHECK(member->Joined().protocol_name == "b");
 }
 
-TEST_CASE("the first members wait for each other", "[groups]") {
+TEST_CASE("the initial rebalance delay lets a group's first members join the same generation", "[groups]") {
   Desk desk;
   Member one(&desk, {.rebalance_ms = 10'000});
   Member two(&desk, {.rebalance_ms = 10'000});
@@ -265,7 +265,7 @@ TEST_CASE("members leave by themselves, or are removed by an administrator", "[g
             .error_code == wire::kUnknownMemberId);
 }
 
-TEST_CASE("a new coordinator knows the members, and gives them a whole session", "[groups]") {
+TEST_CASE("a new coordinator knows the members, and restarts their session timeouts", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   Member one(&desk);
   Member two(&desk);
@@ -284,8 +284,7 @@ TEST_CASE("a new coordinator knows the members, and gives them a whole session",
   CHECK(two.Heartbeat() == wire::kUnknownMemberId);
 }
 
-TEST_CASE("a member with a pending response doesn't expire, and each of its repeated requests gets one response",
-          "[groups]") {
+TEST_CASE("a member doesn't expire while it waits for a response, and each retry gets its own response", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   Member one(&desk, {.session_ms = 6000, .rebalance_ms = 60'000});
   Member two(&desk, {.session_ms = 40'000, .rebalance_ms = 60'000});
@@ -326,7 +325,7 @@ TEST_CASE("a join is refused when the members' metadata would exceed a few batch
   CHECK(members == 9);
 }
 
-TEST_CASE("tools see groups, and filter them", "[groups]") {
+TEST_CASE("DescribeGroups and ListGroups show a group, and ListGroups filters by state and type", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   const auto describe = [&](int version) {
     return desk.Ask<wire::DescribeGroupsResponse>(wire::DescribeGroupsRequest{{"g"}}, version).groups.at(0);

@@ -1,5 +1,5 @@
-// A coordinator with one KIP-848 group, and consumers whose responses are summarized as short strings:
-//
+// OneGroup is a coordinator with a single KIP-848 group. Consumer sends it heartbeats, and returns each response as a
+// short string:
 //   OneGroup world;
 //   Consumer a(&world, "A");
 //   CHECK(a.Join({"t"}) == "2 t:0,1,2,3");   // the member epoch and the new assignment
@@ -108,13 +108,13 @@ class OneGroup {
   uint64_t last_token_ = 0;
 };
 
-// The fields of a heartbeat other than the member's identity.
+// The fields of a heartbeat that a test can set. Consumer adds the group id, member id and instance id.
 struct Words {
   std::optional<int32_t> epoch = {};
   std::optional<std::vector<std::string>> topics = {};
   std::optional<std::string> regex = {};
   std::optional<std::string> assignor = {};
-  std::optional<std::string> owns = {};  // "t:0,1 u:3"
+  std::optional<std::string> owns = {};  // the partitions that the member says it owns, such as "t:0,1 u:3"
   int32_t rebalance_timeout_ms = -1;
 };
 

@@ -1,5 +1,6 @@
-// Tests the coordinator's responses to members of KIP-848 groups. The expected values match Kafka 4.4 wherever its
-// response was recorded. consumer_fixture.h explains the short strings that stand for responses.
+// Tests the coordinator's responses to members of KIP-848 groups. Where a response was recorded from Kafka 4.4, the
+// test expects the same values. The tests write each response as a short string, such as "2 t:0,1" for member epoch 2
+// with partitions 0 and 1 of topic t. consumer_fixture.h has more examples.
 #include "groups/consumer/consumer_group.h"
 
 #include <string>
@@ -30,7 +31,7 @@ TEST_CASE("a partition is revoked from its owner before another member gets it")
   Consumer a(&world, "A");
   Consumer b(&world, "B");
   CHECK(a.Join({"t"}) == "2 t:0,1,2,3");
-  CHECK(b.Join({"t"}) == "2 nothing");  // the last assignment is too recent to recompute
+  CHECK(b.Join({"t"}) == "2 nothing");  // the group waits a second before it computes a new assignment
   CHECK(world.State() == "Assigning 3 2");
   CHECK(a.Beat() == "2");
   world.Pass(absl::Seconds(1));
@@ -59,7 +60,8 @@ TEST_CASE("a heartbeat with an invalid member epoch is fenced") {
   CHECK(a.Beat({.epoch = 7}) == "error 110");
   CHECK(a.Beat() == "2 t:0,1");
   CHECK(a.Beat({.owns = "t:0,1"}) == "3");
-  // After a lost response, the previous epoch is accepted if the member owns no more than its assignment.
+  // A member that missed a response still sends its previous epoch. The coordinator accepts that epoch if the member
+  // owns no partition outside its assignment.
   CHECK(a.Beat({.epoch = 2, .owns = "t:0,1"}) == "3");
   CHECK(a.Beat({.epoch = 2, .owns = "t:0,1,2,3"}) == "error 110");
   CHECK(a.Beat({.epoch = 2}) == "error 110");
@@ -123,7 +125,7 @@ TEST_CASE("a member is removed if it stops sending heartbeats or doesn't revoke 
   CHECK(b.Beat() == "error 25");
 }
 
-TEST_CASE("an instance id is free again once its member has another one") {
+TEST_CASE("an instance id becomes free when its member rejoins with a different instance id") {
   OneGroup world;
   world.topics.Create("t", 2);
   Consumer(&world, "A", "i1").Join({"t"});
@@ -294,8 +296,8 @@ TEST_CASE("a new coordinator resumes a consumer group from the previous coordina
   CHECK(world.Describe().error_code == wire::kGroupIdNotFound);
 }
 
-// The coordinator reloads whenever the log rejects a batch. If it kept writing an oversized assignment, it would reload
-// forever, and its other groups would be unavailable too.
+// The coordinator reloads its state from the log whenever the log rejects a batch. If the coordinator kept writing an
+// oversized assignment, it would reload forever. All its other groups would then be unavailable too.
 TEST_CASE("a target assignment is applied only if it fits into a batch") {
   for (const size_t batch : {4000, 4320, 5000}) {
     INFO("batches of " << batch << " bytes");
@@ -334,7 +336,7 @@ TEST_CASE("a consumer group refuses members beyond its maximum size") {
   CHECK(a.Join({"t"}) == "2 nothing");
   CHECK(Consumer(&world, "B").Join({"t"}) == "error 81");
   CHECK(a.Join({"t"}) == "2 nothing");
-  // No record of this group may be too large for a batch.
+  // The member's record wouldn't fit into a batch, so the heartbeat gets INVALID_REQUEST.
   CHECK(a.Beat({.topics = {{std::string(200'000, 'x')}}}) == "error 42");
 }
 

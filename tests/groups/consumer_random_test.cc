@@ -1,4 +1,4 @@
-// Random runs of KIP-848 groups. consumer_world.h lists the invariants.
+// Runs simulations of a KIP-848 group with random faults. consumer_world.h describes the faults and the invariant.
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,7 +56,7 @@ ConsumerWorld::Totals LiveAll(uint64_t first, uint64_t last) {
 
 TEST_CASE("random runs of consumer groups keep one owner for each partition, and converge") {
   const ConsumerWorld::Totals totals = LiveAll(1, 300);
-  // Make sure that the runs do enough to test something.
+  // The simulations must cause enough of each event, or passing them would prove little.
   CHECK(totals.moves > 5000);
   CHECK(totals.fenced > 50);
   CHECK(totals.restarts > 500);

@@ -14,7 +14,7 @@ std::string Bytes(absl::string_view hex) { return absl::HexStringToBytes(hex); }
 
 const TopicId kTopic(Uuid(0x4b9024f74d1b4e14, 0x967436aad987b552));
 
-// Checks decoding and encoding, byte for byte.
+// Checks that `value` encodes to exactly the bytes in `hex`, and that those bytes decode to `value`.
 template <typename Value, typename Encode, typename Decode>
 void CheckValue(absl::string_view hex, const Value& value, Encode encode, Decode decode) {
   CHECK(Hex(encode(value)) == hex);
@@ -55,7 +55,7 @@ TEST_CASE("the records of a member's target and current assignment have Kafka's 
       EncodeMemberAssignment, DecodeMemberAssignment);
 }
 
-// Kafka 4.0 stores an assignment without an epoch for each partition.
+// Kafka 4.0 writes this record without the per-partition assignment epochs.
 TEST_CASE("assigned partitions without an epoch get the member's epoch") {
   const auto read =
       DecodeMemberAssignment(Bytes("0000000000050000000400024b9024f74d1b4e14967436aad987b5520200000001000100"));

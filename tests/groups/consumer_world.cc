@@ -136,7 +136,7 @@ void ConsumerWorld::OneChange() {
       if (consumers_.size() < 8)
         Add(stage_.random.Below(3) == 0 ? std::optional(absl::StrCat("i", last_id_)) : std::nullopt);
       return;
-    case 2:  // a consumer crashes or leaves
+    case 2:  // a consumer crashes or leaves the group
     case 3: {
       if (one == consumers_.size()) return;
       const ModelConsumer gone = std::move(consumers_[one]);

@@ -1,9 +1,9 @@
 // Simulates a KIP-848 group whose consumers behave like Kafka's. Requests and responses get lost, consumers die or
-// leave temporarily, and topics are created, grown and deleted. The coordinator moves to another broker, which has only
-// the committed records.
+// leave temporarily, and topics are created, grown and deleted. Now and then the coordinator moves to another broker,
+// and loses the records that weren't committed.
 //
-// Each step checks that no partition is read by two consumers. A consumer reads its assigned partitions until it gets a
-// new assignment, or until it has had no response for a whole session timeout.
+// Each step checks that no partition is read by two consumers. A consumer keeps reading its partitions until it gets a
+// new assignment, or until a whole session timeout passes without a response.
 #ifndef QUORATE_TESTS_GROUPS_CONSUMER_WORLD_H_
 #define QUORATE_TESTS_GROUPS_CONSUMER_WORLD_H_
 
@@ -22,7 +22,7 @@ namespace quorate::groups {
 struct ConsumerWorldOptions {
   uint64_t seed = 1;
   int lost_percent = 0;
-  int uncommitted_percent = 0;  // share of events that aren't committed before the next event
+  int uncommitted_percent = 0;  // the chance that pending records stay uncommitted past the next event
   int failed_percent = 0;       // share of appends that fail; another broker then takes over
   int classic_percent = 0;      // share of consumers on the classic protocol
   bool same_topics = false;     // all consumers have the same subscription
@@ -33,9 +33,9 @@ class ConsumerWorld {
   explicit ConsumerWorld(const ConsumerWorldOptions& options);
 
   void RunFor(absl::Duration time);
-  // Makes one random change.
+  // Makes one random change to the consumers or the topics, or moves the coordinator.
   void OneChange();
-  // From now on no message is lost, and no consumer joins or leaves.
+  // Stops losing messages, delaying commits and failing appends, so that the group can converge.
   void Calm();
   // Whether each consumer has its target assignment, and every subscribed partition is read.
   [[nodiscard]] bool Settled();

@@ -1,5 +1,5 @@
-// Replays corrupt or malformed log records. The coordinator must reject or tolerate them, and
-// keep running.
+// Replays corrupt or malformed log records into a group coordinator. The coordinator may reject or accept each record,
+// but it must keep serving requests.
 #include "groups/desk.h"
 #include "groups/member.h"
 

@@ -1,5 +1,5 @@
-// One coordinator in virtual time, with a log that commits immediately. Each request gets exactly one response, which
-// the test looks up by its token.
+// Desk is a test fixture that runs one group coordinator in virtual time. Its log commits every append immediately.
+// Begin() sends a request and returns a token, which the test passes to Answer() to get the response.
 #ifndef QUORATE_TESTS_GROUPS_DESK_H_
 #define QUORATE_TESTS_GROUPS_DESK_H_
 
@@ -83,7 +83,7 @@ class Desk {
     Take(effects);
   }
 
-  // The newest value of each key, as compaction leaves it.
+  // Returns the newest value of each key, which is what log compaction would keep.
   [[nodiscard]] std::map<std::string, std::string> Compacted() const {
     std::map<std::string, std::string> newest;
     for (const Record& record : log) {
@@ -95,7 +95,7 @@ class Desk {
 
   Topics topics;
   std::vector<Record> log;
-  size_t largest_batch = 0;  // in bytes
+  size_t largest_batch = 0;  // the size in bytes of the largest append so far
 
  private:
   [[nodiscard]] Now Time() const { return {.time = now_, .wall_ms = 1'000'000 + now_.nanos() / 1'000'000}; }

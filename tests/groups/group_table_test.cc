@@ -37,7 +37,7 @@ int16_t CommitAlone(Desk* desk, const std::string& group, int32_t partition) {
   return desk->Ask<wire::OffsetCommitResponse>(std::move(request), 8).topics.at(0).partitions.at(0).error_code;
 }
 
-TEST_CASE("a coordinator refuses new groups and offsets beyond its limits, and serves those that it has", "[groups]") {
+TEST_CASE("a full coordinator refuses new groups and offsets, but still updates existing offsets", "[groups]") {
   Options options;
   options.total_groups_max = 2;
   options.total_offsets_max = 3;
@@ -93,7 +93,8 @@ TEST_CASE("a group that its members have just left is empty, not gone", "[groups
   CHECK(other_kind.error_message == "Group g is not a consumer group.");
   desk.Pass(absl::Seconds(10));  // the member's session expires
   CHECK(TypeOf(&desk) == "classic Empty");
-  // A new coordinator checks its groups for expiry without waiting for the timer. It must keep this group.
+  // A new coordinator checks its groups for expiry right after loading them. That check must not delete this group,
+  // which has only just become empty.
   desk.Restart();
   desk.Pass(absl::Seconds(1));
   CHECK(TypeOf(&desk) == "classic Empty");

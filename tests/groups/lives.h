@@ -1,5 +1,5 @@
-// One random run of a group. Members join, crash, leave and stall, and appends fail. Then the faults stop, and the
-// group must converge.
+// LiveOnce() runs one random simulation of a classic group. Members join, crash, leave and stall, and appends to the
+// coordinator's log fail. Then the faults stop, and the group must converge.
 #ifndef QUORATE_TESTS_GROUPS_LIVES_H_
 #define QUORATE_TESTS_GROUPS_LIVES_H_
 
@@ -46,7 +46,7 @@ inline void OneFault(World& world, Xoshiro& random, int members) {
       if (world.members().alive(member)) world.members().StopMember(member);
       return;
     case 5:
-      // Restart immediately, while the group still counts the previous incarnation as a member.
+      // Restart the member immediately, while its previous incarnation is still in the group.
       if (world.members().alive(member)) world.members().CrashMember(member);
       return world.members().StartMember(member);
     case 6:

@@ -1,5 +1,5 @@
-// A member of a classic group that a test drives step by step. It sends its requests to a Desk, which runs one
-// coordinator in virtual time.
+// A member of a classic group. A test drives the member one request at a time. The requests go to a Desk, the fixture
+// that runs one coordinator in virtual time.
 #ifndef QUORATE_TESTS_GROUPS_MEMBER_H_
 #define QUORATE_TESTS_GROUPS_MEMBER_H_
 
@@ -124,7 +124,8 @@ class Member {
     return desk_.Ask<wire::OffsetFetchResponse>(request, 7).topics.at(0).partitions.at(0).committed_offset;
   }
 
-  // Joins and syncs as the only member. The member's id serves as its assignment.
+  // Completes JoinGroup and SyncGroup as the group's only member. The member's id is used as the bytes of its
+  // assignment.
   void Settle() {
     Join();
     Sync({{id, id}});
@@ -141,7 +142,8 @@ class Member {
   uint64_t sync_ = 0;
 };
 
-// Joins and syncs all members. The first member is the leader, and each member's id serves as its assignment.
+// Completes JoinGroup and SyncGroup for all `members`, with the first as the group's leader. Each member's id is used
+// as the bytes of its assignment.
 inline void SettleAll(const std::vector<Member*>& members) {
   for (Member* member : members) member->Join();
   if (!members.front()->HasJoined() || members.front()->Joined().members.size() < members.size()) {

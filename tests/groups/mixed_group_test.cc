@@ -1,4 +1,5 @@
-// Consumers of both protocols in one group (K-G9). The group is upgraded member by member, and downgraded again.
+// Tests a group that mixes classic consumers with KIP-848 consumers (K-G9). Such a group exists while its members
+// switch protocols one by one, in either direction.
 #include <string>
 #include <utility>
 #include <vector>
@@ -152,14 +153,15 @@ TEST_CASE("a classic group is converted to the consumer protocol (KIP-848)") {
   CHECK(a.Beat() == "reads 2 3");
 }
 
-TEST_CASE("a classic consumer may go on reading while it joins") {
+TEST_CASE("a cooperative classic consumer keeps its partitions while it rejoins") {
   Desk desk(AtOnce());
   Member x(&desk);
   x.Join();
   x.Sync({{x.id, WriteAssignment(1, {{"t", {0, 1, 2, 3}}})}});
   NewMember a(&desk, "A");
   CHECK(a.Join() == "reads");
-  // The last field of the subscription lists the partitions that the member still owns.
+  // The last field of the subscription lists the partitions that the member still owns. Replace that field with
+  // `owned`.
   const auto join = [&](const Numbers& owned) {
     std::string metadata = Subscription({"t"});
     metadata.resize(metadata.size() - sizeof(int32_t));
@@ -215,7 +217,7 @@ TEST_CASE("a static consumer changes its protocol") {
   CHECK(a.Beat() == "error 82");
 }
 
-TEST_CASE("a commit may use the previous member epoch for partitions that the member has owned since then") {
+TEST_CASE("a commit with an older member epoch is accepted for partitions that the member has owned since that epoch") {
   Desk desk;
   NewMember a(&desk, "A");
   NewMember b(&desk, "B");

@@ -101,8 +101,8 @@ Request ModelConsumer::Beat() {
     request.server_assignor = settings_.assignor;
   }
   if (all || says_reads_) {
-    // Drop any assignment that isn't applied yet, because the broker takes the reported partitions as current. Its
-    // response contains the full assignment anyway.
+    // Drop any assignment that the consumer hasn't applied yet, because the coordinator treats the partitions in this
+    // request as current. The response will contain the full assignment again.
     told_.reset();
     std::map<TopicId, std::vector<int32_t>> reads;
     for (const PartitionId& id : reads_) reads[id.topic].push_back(id.partition);
@@ -218,7 +218,7 @@ void ModelConsumer::OnSynced(const wire::SyncGroupResponse& response) {
 void ModelConsumer::OnBeaten(int16_t error) {
   if (error == wire::kNone) return;
   if (error == wire::kRebalanceInProgress) {
-    // If the consumer hasn't applied its last assignment by the time it rejoins, it drops that assignment.
+    // Rejoining drops any assignment that the consumer hasn't applied yet.
     next_ = Next::kJoin;
     beats_at_ = stage_->now.time + absl::Milliseconds(1);
   } else if (error == wire::kIllegalGeneration || error == wire::kUnknownMemberId) {

@@ -1,5 +1,5 @@
-// A simulated consumer of either group protocol. It builds requests and handles responses. ConsumerWorld acts as the
-// network.
+// A simulated consumer of either group protocol. The consumer only builds requests and handles responses. ConsumerWorld
+// (consumer_world.h) carries those messages to and from the coordinator.
 #ifndef QUORATE_TESTS_GROUPS_MODEL_CONSUMER_H_
 #define QUORATE_TESTS_GROUPS_MODEL_CONSUMER_H_
 
@@ -17,7 +17,7 @@
 namespace quorate::groups {
 
 struct ConsumerTotals {
-  int64_t moves = 0;  // partitions that a consumer began to read
+  int64_t moves = 0;  // how often a consumer began to read a partition
   int64_t fenced = 0;
   int64_t restarts = 0;
   int64_t revocations = 0;
@@ -39,8 +39,8 @@ struct ConsumerSettings {
   std::optional<std::string> instance;
   std::optional<std::string> assignor;
   bool classic = false;  // speaks the classic protocol
-  // An eager classic consumer gives up all partitions before it joins. A cooperative one reports the partitions that it
-  // still reads, and joins once more if it had to give up any of them.
+  // An eager classic consumer gives up all its partitions before it joins. A cooperative consumer keeps its partitions
+  // and reports them in JoinGroup. If the new assignment revokes any, the consumer joins once more.
   bool eager = false;
 };
 
@@ -49,7 +49,7 @@ class ModelConsumer {
   ModelConsumer(ConsumerStage* stage, ConsumerSettings settings) : stage_(stage), settings_(std::move(settings)) {}
 
   void Subscribe(std::vector<std::string> topics, std::string regex);
-  // Does the work that is due, and returns the request to send now.
+  // Applies a pending assignment and checks the session timeout. Returns the next request if one is due.
   std::optional<Request> Poll();
   void OnAnswer(Instant sent, const Response& response);
   // Returns the request to leave the group. Without `for_good`, a static member leaves only temporarily.
@@ -83,7 +83,7 @@ class ModelConsumer {
   std::vector<std::string> topics_;
   std::string expression_;
 
-  Next next_ = Next::kJoin;  // the next request, in the classic protocol
+  Next next_ = Next::kJoin;  // the request that a classic consumer sends next
   int32_t epoch_ = 0;
   std::set<PartitionId> reads_;
   std::optional<std::set<PartitionId>> told_;  // the assignment that takes effect at `obeys_at_`
@@ -92,7 +92,7 @@ class ModelConsumer {
   bool says_reads_ = false;  // the next heartbeat reports the owned partitions, which have changed
   Instant beats_at_;
   Instant asked_;  // when the consumer sent its last request (classic protocol only)
-  Instant heard_;  // when the consumer sent the last request that got a response
+  Instant heard_;  // the send time of the last request that got a response
 };
 
 }  // namespace quorate::groups

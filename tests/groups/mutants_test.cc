@@ -1,5 +1,6 @@
-// Checks that the random runs find deliberately inserted bugs, modeled on real bugs in other implementations. These
-// tests link a copy of the module that contains each bug behind a named switch.
+// Checks that the random group simulations detect deliberately inserted bugs. The bugs are modeled on real bugs in
+// other implementations. These tests link a special build of the groups module, in which each bug can be switched on by
+// its id.
 #include "groups/lives.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
@@ -8,7 +9,7 @@
 namespace quorate::groups {
 namespace {
 
-// Returns the first seed that violates a guarantee or an invariant, or doesn't converge. Returns 0 if none does.
+// Returns the first seed whose simulation violates an invariant or doesn't converge. Returns 0 if all seeds pass.
 uint64_t FindBreak(uint64_t seeds) {
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     bool is_found = false;

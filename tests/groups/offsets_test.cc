@@ -1,4 +1,4 @@
-// Tests the committed offsets of consumers that assign their partitions manually.
+// Tests the committed offsets of simple consumers, which assign their partitions manually and never join a group.
 #include "groups/desk.h"
 #include "groups/records.h"
 #include "wire/errors.h"
@@ -153,7 +153,7 @@ TEST_CASE("offsets are deleted one by one, or with their group", "[groups]") {
   CHECK(desk.Ask<OffsetDeleteResponse>(request).error_code == wire::kGroupIdNotFound);
 }
 
-TEST_CASE("a group with more offsets than a batch has room for is deleted whole", "[groups]") {
+TEST_CASE("a group is deleted completely even if its tombstones need several batches", "[groups]") {
   Desk desk({.batch_bytes_max = 4000});
   desk.topics.Create("wide", 500);
   desk.ShowTopics();

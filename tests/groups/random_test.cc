@@ -1,4 +1,4 @@
-// Thousands of random runs of a group. world.h lists the invariants.
+// Runs thousands of random simulations of a classic group. world.h lists the invariants that they check.
 #include "groups/lives.h"
 #include "support/catch.h"
 
@@ -24,7 +24,7 @@ World::Totals LiveAllClassic(uint64_t first, uint64_t last) {
 
 TEST_CASE("random runs of a group keep every invariant and converge", "[groups]") {
   const World::Totals totals = LiveAllClassic(1, 1000);
-  // Make sure that the runs do enough to test something.
+  // The simulations must cause enough of each event, or passing them would prove little.
   CHECK(totals.generations > 10'000);
   CHECK(totals.commits > 50'000);
   CHECK(totals.fenced > 2000);

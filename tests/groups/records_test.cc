@@ -1,4 +1,4 @@
-// Decodes records from the __consumer_offsets topic of Kafka 4.4, and checks that they encode to the same bytes.
+// Decodes records that Kafka 4.4 wrote to __consumer_offsets. Encoding each record again must give the same bytes.
 #include "groups/records.h"
 
 #include "absl/strings/escaping.h"
@@ -10,7 +10,7 @@ namespace {
 std::string FromHex(absl::string_view hex) { return absl::HexStringToBytes(hex); }
 std::string ToHex(absl::string_view bytes) { return absl::BytesToHexString(bytes); }
 
-TEST_CASE("a committed offset is written as Kafka does", "[groups]") {
+TEST_CASE("a committed offset is encoded to the same bytes as in Kafka", "[groups]") {
   const char* const key = "00010002673100017400000003";
   const char* const value = "00040000000000000005ffffffff01000001a2a02935c50100104b9024f74d1b4e14967436aad987b552";
   const absl::StatusOr<OffsetKey> offset_key = DecodeOffsetKey(FromHex(key));
@@ -28,7 +28,7 @@ TEST_CASE("a committed offset is written as Kafka does", "[groups]") {
   CHECK(ToHex(EncodeOffsetValue(*offset)) == value);
 }
 
-TEST_CASE("a classic group is written as Kafka does", "[groups]") {
+TEST_CASE("a classic group is encoded to the same bytes as in Kafka", "[groups]") {
   const char* const with_member =
       "00030008636f6e73756d657200000006000572616e67650016394f4c4c6e62626a546653334d345738423135794a77000001a2a029cf9a"
       "000000010016394f4c4c6e62626a546653334d345738423135794a77ffff0003657870000a2f3132372e302e302e3100004e20000027"

@@ -1,4 +1,5 @@
-// The state that all parts of a World share: the clock, the random generator and the topic.
+// The state that all parts of the group simulation (World, in world.h) share: the clock, the random generator and the
+// topic.
 #ifndef QUORATE_TESTS_GROUPS_STAGE_H_
 #define QUORATE_TESTS_GROUPS_STAGE_H_
 
@@ -24,11 +25,11 @@ struct WorldOptions {
   absl::Duration initial_rebalance_delay = absl::ZeroDuration();
 };
 
-// Counts of the events of a run.
+// Counts the events of one simulation.
 struct WorldTotals {
   int generations = 0;
   int commits = 0;
-  int fenced = 0;  // requests refused because the member id or the generation is stale
+  int fenced = 0;  // requests that were refused because the member id or the generation was stale
   int coordinators = 0;
   int replays_compared = 0;
 };

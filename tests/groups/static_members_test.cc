@@ -29,7 +29,8 @@ TEST_CASE("a static member rejoins without a rebalance", "[groups]") {
   CHECK(fixed.Commit(1) == wire::kFencedInstanceId);
   CHECK(desk.Ask<wire::JoinGroupResponse>(JoinRequest({.id = fixed.id, .instance = "i1"})).error_code ==
         wire::kFencedInstanceId);
-  // The new incarnation has a different session timeout.
+  // The new incarnation asked for a 20 s session timeout. It survives 15 s without a heartbeat, although the old
+  // timeout was 10 s.
   for (int i = 0; i < 3; ++i) {
     desk.Pass(absl::Seconds(5));
     CHECK(other.Heartbeat() == 0);
@@ -64,7 +65,7 @@ TEST_CASE("a static member that rejoins with other topics causes a rebalance", "
   CHECK(other.Heartbeat() == wire::kRebalanceInProgress);
 }
 
-TEST_CASE("a static member that comes back before the assignment is made gets one", "[groups]") {
+TEST_CASE("a static member that restarts before the leader's SyncGroup still gets an assignment", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   Member fixed(&desk, {.instance = "i1"});
   Member leader(&desk);
@@ -84,7 +85,7 @@ TEST_CASE("a static member that comes back before the assignment is made gets on
   CHECK(again.Synced().assignment == "yes");
 }
 
-TEST_CASE("a static member that is away keeps its place until its session ends, though others lead", "[groups]") {
+TEST_CASE("an absent static leader is replaced as leader, but stays a member until its session ends", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   Member away(&desk, {.session_ms = 30'000, .rebalance_ms = 5000, .instance = "i1"});
   Member one(&desk, {.session_ms = 30'000, .rebalance_ms = 5000});

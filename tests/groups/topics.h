@@ -1,4 +1,4 @@
-// Builds metadata images with topics, for the tests of groups.
+// Builds a MetadataImage, an immutable view of the cluster's metadata, with the topics that a group test needs.
 #ifndef QUORATE_TESTS_GROUPS_TOPICS_H_
 #define QUORATE_TESTS_GROUPS_TOPICS_H_
 

@@ -1,12 +1,13 @@
-// Simulates a classic group in virtual time: its members, a network with delays, and a broker that appends the
-// coordinator's records to a log. When an append fails, the coordinator is discarded and a new one loads the log.
+// Simulates a classic group in virtual time. The simulation has the group's members, a network with delays, and a
+// broker that appends the coordinator's records to a log. When an append fails, the broker discards the coordinator,
+// and a new coordinator loads the log.
 //
 // The invariant checker requires at every moment:
 //   - a fetched offset is never lower than the last acknowledged commit
 //   - no partition belongs to two members of one generation
 //   - every request is answered exactly once
 //   - a coordinator that loads the log, whole or compacted, has the same state as the running one
-// At the end, after the faults have stopped, all members must share the partitions in one generation.
+// After the faults have stopped, all members must reach the same generation, and each partition must have one owner.
 #ifndef QUORATE_TESTS_GROUPS_WORLD_H_
 #define QUORATE_TESTS_GROUPS_WORLD_H_
 

@@ -50,7 +50,8 @@ void WorldHost::ArmTimer() {
   });
 }
 
-// Either commits batch `number` and all earlier batches, or simulates a failed append.
+// Completes the append of batch `number`. Usually this commits the batch and all earlier batches, but the append may
+// fail at random.
 void WorldHost::OnAppended(uint64_t number) {
   if (stage_.random.Below(1000) < static_cast<uint64_t>(stage_.options.fail_permille)) return LoseCoordinator();
   while (!appending_.empty() && appending_.front().number <= number) {

@@ -1,5 +1,6 @@
-// The simulated broker that runs the coordinator of a World (world.h). It appends the coordinator's records to a log,
-// and holds responses back until the records are committed. After a failed append, a new coordinator loads the log.
+// The simulated broker that runs the group coordinator in the simulation of world.h. The broker appends the
+// coordinator's records to a log. It delays each response until the records behind that response are committed. After a
+// failed append, a new coordinator loads the log.
 #ifndef QUORATE_TESTS_GROUPS_WORLD_HOST_H_
 #define QUORATE_TESTS_GROUPS_WORLD_HOST_H_
 
@@ -30,7 +31,7 @@ class WorldHost {
     Request request;
     int16_t version = 0;
     std::function<void(const Response&)> done;
-    OffsetByPartition acknowledged;  // the offsets acknowledged before the request arrived
+    OffsetByPartition acknowledged;  // the offsets whose commits were acknowledged before this request arrived
     Instant since;
   };
 

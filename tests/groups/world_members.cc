@@ -58,7 +58,7 @@ void WorldMembers::AskForStrayId() {
   Ask(0, JoinRequest({.session_ms = kSessionMs}), 9, [](const Response&) {});
 }
 
-// Deletes an offset of another group, so that the members aren't affected.
+// Commits two offsets and deletes one of them. This uses a separate group, so that the members aren't affected.
 void WorldMembers::DeleteOffset() {
   wire::OffsetDeleteRequest request{.group_id = "simple", .topics = {{.name = "t", .partitions = {{0}}}}};
   wire::OffsetCommitRequest commit;
@@ -145,7 +145,8 @@ void WorldMembers::OnFetched(int number, const wire::OffsetFetchResponse& answer
   Work(number);
 }
 
-// Reads for a while, then commits or sends a heartbeat.
+// Advances the member's positions after a random delay, as if it had read records. Then commits the positions or sends
+// a heartbeat.
 void WorldMembers::Work(int number) {
   Member& m = member(number);
   const absl::Duration pause = stage_.Below(absl::Seconds(3)) + std::exchange(m.suspended_for, absl::ZeroDuration());

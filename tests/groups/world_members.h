@@ -1,4 +1,4 @@
-// The group members of a World (world.h). They behave as Kafka's consumers do, with one request in flight at a time.
+// The group members in the simulation of world.h. Like Kafka's consumers, each has one request in flight at a time.
 #ifndef QUORATE_TESTS_GROUPS_WORLD_MEMBERS_H_
 #define QUORATE_TESTS_GROUPS_WORLD_MEMBERS_H_
 
@@ -26,7 +26,7 @@ class WorldMembers {
   void CrashMember(int number);
   void StopMember(int number);     // sends LeaveGroup
   void SuspendMember(int number);  // pauses the member for 5 to 25 s, which may outlast its session
-  void AskForStrayId();            // a client gets a member id, and never joins with it
+  void AskForStrayId();            // requests a member id, and never joins with that id
   void DeleteOffset();
   [[nodiscard]] bool Settled() const;
   [[nodiscard]] std::string Describe() const;

@@ -20,7 +20,8 @@ Answered Probe(Coordinator* coordinator, Now now, Asked request, int16_t version
   return std::get<Answered>(effects.responses.at(0).response);
 }
 
-// Formats all the state that must survive a reload.
+// Returns, as text, the state that a new coordinator must recover from the log: the offsets, and the members too if
+// `members` is set.
 std::string Known(Coordinator* coordinator, Now now, bool members) {
   std::string text;
   for (const char* group : {"g", "simple"}) {
@@ -96,7 +97,8 @@ void WorldReferee::CheckClaim(const wire::SyncGroupRequest& sync, const std::str
   }
 }
 
-// Forgets the partition owners when the group becomes empty, because generation numbers may then be reused.
+// Forgets who owned each partition when the group becomes empty or is deleted. The group may then reuse generation
+// numbers, and the old owners would look like conflicts.
 void WorldReferee::LookAtLog(const std::vector<Record>& records) {
   for (const Record& record : records) {
     if (record.key != EncodeGroupKey("g")) continue;

@@ -1,4 +1,4 @@
-// Checks a simulated classic group's responses and log against the invariants that world.h lists.
+// Checks the responses and the log of a simulated classic group. world.h lists the invariants that they must satisfy.
 #ifndef QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
 #define QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
 
@@ -17,7 +17,8 @@ class WorldReferee {
   explicit WorldReferee(Stage& stage) : stage_(stage) {}
 
   void Complain(std::string what);
-  // `floor` has the offsets that were acknowledged before the request arrived. A fetched offset must not be lower.
+  // Checks one response. `floor` holds the offsets whose commits were acknowledged before `request` arrived. An
+  // OffsetFetch response must not return a lower offset.
   void CheckAnswer(const Request& request, const OffsetByPartition& floor, const Response& response);
   void LookAtLog(const std::vector<Record>& records);
   void CompareWithLog(Coordinator* coordinator, const std::vector<Record>& whole);
@@ -30,8 +31,8 @@ class WorldReferee {
 
   Stage& stage_;
 
-  OffsetByPartition acknowledged_;                             // the highest offset of each partition
-  std::map<std::pair<int32_t, int32_t>, std::string> owners_;  // the owner, by generation and partition
+  OffsetByPartition acknowledged_;                             // each partition's highest acknowledged commit
+  std::map<std::pair<int32_t, int32_t>, std::string> owners_;  // maps (generation, partition) to its owner
   std::vector<std::string> violations_;
 };
 

@@ -1,4 +1,5 @@
-// Tests the health rules, and how metrics and the status page escape text that comes from users.
+// Tests the rules that detect health problems. Also tests how the metrics and the status page escape user-supplied
+// text.
 #include "http/cluster_facts.h"
 
 #include <string>
@@ -34,7 +35,7 @@ PartitionInfo PartitionOn(const std::vector<int>& replicas, const std::vector<in
   return partition;
 }
 
-TEST_CASE("Partitions are summed by problem, gravest first", "[http]") {
+TEST_CASE("Partitions with the same problem are reported together, and the gravest problem comes first", "[http]") {
   ClusterFacts facts;
   facts.brokers = {{NodeId(1)}, {NodeId(2)}, {NodeId(3)}};
   facts.partitions.Add("fine", 0, PartitionOn({1}, {1}), 2);  // min.insync.replicas is capped at the replica count
@@ -58,7 +59,7 @@ TEST_CASE("Partitions are summed by problem, gravest first", "[http]") {
   CHECK(absl::StartsWith(FindProblems(facts)[1].remedy, "The brokers run."));
 }
 
-TEST_CASE("A leader that lacks records comes before its under-replication", "[http]") {
+TEST_CASE("A leader that lacks records is reported before under-replication is", "[http]") {
   ClusterFacts facts;
   facts.partitions.Add("orders", 0, PartitionOn({1, 2, 3}, {1, 3}), 1);
   facts.partitions.Add("orders", 1, PartitionOn({1, 2, 3}, {2}), 1);
@@ -70,7 +71,7 @@ TEST_CASE("A leader that lacks records comes before its under-replication", "[ht
   CHECK(absl::StartsWith(FindProblems(facts)[1].message, "broker 2 leads orders-1 with damaged records"));
 }
 
-TEST_CASE("A long transaction is named as text", "[http]") {
+TEST_CASE("The id of a long-running transaction is escaped in the health message", "[http]") {
   ClusterFacts facts;
   facts.long_transactions = {"a\nb", "c"};
   REQUIRE(KindsOf(facts) == Kinds{"transaction_open"});
@@ -78,7 +79,7 @@ TEST_CASE("A long transaction is named as text", "[http]") {
   CHECK_FALSE(absl::StrContains(FindProblems(facts)[0].message, '\n'));
 }
 
-TEST_CASE("A voter is judged by the leader's clock", "[http]") {
+TEST_CASE("A voter's last fetch time is compared with the leader's clock, not the local clock", "[http]") {
   const absl::Time now = absl::UnixEpoch();  // far from this machine's time
   const auto replica = [](int id, uint64_t directory, absl::Time fetched) {
     return ReplicaStatus{{NodeId(id), DirectoryId(Uuid(directory, 9))}, Offset(100), fetched, fetched, {}};
@@ -145,7 +146,7 @@ TEST_CASE("Histograms are cumulative, and any bytes make a valid and distinct la
   CHECK(absl::StrContains(text, R"(lag{group="\\xff\\x0a#)"));
 }
 
-TEST_CASE("The page's data has the groups with the most lag, and the filter finds the others", "[http]") {
+TEST_CASE("The status page lists the groups with the most lag, and its filter can find any other group", "[http]") {
   Snapshot snapshot;
   for (int i = 0; i < 500; ++i) snapshot.groups.push_back({.id = absl::StrCat("g", i, "."), .by_topic = {{"t", i}}});
   snapshot.groups.push_back({.id = "\"\\\n\xff", .by_topic = {{"t", 1000}}});

@@ -1,4 +1,5 @@
-// Tests the HTTP listener on a real port: it enforces its limits, and doesn't change the process's signal handlers.
+// Tests the HTTP listener on a real port. The listener must enforce its limits, and must leave the process's signal
+// handlers unchanged.
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -81,7 +82,7 @@ TEST_CASE("A request that never ends loses its connection", "[http]") {
   CHECK(HttpConnection(*listener, "GET / HTTP/1.1\r\n").ReadToEnd().empty());
 }
 
-TEST_CASE("Health checks pass idle connections, an unread response and a blocked scrape", "[http]") {
+TEST_CASE("A health check succeeds despite idle connections, an unread response and a blocked handler", "[http]") {
   constexpr size_t kLarge = 16 << 20;
   std::promise<void> entered;
   std::promise<void> release;

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Installs both packages in a bare Debian 12, and builds two examples there. It then starts three nodes with the systemd
-# unit's command, and one node with the Dockerfile's command. Run this script manually, because it needs root,
-# debootstrap and this machine's apt sources:
+# Installs quorate's two .deb packages in a bare Debian 12 chroot, and builds two examples there. The script also starts
+# three nodes with the systemd unit's command, and one node with the Dockerfile's command. Run it manually, because it
+# needs root, debootstrap and this machine's apt sources:
 #
 #   cmake/packaging/build_packages.sh && tests/install/bare_debian.sh build/packages
 #
@@ -72,8 +72,8 @@ check_example() {
 case ${1:-} in
   --image-install)  # the second stage of the Dockerfile, before anything else is installed
     cp /check/quorate_*.deb /tmp/
-    # Installed-Size (in KiB) must stay below twice the archive's size. A larger value means that each link to the
-    # program was counted as a copy.
+    # Installed-Size (in KiB) must stay below twice the size of the package's uncompressed files. A larger value means
+    # that each link to the program was counted as a full copy.
     (($(dpkg-deb --field /tmp/quorate_*.deb Installed-Size) * 512 < $(dpkg-deb --fsys-tarfile /tmp/quorate_*.deb | wc -c)))
     sh -c "$(sed -n '/^FROM debian:12-slim/,$s/^RUN //p' /check/Dockerfile)"
     ;;
@@ -96,10 +96,11 @@ case ${1:-} in
     mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Codename: bookworm' | sed -n 1p)
     debootstrap --variant=minbase bookworm "$root" "$mirror" >/dev/null
     cp -r /etc/apt/apt.conf.d "$root/etc/apt/"
-    echo "127.0.0.1 localhost" >>"$root/etc/hosts"  # as Docker and the installer do
+    echo "127.0.0.1 localhost" >>"$root/etc/hosts"  # Docker and Debian's installer add this line too
     mkdir "$root/check"
     cp -r "$packages"/*.deb "$top/cmake/packaging/Dockerfile" "$top/examples" "${BASH_SOURCE[0]}" "$root/check/"
-    # inside [UNSHARE_FLAG] STEP: runs a step of this script in the chroot. Its processes and mounts end with the step.
+    # inside [UNSHARE_FLAG] STEP: runs one step of this script in the chroot. Any processes and mounts that the step
+    # creates end when the step does.
     inside() {
       # shellcheck disable=SC2016  # the inner shell expands them
       unshare --mount --pid --fork "${@:1:$#-1}" sh -c 'mount --bind "$0" "$0" && mount -t proc proc "$0/proc" &&

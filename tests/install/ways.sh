@@ -45,13 +45,14 @@ use_conda() {
   local prefix=$top/conda
   [[ -d $prefix ]] || step "creating a conda environment" micromamba create -y -p "$prefix" -c conda-forge \
     --override-channels gxx_linux-64 pkg-config libabseil libprotobuf libgrpc isa-l zlib snappy lz4-c zstd re2 openssl asio cpp-httplib prometheus-cpp
-  # The environment isn't activated, so these flags must point the linker and the loader to its libraries.
+  # The conda environment isn't activated, so the linker and the loader need these flags to find conda's libraries.
   export LDFLAGS="-Wl,-rpath,$prefix/lib -Wl,-rpath-link,$prefix/lib"
   common+=("-DCMAKE_CXX_COMPILER=$prefix/bin/x86_64-conda-linux-gnu-g++" "-DCMAKE_PREFIX_PATH=$prefix;$work/prefix"
     "-DPKG_CONFIG_EXECUTABLE=$prefix/bin/pkg-config" -DCMAKE_IGNORE_PREFIX_PATH=/usr -DCMAKE_CXX_SCAN_FOR_MODULES=OFF)
 }
 
-# Unpacks Debian's arm64 libraries into a private directory, so that dpkg needs no second architecture.
+# Unpacks Debian's arm64 libraries into a private directory. This avoids adding arm64 to the machine's dpkg
+# architectures.
 use_aarch64() {
   local sysroot=$top/arm64 deb
   local apt=(apt-get -o "Dir::State=$sysroot/apt" -o "Dir::Cache=$sysroot/apt" -o Dir::State::status=/dev/null

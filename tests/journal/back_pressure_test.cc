@@ -1,5 +1,6 @@
-// The settler writes batches from the journal into the partitions' segments. Producers that are faster than the settler
-// must be slowed down evenly. All times are virtual.
+// Tests back pressure on producers. The settler is the background task that copies batches from the journal (the shared
+// write-ahead log) into the partitions' segments. If producers are faster than the settler, the journal must slow them
+// down smoothly, without long stalls. All times are virtual.
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -45,7 +46,7 @@ class SlowSettler final : public ExecutorFactory {
   Instant busy_until_;
 };
 
-TEST_CASE("Producers that outrun the settler get its rate, without a stall", "[journal]") {
+TEST_CASE("Producers that are faster than the settler are slowed to its rate, without a stall", "[journal]") {
   constexpr int kBusyPartitions = 8;
   constexpr size_t kValueBytes = 64u << 10;
   constexpr double kSettlerRate = 64e6;
@@ -108,8 +109,8 @@ TEST_CASE("A full journal frees space without waiting for another append", "[jou
   }
 }
 
-// Many partitions with one batch each, a few seconds after their age has made them due. Creating a partition's
-// directory takes a millisecond.
+// Many partitions with one batch each. The constructor waits until the batches are old enough that the settler must
+// copy them, and a few seconds more. Creating a partition's directory takes a millisecond.
 struct QuietPartitions {
   static constexpr size_t kCount = 600;
 
@@ -137,14 +138,14 @@ struct QuietPartitions {
   Machine machine;
 };
 
-TEST_CASE("The settler rests between rounds while many partitions are due only by age", "[journal]") {
+TEST_CASE("The settler pauses between rounds if many partitions are due only because of their age", "[journal]") {
   QuietPartitions quiet;
   Machine& machine = quiet.machine;
   CHECK(!quiet.directories.empty());
   CHECK(quiet.directories.size() < QuietPartitions::kCount / 4);
-  SECTION("it reaches them all") { machine.RunFor(absl::Seconds(30)); }
-  SECTION("a stop doesn't wait for its rests") { machine.Settle(); }
-  SECTION("a filling journal doesn't wait for its rests") {
+  SECTION("it settles every partition eventually") { machine.RunFor(absl::Seconds(30)); }
+  SECTION("a shutdown skips the pauses") { machine.Settle(); }
+  SECTION("a journal that is filling up skips the pauses") {
     for (int offset = 1; offset <= 9; ++offset) {
       REQUIRE(machine.Append(Key(0), MakeBatch(offset, 1, 1, 512u << 10)) == absl::OkStatus());
     }
@@ -153,7 +154,7 @@ TEST_CASE("The settler rests between rounds while many partitions are due only b
   CHECK(quiet.directories.size() == QuietPartitions::kCount);
 }
 
-TEST_CASE("The journal's retention doesn't wait for the settler's rests", "[journal]") {
+TEST_CASE("The settler skips its pauses when batches reach the journal's retention time", "[journal]") {
   QuietPartitions quiet(/*journal_retention=*/absl::Seconds(15));
   CHECK(quiet.directories.size() < QuietPartitions::kCount / 4);
   quiet.machine.RunFor(absl::Seconds(4));

@@ -1,4 +1,5 @@
-// The catalog is the manifest of all partitions' segments and offsets. This test writes one during journal appends.
+// The catalog is the file that lists every partition's segments and offsets. This test writes a catalog while batches
+// are being appended to the journal, and then recovers from that catalog.
 #include "journal/catalog/catalog_file.h"
 #include "journal/fixtures.h"
 #include "journal/names.h"
@@ -17,7 +18,8 @@ struct Written {
   std::string body;
 };
 
-// Appends to the first and the last partition, as the journal's writer does once the frames are on disk.
+// Records one new batch each for the first and the last partition in `catalog`, and adds the journal entries to
+// `frames`. The journal's writer updates the catalog in the same way after it has written a batch.
 void AppendToEnds(SharedCatalog* catalog, std::vector<Written>* frames) {
   for (const PartitionKey& key : {Key(0), Key(kPartitions - 1)}) {
     catalog->With([&](Catalog& now) {

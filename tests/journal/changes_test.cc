@@ -1,4 +1,6 @@
-// Changes to a partition other than appends: truncation, reset, a new log start offset, removal and re-creation.
+// Tests the changes to a partition's log other than appends: truncation, reset, a new log start offset, removal and
+// re-creation. Machine::Settle() copies batches from the journal (the shared write-ahead log) into the partition's
+// segments.
 #include "journal/fixtures.h"
 
 namespace quorate::journal {
@@ -16,7 +18,7 @@ std::vector<std::string> AppendFive(Machine* machine, PartitionKey key) {
   return batches;
 }
 
-TEST_CASE("A truncation cuts at the batch that holds the offset, wherever it lies", "[journal]") {
+TEST_CASE("A truncation removes the whole batch that holds the offset, in the journal or in a segment", "[journal]") {
   const bool settled = GENERATE(false, true);
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
@@ -88,7 +90,7 @@ TEST_CASE("A first read returns a file range if it has many bytes in large batch
   machine.Stop();
 }
 
-TEST_CASE("A truncation to a start inside a batch leaves nothing of that batch in the tail", "[journal]") {
+TEST_CASE("A truncation to a log start offset inside a batch drops that batch from the tail cache", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -100,7 +102,7 @@ TEST_CASE("A truncation to a start inside a batch leaves nothing of that batch i
   CHECK(Join(machine.journal->ReadTail(Key(0), Offset(1), 1 << 20).value()) == next);
 }
 
-TEST_CASE("A reset partition is empty and begins where it is told", "[journal]") {
+TEST_CASE("A reset empties the partition, and its log starts at the given offset", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -168,7 +170,7 @@ TEST_CASE("A re-created topic has none of the old topic's records, and the old f
         absl::StrCat("version: 0\ntopic_id: ", anew.topic.ToString()));
 }
 
-TEST_CASE("A truncation to the high watermark finds a producer snapshot near it", "[journal]") {
+TEST_CASE("A producer snapshot near the high watermark is kept for a truncation to that offset", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start().ok());
   REQUIRE(machine.Create(Key(0)).ok());
@@ -276,7 +278,7 @@ TEST_CASE("Batches with decreasing leader epochs are stored unchanged", "[journa
   CHECK(machine.ReadAll(Key(0), 0).value() == all);
 }
 
-TEST_CASE("Removing a partition while it settles affects no other partition", "[journal]") {
+TEST_CASE("Removing a partition during the write-back to its segments affects no other partition", "[journal]") {
   Machine machine;
   machine.options.segment_bytes = 8u << 20;
   machine.options.journal_bytes = 64u << 20;

@@ -1,4 +1,4 @@
-// Compaction keeps the newest record of each key, at its original offset.
+// Tests log compaction, which keeps the newest record of each key at its original offset.
 #include <map>
 #include <set>
 
@@ -39,7 +39,7 @@ std::map<int64_t, Record> RecordsIn(absl::string_view batches) {
   return out;
 }
 
-// The final contents of a table that is built from these records.
+// Returns the key-value table that results from applying `records` in offset order.
 std::map<std::string, std::string> TableOf(const std::map<int64_t, Record>& records) {
   std::map<std::string, std::string> out;
   for (const auto& [offset, record] : records) {
@@ -98,7 +98,8 @@ class Compacted {
   int64_t end = 0;
 };
 
-TEST_CASE("The scrubber doesn't report segments that a concurrent compaction replaces as damaged", "[journal]") {
+TEST_CASE("The background scrubber reports no damage when compaction replaces the segments that it checks",
+          "[journal]") {
   Compacted log;
   int reports = 0;
   log.machine.options.on_damage = [&](PartitionKey /*key*/) { ++reports; };
@@ -109,7 +110,8 @@ TEST_CASE("The scrubber doesn't report segments that a concurrent compaction rep
   log.Append({}, {{kNow, "kept", std::string(200, 'k')}});
   for (int i = 0; i < 100; ++i) log.Append({}, {{kNow, absl::StrCat("key ", i % 7), std::string(1000 + i, 'v')}});
   log.Roll();
-  // Remove an index. The scrubber rebuilds it, unless compaction replaces the segment first.
+  // Remove an index. The scrubber, which checks segments in the background, rebuilds the index unless compaction
+  // replaces the segment first.
   REQUIRE(log.machine.files.Remove("/data/orders-0/00000000000000000000.index").ok());
   int scrubbed = 0;
   log.machine.files.SetHook([&](const testing::FileCallInfo& call) {
@@ -200,7 +202,7 @@ TEST_CASE("A table read from the log is the same after any number of compactions
   }
 }
 
-TEST_CASE("A tombstone stays until its time is up", "[journal]") {
+TEST_CASE("A tombstone stays until the delete retention time has passed", "[journal]") {
   Compacted log;
   log.limits.delete_retention = absl::Hours(1);
   log.Append({}, {{kNow, "a", "1"}, {kNow + 5, "b", "2"}});
@@ -252,8 +254,8 @@ TEST_CASE("Compaction removes aborted records at once, and a marker once its tra
   };
   CHECK(markers() == std::set<int64_t>{1, 2});
   log.machine.RunFor(absl::Hours(2));
-  SECTION("at the first pass") {}
-  SECTION("but not while a replica may lack it") {
+  SECTION("the marker is removed by the next compaction") {}
+  SECTION("the marker stays while a replica may lack it") {
     log.limits.keeps_markers = true;
     log.Roll();
     log.Compact();
@@ -266,7 +268,7 @@ TEST_CASE("Compaction removes aborted records at once, and a marker once its tra
   CHECK(markers() == std::set<int64_t>{2});
 }
 
-TEST_CASE("A record whose marker is lost replaces none when a later epoch commits", "[journal]") {
+TEST_CASE("A record whose marker is lost doesn't supersede older records when a later epoch commits", "[journal]") {
   Compacted log;
   log.Append({}, {{kNow, "a", "old"}});
   log.Append({.producer_id = 1, .producer_epoch = 0, .transactional = true}, {{kNow, "a", "without a marker"}});
@@ -330,7 +332,7 @@ TEST_CASE("A log whose first batch has no marker in the closed segments is left 
   CHECK(machine.ReadAll(Key(0), 1).value() == before);
 }
 
-TEST_CASE("A partition that is written to all the time is compacted all the same", "[journal]") {
+TEST_CASE("A partition is compacted even while it receives appends all the time", "[journal]") {
   Compacted log;
   uint64_t largest = 0;
   log.limits.min_dirty_ratio = 0.5;
@@ -371,7 +373,8 @@ TEST_CASE("On a full disk compaction takes the newest segment too, and records a
   log.machine.Stop();
   log.machine.options.reserve_bytes = kReserve;
   REQUIRE(log.machine.Start() == absl::OkStatus());
-  // With 40 unique keys, the first segment has no obsolete records, and a copy of it doesn't fit on the disk.
+  // If `unique` is 40, compaction can remove nothing from the first segment, and the disk has no space for a copy of
+  // that segment.
   const int unique = GENERATE(0, 40);
   log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 810'000});
   for (int i = 0; i < unique; ++i) log.Append({}, {{kNow, absl::StrCat("unique ", i), std::string(20'000, 'u')}});

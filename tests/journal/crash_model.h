@@ -1,5 +1,6 @@
-// An in-memory reference model of lib/journal. Each change that is submitted to the journal creates a new version of
-// the model. After a crash, the data directory must match the last acknowledged version or a later version.
+// An in-memory reference model of lib/journal. Each change that a test submits to the journal creates a new version of
+// the model. After a crash, the data directory must contain every acknowledged change. It must therefore match the last
+// acknowledged version or a later version.
 #ifndef QUORATE_TESTS_JOURNAL_CRASH_MODEL_H_
 #define QUORATE_TESTS_JOURNAL_CRASH_MODEL_H_
 
@@ -26,7 +27,7 @@ struct ModelPartition {
   std::vector<ModelBatch> batches;
   std::vector<EpochStart> epochs;
   std::map<int64_t, std::string> snapshots;
-  bool newest_snapshot_kept = true;  // false once a truncation or corruption may have lost the newest snapshot
+  bool newest_snapshot_kept = true;  // false if the newest producer snapshot may be lost to truncation or corruption
 
   void Append(const ModelBatch& batch);
   void StartEpoch(int32_t epoch, int64_t offset);
@@ -38,8 +39,8 @@ struct ModelPartition {
 
 using ModelState = std::map<PartitionKey, ModelPartition>;
 
-// Describes how `found` and `bytes` differ from the model, or returns "" if they match. The high watermark only has to
-// lie within the log.
+// Compares a recovered partition's state (`found`) and batches (`bytes`) with `model`. Returns a description of the
+// differences, or "" if there are none. Any high watermark between the log's start and end is accepted.
 std::string Difference(const ModelPartition& model, const PartitionState& found, const std::string& bytes);
 
 }  // namespace quorate::journal

@@ -24,7 +24,8 @@ std::string BatchOfValues(int64_t base, int32_t epoch, int records, const std::s
   options.base_offset = base;
   options.leader_epoch = epoch;
   wire::BatchBuilder builder(options);
-  // Keys are unique, so compaction rewrites files but changes no batch.
+  // Every key is unique, so a compaction rewrites segment files without changing any batch. The model can therefore
+  // ignore compactions.
   for (int i = 0; i < records; ++i) {
     const std::string key = absl::StrCat(base + i, " ", epoch);
     builder.Add({.timestamp = 1000 + base, .key = key, .value = absl::string_view(value)});
@@ -124,8 +125,8 @@ void CrashRun::LiveWithCorruption() {
   if (const absl::Status started = Start(); !started.ok()) return Fail(std::string(started.message()));
   Check();
   Live();
-  // During this wait the journal writes another frame, which proves to recovery that all acknowledged writes were
-  // durable.
+  // During this wait the journal writes one more entry. Recovery takes that entry as proof that the earlier writes were
+  // durable, and so doesn't mistake a flipped bit in them for a torn write.
   executor_.RunFor(absl::Seconds(3));
   const size_t proven = answered_;
   for (uint64_t i = Below(10); i > 0; --i) Act();
@@ -229,7 +230,8 @@ void CrashRun::Act() {
     executor_.RunFor(absl::Seconds(1));
     return;
   }
-  // Topic ids 1 and 2 have the same name, so each partition number may exist under only one id at a time.
+  // Topic ids 1 and 2 share one topic name, and so would share their partition directories. Each partition number may
+  // therefore exist under only one id at a time.
   const int32_t partition = static_cast<int32_t>(Below(kCrashPartitions));
   const ModelState& now = versions_.back();
   PartitionKey key{Uuid(0, 1), partition};
@@ -262,7 +264,8 @@ void CrashRun::Append() {
       PartitionAppend append{key, {}, Offset(0)};
       ModelPartition& partition = Next()[key];
       for (uint64_t i = 1 + Below(2); i > 0; --i) {
-        // Runs with corruption have no gaps, because a corrupt offset that falls into a gap can't be detected.
+        // Leave no offset gaps if the run will flip a bit. The journal couldn't detect a corrupt base offset that
+        // happens to fall into a gap.
         const int64_t gap = !options_.corruption && Below(8) == 0 ? static_cast<int64_t>(Below(5)) : 0;
         const int records = 1 + static_cast<int>(Below(3));
         const std::string value(Below(Below(10) == 0 ? 9000 : 700), static_cast<char>('a' + Below(26)));

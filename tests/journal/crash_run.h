@@ -1,7 +1,8 @@
 // Runs random journal operations on several partitions of one data directory. The machine crashes repeatedly, even
 // during startup. After each restart, the run compares the directory with a model in memory.
 //
-// Results are plain strings instead of Catch assertions, because the same run must find seeded bugs (mutants_test.cc).
+// The run reports a failure as a string instead of a Catch assertion, because mutants_test.cc inserts bugs and expects
+// the run to fail.
 #ifndef QUORATE_TESTS_JOURNAL_CRASH_RUN_H_
 #define QUORATE_TESTS_JOURNAL_CRASH_RUN_H_
 
@@ -25,7 +26,7 @@ class CrashRun {
   struct Options {
     int crashes = 12;
     FlushMode flush = FlushMode::kJournal;
-    bool process_dies_only = false;  // the machine stays up, so no written data is lost
+    bool process_dies_only = false;  // only the process crashes, so unsynced writes survive in the page cache
     bool corruption = false;         // the run ends by flipping a random bit on disk
     bool direct = false;             // busy partitions are written straight to their segments
     bool direct_io = false;          // with `direct`: these writes bypass the page cache
@@ -55,12 +56,13 @@ class CrashRun {
   void Truncate(const PartitionKey& key);
   void Advance();
   void ReadSomething();
-  // Returns a callback for the call that is being submitted. On OK, it marks that call's model version as acknowledged.
+  // Returns the completion callback for the journal call that is being submitted. If the call succeeds, the callback
+  // marks the call's model version as acknowledged.
   [[nodiscard]] Journal::Done Answered(bool may_be_unflushed = false);
   ModelState& Next();  // adds a copy of the newest model version, for the caller to change
 
   // ---- Corruption ----
-  void SpoilNewestCatalog();  // flips a bit in it, provided that an older catalog exists
+  void SpoilNewestCatalog();  // flips a bit in the newest catalog file, if an older catalog file exists too
   void LiveWithCorruption();
   std::vector<std::string> AllFiles();
 
@@ -80,7 +82,7 @@ class CrashRun {
   testing::ManualExecutorFactory executors_;
   std::unique_ptr<Journal> journal_;
   std::vector<ModelState> versions_;
-  size_t answered_ = 0;  // the last acknowledged version
+  size_t answered_ = 0;  // the index in `versions_` of the last acknowledged version
   std::vector<Held> held_;
   uint64_t crashes_ = 0;
   uint64_t answers_ = 0;

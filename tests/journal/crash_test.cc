@@ -1,5 +1,5 @@
-// Runs random operations with crashes before and after any disk call, and compares the result with a model in memory.
-// Set QUORATE_JOURNAL_SEEDS=N to run N seeds in each test.
+// Runs random journal operations, and crashes the simulated machine before or after a random disk call. After each
+// crash, the recovered data must match a model in memory. Set QUORATE_JOURNAL_SEEDS=N to run N seeds in each test.
 #include <cstdlib>
 
 #include "journal/crash_run.h"
@@ -36,7 +36,7 @@ TEST_CASE("Without a flush, a power failure keeps a prefix of the appends", "[jo
   RunAll(Seeds(20), {.flush = FlushMode::kNone});
 }
 
-TEST_CASE("Direct writes keep the promises of the journal", "[journal]") {
+TEST_CASE("Writes that bypass the journal keep the same guarantees as writes to the journal", "[journal]") {
   SECTION("crashes") { RunAll(Seeds(20), {.direct = true}); }
   SECTION("no flush, the process dies") {
     RunAll(Seeds(6), {.flush = FlushMode::kNone, .process_dies_only = true, .direct = true});
@@ -45,7 +45,7 @@ TEST_CASE("Direct writes keep the promises of the journal", "[journal]") {
   SECTION("a bit flips") { RunAll(Seeds(20), {.crashes = 3, .corruption = true, .direct = true}); }
 }
 
-TEST_CASE("Direct I/O keeps the promises of the journal", "[journal]") {
+TEST_CASE("Writes that also bypass the page cache keep the same guarantees", "[journal]") {
   SECTION("crashes") { RunAll(Seeds(20), {.direct = true, .direct_io = true}); }
   SECTION("a bit flips") { RunAll(Seeds(10), {.crashes = 3, .corruption = true, .direct = true, .direct_io = true}); }
 }

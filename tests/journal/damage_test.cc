@@ -1,4 +1,7 @@
-// Corrupt data is reported with its file and offset, and is never served. All other data stays available.
+// Tests that corrupt data is reported with its file and byte position, and is never served. All other data must stay
+// available. The journal is the write-ahead log that all partitions share, and a frame is one entry in it. A batch
+// "settles" when it is copied from the journal into its partition's segment. The catalog is the file that lists every
+// partition's segments and offsets.
 #include "absl/strings/match.h"
 #include "journal/catalog/catalog_file.h"
 #include "journal/fixtures.h"
@@ -39,7 +42,8 @@ struct Log {
       batches.push_back(MakeBatch(i, 1, 1, 2000 + i));
       REQUIRE(machine->Append(Key(0), batches.back(), i + 1) == absl::OkStatus());
     }
-    machine->RunFor(absl::Seconds(3));  // the journal writes another frame, which proves these batches durable
+    // the journal writes another frame, from which recovery knows that these batches were durable
+    machine->RunFor(absl::Seconds(3));
   }
 };
 
@@ -67,7 +71,8 @@ TEST_CASE("A corrupt batch in the journal is detected at startup", "[journal]") 
   REQUIRE(machine.Start() == absl::OkStatus());
   CheckOnlyThird(&machine, log, place);
   CHECK(machine.Open(Key(1)).value().damage.empty());
-  CHECK(machine.journal->LastBrokerEpoch() == 7);  // with this epoch, the undamaged partition counts as complete
+  // the broker epoch is kept, so the undamaged partition still counts as complete
+  CHECK(machine.journal->LastBrokerEpoch() == 7);
   // The journal copies the corrupt batch unchanged into a segment, and reads of it still fail.
   machine.Settle();
   CHECK(ReasonOf(machine.Read(Key(0), 2, 1 << 20).status()) == Reason::kCorruption);
@@ -164,15 +169,15 @@ TEST_CASE("A damaged byte before a batch's checksummed part loses only that appe
       CHECK(ReasonOf(machine.Read(Key(0), 2, 1 << 20).status()) == Reason::kCorruption);
       CHECK(machine.ReadAll(Key(0), 8).value() == next);
     } else {
-      // The last group commit may have been acknowledged, so recovery keeps it instead of dropping it as a torn write.
-      // Reads then return the original batches.
+      // The damaged frame is the last one, so it looks like a torn write. But it may have been acknowledged, so
+      // recovery keeps it. Reads then return the original batches.
       CHECK(machine.ReadAll(Key(0), 0).value() == all);
     }
     machine.Stop();
   }
 }
 
-TEST_CASE("One damaged byte in a frame's header costs nothing", "[journal]") {
+TEST_CASE("One damaged byte in a frame's header loses no data", "[journal]") {
   const bool is_followed = GENERATE(true, false);  // a later frame proves that the damaged frame was durable
   const std::string batches[] = {MakeBatch(0, 1, 1, 30), MakeBatch(1, 1, 2, 400), MakeBatch(3, 1, 1, 50)};
   Machine machine;
@@ -201,7 +206,7 @@ TEST_CASE("One damaged byte in a frame's header costs nothing", "[journal]") {
   }
 }
 
-TEST_CASE("One flipped bit in a segment's header or in the frame of a change costs nothing", "[journal]") {
+TEST_CASE("One flipped bit in a journal file's header or in a partition's creation frame loses no data", "[journal]") {
   const bool is_followed = GENERATE(true, false);
   const std::string batch = MakeBatch(0, 1, 1, 30);
   Machine machine;
@@ -322,7 +327,7 @@ TEST_CASE("A journal whose newest file is removed or truncated gives no proof th
     REQUIRE(machine.files.Remove(newest).ok());
     CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
   }
-  SECTION("cut between two groups") {
+  SECTION("truncated between two group commits") {
     machine.files.SetContents(newest, bytes.substr(0, bytes.find(last) / 4096 * 4096));
     REQUIRE(machine.Start() == absl::OkStatus());
     CHECK(machine.journal->LastBrokerEpoch() == std::nullopt);
@@ -353,7 +358,7 @@ TEST_CASE("A journal starts with one corrupt catalog, but not with two", "[journ
   CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
 }
 
-TEST_CASE("Another topic's directory is damage: it is neither served nor deleted", "[journal]") {
+TEST_CASE("A directory with another topic's id is reported as damage, and is neither served nor deleted", "[journal]") {
   const PartitionKey other{Uuid(77, 88), 0};
   const std::string ours = MakeBatch(0, 1, 1, 100, 1000);
   const std::string theirs = MakeBatch(0, 1, 1, 100, 2000);
@@ -381,7 +386,7 @@ TEST_CASE("Another topic's directory is damage: it is neither served nor deleted
     machine.RunFor(absl::Minutes(1));
     CHECK(machine.ReadAll(Key(0), 0).value() == ours);
   }
-  SECTION("The partition goes on, or begins anew") {
+  SECTION("The partition gets another append, with or without a truncation") {
     const int64_t next_offset = GENERATE(0, 1);
     if (next_offset == 0) REQUIRE(machine.Truncate(Key(0), 0).ok());
     const std::string next = MakeBatch(next_offset, 2, 1, 50);
@@ -392,7 +397,7 @@ TEST_CASE("Another topic's directory is damage: it is neither served nor deleted
     REQUIRE(machine.Call([&](auto done) { machine.journal->SweepStrays(is_due, std::move(done)); }).ok());
     CHECK(machine.files.Contents(JoinPath(aside, OffsetFileName(Offset(0), kLogSuffix))) == theirs);
   }
-  SECTION("The name for setting it aside is taken") {
+  SECTION("The directory's new -stray name is already in use") {
     REQUIRE(machine.files.CreateDirectories(aside).ok());
     REQUIRE(machine.Append(Key(0), MakeBatch(1, 2, 1, 50)) == absl::OkStatus());
     machine.Settle();

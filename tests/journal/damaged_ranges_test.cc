@@ -1,5 +1,6 @@
-// The journal records corruption as a range of damaged offsets. The rest of the log stays readable and writable. The
-// journal forgets the range once its offsets are deleted.
+// Tests how the journal tracks corruption, which it stores as ranges of damaged offsets. The rest of the partition's
+// log stays readable and writable. A range is dropped once its offsets are deleted. The scrubber is the background task
+// that rereads segments to find corruption.
 #include "journal/catalog/damaged_ranges.h"
 
 #include <cerrno>
@@ -61,7 +62,8 @@ struct SettledLog {
     REQUIRE(machine.files.Remove(kFolder).ok());
   }
   [[nodiscard]] Ranges Damaged() const { return machine.journal->DamagedRanges(Key(0)); }
-  // Reads each offset, and returns the ranges that fail as corrupt. Every other read must return the original batches.
+  // Reads at each offset, and returns the offset ranges whose reads fail with kCorruption. Every other read must return
+  // the original batches.
   Ranges Refused(int end = kBatches) {
     Ranges refused;
     for (int i = 0; i < end; ++i) {
@@ -99,7 +101,7 @@ TEST_CASE("Damaged ranges merge, split, and survive their text form", "[journal]
   CHECK(ranges == decoded);
 }
 
-TEST_CASE("A flip in any field of a batch that was served before costs that batch alone", "[journal]") {
+TEST_CASE("A flipped bit in any field of a batch damages only that batch, even if it was read before", "[journal]") {
   const int offset = GENERATE(10, 14, 19, 29);
   const uint64_t byte = GENERATE(0, 7, 8, 10, 11, 15, 16, 26, 100);  // offset, length, epoch, magic, count, a record
   INFO("offset " << offset << ", byte " << byte);
@@ -112,7 +114,7 @@ TEST_CASE("A flip in any field of a batch that was served before costs that batc
   CHECK(log.machine.journal->Partitions()[0].undamaged_end == Offset(offset));
 }
 
-TEST_CASE("Batches behind a destroyed stretch are found, with or without the index", "[journal]") {
+TEST_CASE("Batches after an overwritten region are still found, with or without the index", "[journal]") {
   SettledLog log;
   std::string bytes = log.machine.files.Contents(SettledLog::PathOf(10));
   bytes.replace(3000, 4096, 4096, GENERATE('\0', '\2'));
@@ -121,7 +123,7 @@ TEST_CASE("Batches behind a destroyed stretch are found, with or without the ind
   CHECK(log.Refused() == OneRange(11, 14));
 }
 
-TEST_CASE("A batch inside a damaged batch's value is no batch of the log", "[journal]") {
+TEST_CASE("Bytes that look like a batch inside a damaged batch's value aren't served as a batch", "[journal]") {
   SettledLog log;
   std::string bytes = log.machine.files.Contents(SettledLog::PathOf(10));
   const std::string inner = MakeBatch(15, 1, 1, 10) + MakeBatch(16, 1, 1, 10);
@@ -148,7 +150,7 @@ TEST_CASE("A sector that stays unreadable damages its batches only", "[journal]"
   CHECK(log.Refused() == OneRange(10, 20));
 }
 
-TEST_CASE("A read error that passes leaves no damage", "[journal]") {
+TEST_CASE("A temporary read error isn't recorded as damage", "[journal]") {
   SettledLog log(1u << 20);
   log.machine.RunFor(absl::Minutes(1));  // lets all background writes finish
   const auto fail_for = [&](absl::Duration time, bool whole_disk) {
@@ -160,10 +162,10 @@ TEST_CASE("A read error that passes leaves no damage", "[journal]") {
     log.machine.files.SetHook(nullptr);
     CHECK(log.Refused().empty());
   };
-  SECTION("short ones, again and again") {
+  SECTION("repeated short errors") {
     for (int i = 0; i < 4; ++i) fail_for(BadBlocks::kLostAfter / 2, false);
   }
-  SECTION("a long one of the whole disk") { fail_for(10 * BadBlocks::kLostAfter, true); }
+  SECTION("a long error of the whole disk") { fail_for(10 * BadBlocks::kLostAfter, true); }
   SECTION("in a producer snapshot") {
     Machine& machine = log.machine;
     const auto save = [&](auto done) {
@@ -229,7 +231,7 @@ TEST_CASE("A data directory that is removed as a whole goes offline", "[journal]
   CHECK(is_offline);
 }
 
-TEST_CASE("A start finds a removed directory, and opening a partition a removed segment", "[journal]") {
+TEST_CASE("Startup detects a removed directory, and opening a partition detects a removed segment", "[journal]") {
   SettledLog log;
   REQUIRE(log.machine.Call([&](auto done) { log.machine.journal->SetBrokerEpoch(7, std::move(done)); }).ok());
   REQUIRE(log.machine.files.Remove(SettledLog::PathOf(10)).ok());
@@ -314,7 +316,7 @@ TEST_CASE("While release 0.2 may read the directory, only catalogs record damage
   CHECK(log.Damaged() == OneRange(14, 15));
 }
 
-TEST_CASE("Compaction finds a moved offset, and then cleans the segments behind it", "[journal]") {
+TEST_CASE("Compaction reports a corrupt base offset, and its next run cleans the later segments", "[journal]") {
   SettledLog log;
   log.Flip(9, 7, 6);
   const auto compact = [&] {
@@ -347,7 +349,7 @@ TEST_CASE("The scrubber finds damage without a reader, and sees when it is gone"
   CHECK(log.Refused().empty());
 }
 
-TEST_CASE("The scrubber clears the gap in front of a first segment that was put back", "[journal]") {
+TEST_CASE("When a corrupt first batch is restored, the scrubber also clears the offsets before it", "[journal]") {
   Machine machine;
   machine.options.tail_bytes = 0;
   REQUIRE(machine.Start() == absl::OkStatus());

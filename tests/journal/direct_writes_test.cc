@@ -1,5 +1,6 @@
-// The batches of busy partitions bypass the journal and go straight to their segments. crash_test.cc tests that path
-// with random crashes.
+// Tests direct writes: the batches of a busy partition bypass the journal (the shared write-ahead log) and go straight
+// to the partition's segments. The journal stores only an "extent", a small entry that describes those batches.
+// crash_test.cc tests direct writes with random crashes.
 #include <cerrno>
 #include <optional>
 #include <string>
@@ -74,7 +75,7 @@ struct BusyLog {
   std::vector<std::string> batches;
 };
 
-TEST_CASE("A busy partition is written once, and returns to the journal with small batches", "[journal]") {
+TEST_CASE("A busy partition bypasses the journal, and uses it again when its batches become small", "[journal]") {
   BusyLog log;
   log.Start();
   for (int round = 0; round < 2; ++round) {
@@ -107,7 +108,7 @@ TEST_CASE("Direct writes need their level of quorate.version, and can be switche
   CHECK(log.Append() == !is_off);
 }
 
-TEST_CASE("A partition with a backlog in the journal catches up over several groups", "[journal]") {
+TEST_CASE("A partition with a backlog in the journal catches up over several group commits", "[journal]") {
   BusyLog log(GENERATE(FlushMode::kJournal, FlushMode::kNone));
   log.machine.options.journal_bytes = 64u << 20;
   log.machine.options.segment_bytes = 4u << 20;
@@ -173,7 +174,7 @@ TEST_CASE("A synced extent whose batches are lost is damage, and can be repaired
   CHECK(log.HasAllFrom(0));
 }
 
-TEST_CASE("Without a flush, the journal ends at an extent whose batches are torn", "[journal]") {
+TEST_CASE("Without a flush, recovery stops at an extent whose batches are torn", "[journal]") {
   BusyLog log(FlushMode::kNone);
   log.Start();
   log.BecomeBusy();
@@ -190,7 +191,7 @@ TEST_CASE("Without a flush, the journal ends at an extent whose batches are torn
   CHECK(log.machine.files.Contents(BusyLog::PathOf(0)) == log.From(0));
 }
 
-TEST_CASE("Without a flush, an extent whose segment was deleted isn't taken for torn", "[journal]") {
+TEST_CASE("Without a flush, recovery doesn't mistake an extent of a deleted segment for a torn write", "[journal]") {
   BusyLog log(FlushMode::kNone);
   log.Start();
   log.BecomeBusy();
@@ -248,7 +249,7 @@ TEST_CASE("A segment that fails takes the directory offline, and nothing acknowl
   CHECK(log.machine.files.Contents(BusyLog::PathOf(0)) == log.From(0));
 }
 
-TEST_CASE("Direct writes leave a segment that was removed under them", "[journal]") {
+TEST_CASE("Direct writes stop using a segment whose file was deleted", "[journal]") {
   BusyLog log;
   log.Start();
   log.BecomeBusy();
@@ -261,7 +262,7 @@ TEST_CASE("Direct writes leave a segment that was removed under them", "[journal
   CHECK(log.HasAllFrom(lost_end));
 }
 
-TEST_CASE("Direct writes leave the same files as the settler", "[journal]") {
+TEST_CASE("Direct writes produce the same files as write-back from the journal", "[journal]") {
   BusyLog direct;
   BusyLog settled;
   direct.machine.options.direct_io = GENERATE(false, true);
@@ -285,7 +286,8 @@ TEST_CASE("Direct writes leave the same files as the settler", "[journal]") {
 struct DirectIoLog : BusyLog {
   DirectIoLog() { machine.options.direct_io = true; }
 
-  // Appends a batch, and returns whether direct I/O wrote it. Only direct I/O leaves zeros at the segment's end.
+  // Appends a batch, and returns whether it was written with direct I/O. Direct I/O writes whole blocks, so only direct
+  // I/O leaves zero padding at the segment's end.
   bool AppendWithDirectIo(size_t bytes = kBusyBytes) {
     REQUIRE(Append(bytes));
     const std::string file = machine.files.Contents(PathOf(0));
@@ -296,7 +298,7 @@ struct DirectIoLog : BusyLog {
   }
 };
 
-TEST_CASE("Direct I/O makes batches of any size durable, and its zeros don't stay", "[journal]") {
+TEST_CASE("Direct I/O makes batches of any size durable, and its zero padding is removed later", "[journal]") {
   DirectIoLog log;
   log.Start();
   log.BecomeBusy();
@@ -358,7 +360,7 @@ TEST_CASE("A failed write with direct I/O is never acknowledged", "[journal]") {
   log.Start();
   log.BecomeBusy();
   CHECK(log.AppendWithDirectIo());
-  // The larger batch fills the buffer, so a write already fails before the group commit syncs.
+  // The 40,000-byte batch fills the write buffer. Its write therefore fails early, before the group commit syncs.
   const size_t bytes = GENERATE(as<size_t>{}, kBusyBytes, 40'000);
   const FileCall call = GENERATE(FileCall::kWrite, FileCall::kSync);
   log.FailSegments(call, GENERATE(EIO, ENOSPC));

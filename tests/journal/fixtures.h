@@ -1,4 +1,5 @@
-// A journal on a simulated disk, driven by hand under virtual time.
+// Test fixtures for the journal, the write-ahead log that all partitions of a data directory share. The journal runs on
+// a simulated disk in virtual time, and makes progress only when the test runs its executor.
 #ifndef QUORATE_TESTS_JOURNAL_FIXTURES_H_
 #define QUORATE_TESTS_JOURNAL_FIXTURES_H_
 
@@ -59,7 +60,8 @@ inline std::string Join(const std::vector<BufferSlice>& pieces) {
   return out;
 }
 
-// One machine with one data directory. A process on it can be started and stopped.
+// One simulated machine with one data directory. Start() and Stop() open and close the journal, as the start and exit
+// of a broker process would.
 class Machine {
  public:
   explicit Machine(uint64_t seed = 1) : files(seed), executor(&clock), executors(&executor) {

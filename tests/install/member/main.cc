@@ -1,4 +1,5 @@
-// An application that links no gRPC: it opens a member, and calls one of its own methods on the member's port.
+// An application that uses quorate without linking gRPC. It starts a QuorumMember over TCP, registers its own RPC
+// method on the member's port, and calls that method.
 #include <cstdio>
 #include <string>
 #include <utility>
@@ -20,7 +21,7 @@ absl::Status Run(const std::string& directory) {
   options.format_if_empty =
       quorate::DirectoryIdentity{quorate::ClusterId(quorate::Uuid(1, 100)), self.id, self.directory};
   options.listener.bind = {"CONTROLLER", "127.0.0.1", 0};
-  options.quorum.initial_voters = {{self, {{"CONTROLLER", "127.0.0.1", 9093}}}};  // a sole voter is never dialled
+  options.quorum.initial_voters = {{self, {{"CONTROLLER", "127.0.0.1", 9093}}}};  // nothing connects to a sole voter
   options.state_machine = &machine;
   options.attach_rpc = [](quorate::QuorumNode* /*node*/, quorate::RpcServer* server) {
     server->Handle("/Echo", [](quorate::RpcRequest call, quorate::RpcReply reply) { std::move(reply)(call.payload); });

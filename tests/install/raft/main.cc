@@ -34,8 +34,8 @@ class Dice final : public quorate::Random {
   uint64_t state_ = 1;
 };
 
-// The state that survives a replica's restart. A real replica writes it to a disk, and notifies the core once it is
-// durable.
+// The state that survives a replica's restart. A real replica would write this state to disk, and notify the core when
+// the write is durable.
 struct Disk {
   std::vector<Batch> log;
   std::optional<quorate::ElectionState> election;
@@ -97,7 +97,8 @@ class Trio {
     Do(i);
   }
 
-  // Carries out the effects of core `i`. Its messages are only queued, so they arrive after its state is stored.
+  // Carries out the log writes, state writes and sends that core `i` asks for. Messages are only queued here, so no
+  // peer receives one before the sender's state is stored.
   void Do(size_t i) {
     for (bool more = true; more;) {
       raft::Effects effects = cores_[i]->TakeEffects();
