@@ -1,5 +1,6 @@
-// The bytes on disk, as docs/internals/formats/journal.md and catalog.md show them (F-P12). When a test here fails,
-// data of a released version can no longer be read: change the version number and keep reading the old one.
+// Pins the on-disk formats that docs/internals/formats/journal.md and catalog.md describe (F-P12). A failure here means
+// that data from a released version can no longer be read. If you change a format, raise its version number and keep
+// the code that reads the old format.
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
 #include "base/crc32c.h"
@@ -91,7 +92,7 @@ TEST_CASE("catalog, version 1", "[journal]") {
   CHECK(log.snapshots.at(0).bytes == 25);
 }
 
-TEST_CASE("A catalog of a later release is refused, and nothing is changed", "[journal]") {
+TEST_CASE("The journal refuses a catalog file from a later release, and changes no file", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   machine.Stop();

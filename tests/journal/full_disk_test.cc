@@ -4,8 +4,7 @@
 namespace quorate::journal {
 namespace {
 
-TEST_CASE("A disk below its reserve refuses appends, accepts other changes, and recovers when space is freed",
-          "[journal]") {
+TEST_CASE("While free space is below the reserve, the journal refuses appends but accepts other changes", "[journal]") {
   Machine machine;
   machine.options.reserve_bytes = 1u << 20;
   REQUIRE(machine.Start() == absl::OkStatus());
@@ -25,7 +24,7 @@ TEST_CASE("A disk below its reserve refuses appends, accepts other changes, and 
   CHECK(machine.journal->CheckAppend() == absl::OkStatus());
 }
 
-TEST_CASE("Records alone never touch the reserve, and go on once some of them are deleted", "[journal]") {
+TEST_CASE("Appends never use the reserved disk space, and resume after a partition is deleted", "[journal]") {
   constexpr uint64_t kReserve = 1u << 20;
   constexpr uint64_t kDisk = 8u << 20;
   Machine machine;
@@ -54,8 +53,7 @@ TEST_CASE("Records alone never touch the reserve, and go on once some of them ar
   CHECK(machine.Append(Key(1), MakeBatch(ends[1], 1, 1, 20'000)) == absl::OkStatus());
 }
 
-TEST_CASE("Appends that were accepted before other programs filled the disk are written once space is freed",
-          "[journal]") {
+TEST_CASE("If another program fills the disk, the journal holds accepted appends until space is freed", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());

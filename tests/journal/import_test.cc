@@ -1,4 +1,4 @@
-// Importing a Kafka broker's log into a partition. The log is verified, and imported completely or not at all.
+// Tests the import of a Kafka broker's log into a partition. The import verifies the log and is atomic.
 #include <optional>
 
 #include "absl/strings/match.h"
@@ -115,13 +115,13 @@ TEST_CASE("Records that Kafka's clients deleted stay deleted", "[journal]") {
     REQUIRE(Import(&machine) == absl::OkStatus());
     return machine.Open(Key(0)).value();
   };
-  SECTION("inside a file") { CHECK(import_from(115).start == Offset(115)); }
-  SECTION("with a whole file") {
+  SECTION("the log start offset is inside the first segment") { CHECK(import_from(115).start == Offset(115)); }
+  SECTION("the log start offset is past the first segment") {
     CHECK(import_from(135).start == Offset(135));
     CHECK(machine.ReadAll(Key(0), 135).value() == MakeBatch(130, 0, 10, 50));
     CHECK(machine.journal->Parts(Key(0)).size() == 1);
   }
-  SECTION("all of them") {
+  SECTION("all records were deleted") {
     const PartitionState state = import_from(140);
     CHECK(state.start == Offset(140));
     CHECK(state.end == Offset(140));
@@ -207,10 +207,12 @@ std::optional<bool> IsThereAfterCrash(uint64_t call, testing::CrashMoment moment
   return is_there;
 }
 
-TEST_CASE("A crash at any moment of an import leaves all of it or nothing", "[journal]") {
+TEST_CASE("A crash at any moment of an import leaves either the whole log or an empty partition", "[journal]") {
   int whole = 0;
   int nothing = 0;
-  int passed = 0;  // consecutive attempts without a crash; a crash that is set on a read doesn't fire
+  // Counts consecutive attempts without a crash. A single such attempt doesn't mean that the import is over, because a
+  // crash that is scheduled on a read doesn't fire.
+  int passed = 0;
   for (uint64_t call = 1; passed < 40; ++call) {
     for (const testing::CrashMoment moment : {testing::CrashMoment::kBefore, testing::CrashMoment::kAfter}) {
       INFO("crash at call " << call);

@@ -1,4 +1,4 @@
-// This module's classes check their preconditions at every call. These tests violate them.
+// The journal's classes check their preconditions at every call. Each test violates a precondition on purpose.
 #include <cstdint>
 
 #include "absl/functional/function_ref.h"
@@ -31,7 +31,7 @@ TEST_CASE("A partition's catalog entry detects an out-of-order batch", "[journal
   CHECK(Breaks("batches.first <= batches.last", [] { PartitionLog().Append(Between(5, 4), 4096, Offset(0)); }));
 }
 
-TEST_CASE("The tail accepts batches and calls only in order", "[journal]") {
+TEST_CASE("The cache of the newest batches requires offsets and call numbers to be in order", "[journal]") {
   Tail tail(1000);
   const PartitionKey key;
   Tail::Partition* const partition = tail.Add(key, Offset(0), Offset(0));

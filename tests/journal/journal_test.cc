@@ -1,4 +1,4 @@
-// The journal as a caller sees it: appends, reads and restarts.
+// Tests appends, reads and restarts of the journal, the write-ahead log that a data directory's partitions share.
 #include "journal/fixtures.h"
 
 namespace quorate::journal {
@@ -38,7 +38,7 @@ TEST_CASE("Appended batches are read from memory at once, and from the disk afte
   CHECK(state.epochs == std::vector<EpochStart>{{Epoch(1), Offset(0)}, {Epoch(2), Offset(3)}});
 }
 
-TEST_CASE("Batches settle into Kafka segments, and the journal's space is reused", "[journal]") {
+TEST_CASE("Batches move from the journal into Kafka segments, and the journal's space is reused", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   for (int p = 0; p < 3; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());

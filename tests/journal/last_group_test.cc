@@ -1,6 +1,6 @@
-// To recovery, a corrupt last group commit looks like a torn write. If recovery drops a group that may have been
+// Recovery can't tell a corrupt last group commit from a torn write. If recovery drops a group that may have been
 // acknowledged, the directory can no longer prove that its data is complete. LastBrokerEpoch() then returns nullopt
-// instead of the epoch. In the test names, "the proof" means that epoch.
+// instead of the stored broker epoch.
 #include <optional>
 #include <string>
 #include <vector>
@@ -59,7 +59,8 @@ struct LastGroup {
   uint64_t frame = 0;  // the position of the last batch's frame in the journal file
 };
 
-TEST_CASE("After a kill, corrupt records in the last group are damage of their partition", "[journal]") {
+TEST_CASE("After a kill, corrupt records in the last group commit become a damaged range of their partition",
+          "[journal]") {
   LastGroup last(3000);
   last.Crash(Survival::kAll);
   last.Overwrite(512, std::string(GENERATE(1, 512), '\0'));
@@ -71,14 +72,14 @@ TEST_CASE("After a kill, corrupt records in the last group are damage of their p
   }
 }
 
-TEST_CASE("After a kill, a missing last group voids the proof that the journal is complete", "[journal]") {
+TEST_CASE("After a kill, the journal reports no broker epoch if the last group commit is missing", "[journal]") {
   LastGroup last(100);
   last.Crash(Survival::kAll);
   last.Overwrite(0, std::string(kBlockBytes, '\0'));
   CHECK(last.Start() == std::nullopt);
 }
 
-TEST_CASE("A damaged last batch that hides the log end offset voids the proof that the journal is complete",
+TEST_CASE("The journal reports no broker epoch if damage to the last batch makes the log end offset unknown",
           "[journal]") {
   LastGroup last(100);
   last.Crash(Survival::kAll);
@@ -86,7 +87,7 @@ TEST_CASE("A damaged last batch that hides the log end offset voids the proof th
   CHECK(last.Start() == std::nullopt);
 }
 
-TEST_CASE("After a power loss, a dropped last group voids the proof of completeness until the next registration",
+TEST_CASE("If a power loss damages the last group commit, no broker epoch is reported until the next registration",
           "[journal]") {
   LastGroup last(9000, /*is_recycled=*/GENERATE(false, true));
   last.Crash(Survival::kNone);
@@ -107,7 +108,8 @@ TEST_CASE("After a power loss, a dropped last group voids the proof of completen
   CHECK(last.Start() == 8);
 }
 
-TEST_CASE("A crash keeps the proof if the write in flight arrived whole or not at all", "[journal]") {
+TEST_CASE("The broker epoch survives a crash if the last write reached the disk completely or not at all",
+          "[journal]") {
   LastGroup last(9000, /*is_recycled=*/GENERATE(false, true));
   if (GENERATE(false, true)) {
     last.machine.files.CrashAtCall(1, testing::CrashMoment::kAfter);
@@ -118,7 +120,7 @@ TEST_CASE("A crash keeps the proof if the write in flight arrived whole or not a
   CHECK(last.machine.journal->Partitions().at(0).end > Offset(last.end));
 }
 
-TEST_CASE("A frame that a later release wrote stops the start, and nothing is changed", "[journal]") {
+TEST_CASE("Startup fails on a frame from a later release, and changes no file", "[journal]") {
   LastGroup last(100);
   last.Crash(Survival::kNone);
   Change change;

@@ -1,5 +1,5 @@
-// Checks that the random crash runs (CrashRun) find typical journal bugs. These tests link a copy of the module that
-// contains each bug behind a named switch.
+// Checks that CrashRun, the randomized crash test, finds typical journal bugs. These tests link a copy of the journal
+// module with deliberate bugs. Each bug is off until a test enables it by name.
 #include <utility>
 #include <vector>
 
@@ -21,7 +21,7 @@ uint64_t FindBreak(uint64_t seeds, const CrashRun::Options& options) {
   return 0;
 }
 
-TEST_CASE("The crash runs find seeded bugs", "[journal]") {
+TEST_CASE("The randomized crash test finds each deliberate bug", "[journal]") {
   const CrashRun::Options crashes;
   const CrashRun::Options lazy{.flush = FlushMode::kNone};
   const CrashRun::Options direct{.direct = true};

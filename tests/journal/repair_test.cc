@@ -12,7 +12,7 @@ namespace {
 
 using DamagedOffsets = std::vector<OffsetRange>;
 
-// Ten batches of two records each.
+// A journal with one partition, which holds ten batches of two records each.
 struct RepairedLog {
   explicit RepairedLog(uint64_t segment_bytes = 1u << 20, uint64_t seed = 1) : machine(seed) {
     machine.options.tail_bytes = 0;
@@ -61,7 +61,7 @@ TEST_CASE("A repair fills one damaged range and keeps the others", "[journal]") 
   CHECK(log.Repair(0, 2) == -1);
   CHECK(log.Repair(6, 8) == 8);
   if (GENERATE(false, true)) log.Restart();
-  log.machine.RunFor(absl::Minutes(1));  // the scrubber must neither clear nor widen the damaged ranges
+  log.machine.RunFor(absl::Minutes(1));  // the background checksum scan must leave the damaged ranges unchanged
   CHECK(log.Damaged() == DamagedOffsets{{Offset(2), Offset(4)}, {Offset(10), Offset(12)}, {Offset(18), Offset(20)}});
   for (const int64_t from : {18, 2, 10}) CHECK(log.Repair(from, from + 2) == from + 2);
   CHECK(log.Damaged().empty());
@@ -71,7 +71,7 @@ TEST_CASE("A repair fills one damaged range and keeps the others", "[journal]") 
   CHECK(log.machine.ReadAll(Key(0), 0).value() == log.Bytes(0, 20) + MakeBatch(20, 1, 2, 100));
 }
 
-TEST_CASE("A read error fails a repair, and costs no intact batch", "[journal]") {
+TEST_CASE("A repair that fails on a read error loses no intact batch", "[journal]") {
   RepairedLog log;
   log.Damage(3);
   log.machine.files.SetHook([](const testing::FileCallInfo& call) {
@@ -84,7 +84,7 @@ TEST_CASE("A read error fails a repair, and costs no intact batch", "[journal]")
   CHECK(log.machine.ReadAll(Key(0), 0).value() == log.Bytes(0, 20));
 }
 
-TEST_CASE("A repair brings back a removed directory, segment by segment and in parts", "[journal]") {
+TEST_CASE("Successive repairs restore a removed directory, at most one segment at a time", "[journal]") {
   RepairedLog log(1200);
   const std::vector<std::string> names = log.machine.files.List("/data/orders-0").value();
   for (const std::string& name : names) REQUIRE(log.machine.files.Remove("/data/orders-0/" + name).ok());

@@ -22,7 +22,7 @@ void AppendWhenRoom(Machine* machine, const std::string& batch) {
   REQUIRE(machine->Append(Key(0), batch) == absl::OkStatus());
 }
 
-TEST_CASE("A journal no larger than one segment takes any amount, in batches of any size", "[journal]") {
+TEST_CASE("A journal that is limited to one segment keeps accepting batches of any size", "[journal]") {
   Machine machine;
   machine.options.segment_bytes = machine.options.journal_bytes = 128u << 10;
   REQUIRE(machine.Start() == absl::OkStatus());
@@ -54,7 +54,7 @@ class HeldFarLanes final : public ExecutorFactory {
   bool has_near_lane_ = false;
 };
 
-TEST_CASE("A reader that is far behind holds up no open, and no read near the end", "[journal]") {
+TEST_CASE("A lagging reader delays neither the opening of a partition nor a read near the log end", "[journal]") {
   Machine machine;
   HeldFarLanes lanes(&machine);
   machine.options.executors = &lanes;
@@ -146,7 +146,7 @@ TEST_CASE("The journal continues after any open fails for lack of descriptors, i
   }
 }
 
-TEST_CASE("A start after a crash needs no inode and no block, and what it shows is durable", "[journal]") {
+TEST_CASE("Crash recovery works without a free inode or block, and the recovered records are durable", "[journal]") {
   const testing::FileCall refused = GENERATE(testing::FileCall::kOpen, testing::FileCall::kWrite);
   const int64_t synced = GENERATE(0, 2);
   Machine machine;
@@ -154,7 +154,7 @@ TEST_CASE("A start after a crash needs no inode and no block, and what it shows 
   std::string all;
   machine.journal->Create(Key(0), "orders", [](const absl::Status& /*status*/) {});
   for (int64_t i = 0; i <= synced; ++i) {
-    // The last batch's sync fails, so that batch is only in the page cache, where the next start can still read it.
+    // The sync of the last batch fails. The batch stays in the page cache, where recovery can still read it.
     machine.files.SetHook([&](const testing::FileCallInfo& call) {
       return i == synced && call.call == testing::FileCall::kSync ? ErrnoError("fsync", call.path, EIO)
                                                                   : absl::OkStatus();
@@ -184,7 +184,7 @@ TEST_CASE("A start after a crash needs no inode and no block, and what it shows 
   CHECK(machine.ReadAll(Key(0), 0).value() == all + later);
 }
 
-TEST_CASE("Records are refused, not held, while a full journal can't settle", "[journal]") {
+TEST_CASE("Appends fail at once while a full journal can't move batches into segments", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -216,7 +216,7 @@ void UseUpInodes(Machine* machine) {
   });
 }
 
-TEST_CASE("A journal that starts without a free inode goes on in its last segment", "[journal]") {
+TEST_CASE("A journal that starts without a free inode keeps appending to its last segment", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -256,7 +256,7 @@ TEST_CASE("A journal that starts without a free inode goes on in its last segmen
   CHECK(machine.ReadAll(Key(0), 0).value() == all);
 }
 
-TEST_CASE("Without an inode for the next segment records are refused, and a removal makes room", "[journal]") {
+TEST_CASE("If no inode is free for the next segment, appends are refused until a partition is removed", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   for (int p = 0; p < 2; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
@@ -321,7 +321,7 @@ TEST_CASE("The journal takes an eighth of a small volume, and shrinks when it is
   CHECK(machine.ReadAll(Key(0), end - 1).value() == MakeBatch(end - 1, 1, 1, 20'000));
 }
 
-TEST_CASE("A record leaves the journal's files within their retention", "[journal]") {
+TEST_CASE("A deleted record disappears from the journal's files after journal_retention", "[journal]") {
   const bool is_busy = GENERATE(false, true);
   const bool restarts = GENERATE(false, true);
   const std::string secret(100, 'a');  // the value of offset 0

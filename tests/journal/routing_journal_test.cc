@@ -16,7 +16,7 @@ struct TwoDirectories {
     REQUIRE(machine.files.CreateDirectories("/more").ok());
     REQUIRE(machine.files.SyncDirectory("/").ok());
   }
-  // Restarts like a node that has run before. The first directory holds the placement file, which lists the directory
+  // Starts the journal on existing directories. The first directory holds the placement file, which lists the directory
   // of each partition.
   absl::Status Restart() {
     machine.options.create = false;
@@ -62,7 +62,8 @@ struct TwoDirectories {
   Machine machine;
 };
 
-TEST_CASE("New partitions go to the emptiest directory, and a start finds them in any order", "[journal]") {
+TEST_CASE("New partitions go to the emptiest directory, and are found again if the directories are reordered",
+          "[journal]") {
   TwoDirectories two;
   Machine& machine = two.machine;
   REQUIRE(two.Start() == absl::OkStatus());
@@ -82,7 +83,7 @@ TEST_CASE("New partitions go to the emptiest directory, and a start finds them i
   CHECK(found == std::vector<int>{0, 2, 4, 5});
 }
 
-TEST_CASE("While release 0.2 may return, partitions stay in the directory that has the others", "[journal]") {
+TEST_CASE("While a downgrade to release 0.2 is possible, all partitions stay in one directory", "[journal]") {
   TwoDirectories two;
   two.machine.options.quorate_version = 2;
   REQUIRE(two.Start({kPath}) == absl::OkStatus());
@@ -115,7 +116,8 @@ TEST_CASE("A directory that fails takes only its own partitions offline", "[jour
   CHECK_FALSE(machine.journal->Directories().front().status.ok());
 }
 
-TEST_CASE("The partitions of a directory that is dead at the start are offline until it returns", "[journal]") {
+TEST_CASE("The partitions of a directory that fails at startup are offline until the directory works again",
+          "[journal]") {
   TwoDirectories two;
   Machine& machine = two.machine;
   REQUIRE(two.Start() == absl::OkStatus());
@@ -151,7 +153,7 @@ TEST_CASE("A start needs every directory unless the placement file is complete",
   two.Register(7);
   two.Fill(0, 2);
   std::string dead = "/more";
-  SECTION("a release without the file has run since") {
+  SECTION("an older release has run without updating the placement file") {
     REQUIRE(two.Start() == absl::OkStatus());
     two.Register(8);
   }
@@ -184,7 +186,7 @@ TEST_CASE("A new partition opens only when the placement file lists it", "[journ
   CHECK(ReadPlacement(&two.machine.files, kPath).value().partitions.contains(Key(0)));
 }
 
-TEST_CASE("An empty log gives way to the same partition in another directory", "[journal]") {
+TEST_CASE("If two directories hold the same partition, the empty copy is dropped", "[journal]") {
   TwoDirectories two;
   REQUIRE(two.Start({kPath}) == absl::OkStatus());
   REQUIRE(two.machine.Create(Key(0)) == absl::OkStatus());
@@ -195,7 +197,7 @@ TEST_CASE("An empty log gives way to the same partition in another directory", "
   CHECK(two.In(kPath).empty());
 }
 
-TEST_CASE("The records of an unmounted directory aren't damaged", "[journal]") {
+TEST_CASE("The records of an unmounted directory aren't reported as damaged", "[journal]") {
   TwoDirectories two;
   REQUIRE(two.Start() == absl::OkStatus());
   two.Fill(0, 2);
@@ -209,7 +211,7 @@ TEST_CASE("The records of an unmounted directory aren't damaged", "[journal]") {
   CHECK(two.machine.journal->IsOffline(Key(1)));
 }
 
-TEST_CASE("A directory whose write hangs is named, and gets no new partition", "[journal]") {
+TEST_CASE("A directory with a hanging write reports the hang, and gets no new partition", "[journal]") {
   TwoDirectories two;
   Machine& machine = two.machine;
   REQUIRE(two.Start() == absl::OkStatus());
@@ -230,7 +232,7 @@ TEST_CASE("A directory whose write hangs is named, and gets no new partition", "
   CHECK(machine.journal->Directories().front().status == absl::OkStatus());
 }
 
-TEST_CASE("Every directory must have the broker's last epoch, and no partition is in two", "[journal]") {
+TEST_CASE("The oldest broker epoch of all directories counts, and a duplicate partition fails startup", "[journal]") {
   TwoDirectories two;
   REQUIRE(two.Start({kPath}) == absl::OkStatus());
   two.Register(7);
@@ -247,7 +249,7 @@ TEST_CASE("Every directory must have the broker's last epoch, and no partition i
   CHECK(absl::StrContains(two.Start().message(), "orders-1 is both in /data and in /more"));
 }
 
-TEST_CASE("Strays are set aside and swept in each directory", "[journal]") {
+TEST_CASE("Stray partitions are set aside and later deleted in each directory", "[journal]") {
   TwoDirectories two;
   Machine& machine = two.machine;
   REQUIRE(two.Start() == absl::OkStatus());
@@ -266,7 +268,7 @@ TEST_CASE("Strays are set aside and swept in each directory", "[journal]") {
   CHECK(paths == std::vector<std::string>{"/data/orders-0", "/more/orders-1"});
 }
 
-TEST_CASE("While several directories close, a callback of one may call another", "[journal]") {
+TEST_CASE("While several directories close, one directory's callback may call into another directory", "[journal]") {
   TwoDirectories two;
   REQUIRE(two.Start() == absl::OkStatus());
   two.Fill(0, 2);

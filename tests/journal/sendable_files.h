@@ -1,5 +1,6 @@
-// A file system whose files claim to have a descriptor, so that reads return file ranges. A test reads such a range
-// with ReadAt. The file system counts its open files, and all must be closed before it is destroyed.
+// A file system wrapper whose files report a fake descriptor. With a descriptor, the journal returns file ranges for
+// sendfile instead of bytes. A test reads such a range with ReadAt. The wrapper also counts its open files, so it must
+// outlive them.
 #ifndef QUORATE_TESTS_JOURNAL_SENDABLE_FILES_H_
 #define QUORATE_TESTS_JOURNAL_SENDABLE_FILES_H_
 

@@ -57,7 +57,7 @@ TEST_CASE("A directory reports its broker's last epoch only if no record can hav
   CHECK(EpochAfter(FlushMode::kNone, /*in_order=*/false, FlushMode::kJournal) == std::nullopt);
 }
 
-TEST_CASE("Without a flush, an append is answered at once and on disk within a second or so", "[journal]") {
+TEST_CASE("With FlushMode::kNone, an append completes at once and reaches the disk in about a second", "[journal]") {
   Machine machine;
   machine.options.flush = FlushMode::kNone;
   REQUIRE(machine.Start() == absl::OkStatus());
@@ -116,11 +116,11 @@ TEST_CASE("The files that readers need stay open", "[journal]") {
   }
   CHECK(std::count_if(handles.begin(), handles.end(), [](const auto& handle) { return !handle.expired(); }) == 3);
   CHECK_FALSE(handles[0].expired());
-  CHECK(open.Find({Key(0), Offset(0), kNearLane}, 1) == nullptr);  // another generation doesn't match
+  CHECK(open.Find({Key(0), Offset(0), kNearLane}, 1) == nullptr);  // a lookup with a new generation evicts the entry
   CHECK(handles[0].expired());
 }
 
-TEST_CASE("Appends that wait share a flush", "[journal]") {
+TEST_CASE("Queued appends share one flush", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   for (int p = 0; p < 50; ++p) REQUIRE(machine.Create(Key(p)) == absl::OkStatus());

@@ -12,7 +12,7 @@ Offset Seek(Machine* machine, int64_t from, int64_t timestamp) {
       .value();
 }
 
-TEST_CASE("Log parts and time indexes narrow the search for a timestamp", "[journal]") {
+TEST_CASE("A search by timestamp uses each log part's newest timestamp, and then the time index", "[journal]") {
   Machine machine;
   machine.options.journal_bytes = 16u << 20;  // large enough that no batch moves into a segment early
   REQUIRE(machine.Start() == absl::OkStatus());

@@ -89,7 +89,7 @@ TEST_CASE("An unusable directory fails its partition's appends, but loses no rec
   CHECK(two.Append(0, 1000) == absl::OkStatus());
 }
 
-TEST_CASE("Records are refused, not held, while unusable directories fill the journal", "[journal]") {
+TEST_CASE("Appends fail at once while the journal is full of batches for an unusable directory", "[journal]") {
   TwoPartitions two;
   two.machine.options.journal_bytes = 8 * two.machine.options.segment_bytes;
   two.machine.Stop();
@@ -108,7 +108,8 @@ TEST_CASE("Records are refused, not held, while unusable directories fill the jo
   two.PassJournalTwice();
 }
 
-TEST_CASE("A clean stop settles all other partitions, and names the unusable directory", "[journal]") {
+TEST_CASE("A graceful shutdown reports the unusable directory, and writes the other partitions' segments",
+          "[journal]") {
   TwoPartitions two;
   two.Deny(EACCES);
   for (int p = 0; p < 2; ++p) REQUIRE(two.Append(p, 1000) == absl::OkStatus());
@@ -119,7 +120,7 @@ TEST_CASE("A clean stop settles all other partitions, and names the unusable dir
   CHECK(two.Segment(1) == two.written[1]);
 }
 
-TEST_CASE("A directory that can't be removed holds up only the partition that takes its name", "[journal]") {
+TEST_CASE("A directory that can't be removed blocks only a new partition of the same name", "[journal]") {
   TwoPartitions two;
   Machine& machine = two.machine;
   REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 1, 500)) == absl::OkStatus());

@@ -41,7 +41,7 @@ TEST_CASE("Topics get more partitions", "[kafka]") {
   CHECK(image->FindPartition(image->FindTopic("u")->id, 1)->leader == NodeId(2));
 }
 
-TEST_CASE("Leaders are elected, partition by partition", "[kafka]") {
+TEST_CASE("ElectLeaders returns a result for each partition", "[kafka]") {
   SmallCluster cluster({1, 2});
   const PartitionId id = cluster.CreateOn("t", {1, 2});
   ElectLeadersRequest request;
@@ -75,7 +75,7 @@ TEST_CASE("Leaders are elected, partition by partition", "[kafka]") {
   CHECK(refused.replica_election_results.at(0).partition_result.at(0).error_code == wire::kInvalidRequest);
 }
 
-TEST_CASE("A feature that can't be updated is refused as a whole", "[kafka]") {
+TEST_CASE("UpdateFeatures refuses the whole request if one feature can't be updated", "[kafka]") {
   SmallCluster cluster({1});
   wire::UpdateFeaturesRequest request;
   request.feature_updates = {{std::string(kMetadataVersionFeature), kMetadataVersionMax}};
@@ -89,7 +89,7 @@ TEST_CASE("A feature that can't be updated is refused as a whole", "[kafka]") {
   CHECK(refused.results.empty());
 }
 
-TEST_CASE("K-M7: a key belongs to the partition that Kafka finds for it", "[kafka]") {
+TEST_CASE("K-M7: a coordinator key hashes to the same partition as in Kafka", "[kafka]") {
   CHECK(wire::CoordinatorPartition("", 50) == 0);
   CHECK(wire::CoordinatorPartition("a", 50) == 97 % 50);
   CHECK(wire::CoordinatorPartition("polygenelubricants", 50) == 0);  // hashes to -2^31, so abs() would overflow
@@ -145,9 +145,10 @@ TEST_CASE("The first transactional producer triggers the creation of the transac
   CHECK(response.node_id == image->FindPartition(topic->id, 97 % 4)->leader.value());
 }
 
-TEST_CASE("While the groups' topic can't be created there is no coordinator yet", "[kafka]") {
+TEST_CASE("No coordinator is available while the offsets topic can't be created", "[kafka]") {
   SmallCluster cluster({1});
-  cluster.properties = {{"offsets.topic.replication.factor", "3"}};  // an explicit factor isn't lowered
+  // An explicitly configured replication factor isn't lowered to the number of brokers.
+  cluster.properties = {{"offsets.topic.replication.factor", "3"}};
   FindCoordinatorRequest request;
   request.coordinator_keys = {"a"};
   const auto response = cluster.Ask<FindCoordinatorResponse>(request, 4);

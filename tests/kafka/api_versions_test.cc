@@ -89,7 +89,7 @@ TEST_CASE("K-B7: an invalid ApiVersions request gets an error and no APIs", "[ka
   CHECK(error(addressed) == wire::kRebootstrapRequired);
 }
 
-TEST_CASE("K-B8: version 3 leaves out features that begin at 0", "[kafka]") {
+TEST_CASE("K-B8: ApiVersions v3 omits features whose minimum version is 0", "[kafka]") {
   const ApiTable table = Table();
   CHECK(DescribeApis(table, kBrokerListeners, Facts(), 4, Request()).supported_features.size() == 2);
   const ApiVersionsResponse old = DescribeApis(table, kBrokerListeners, Facts(), 3, Request());
@@ -97,7 +97,7 @@ TEST_CASE("K-B8: version 3 leaves out features that begin at 0", "[kafka]") {
   CHECK(old.supported_features[0].name == "metadata.version");
 }
 
-TEST_CASE("K-B2: an unknown version of ApiVersions is answered, and the connection goes on", "[kafka]") {
+TEST_CASE("K-B2: an unknown version of ApiVersions gets a response, and the connection stays open", "[kafka]") {
   ServerOptions options;
   options.facts = Facts();
   TestPort port(Table(), options);

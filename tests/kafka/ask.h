@@ -30,8 +30,8 @@ class RecordedExchange final : public Exchange {
     closed = std::string(why);
   }
 
-  int ends = 0;                       // how often the request completed; must end up as 1
-  std::optional<std::string> answer;  // the frame, with its length
+  int ends = 0;                       // the number of completions; a correct handler completes exactly once
+  std::optional<std::string> answer;  // the response frame, including its length prefix
   std::optional<std::string> closed;  // the reason, if the handler closed the connection
 };
 

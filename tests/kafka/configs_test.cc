@@ -86,7 +86,7 @@ TEST_CASE("DescribeConfigs returns a topic's effective values and their sources"
   CHECK(retention.synonyms[1].value == "5000");
 
   const Result all = Describe(cluster, kTopic, "t");
-  CHECK(all.configs.size() == 37);  // as many as Kafka 4.4 has
+  CHECK(all.configs.size() == 37);  // Kafka 4.4 has 37 topic configs
   CHECK(Describe(cluster, kTopic, "t", std::vector<std::string>{"nosuch"}).configs.empty());
   CHECK(Describe(cluster, kTopic, "none").error_code == wire::kUnknownTopicOrPartition);
   CHECK(Describe(cluster, 99, "x").error_code == wire::kInvalidRequest);
@@ -122,7 +122,7 @@ TEST_CASE("DescribeConfigs returns a broker's static and dynamic settings", "[ka
   CHECK(Describe(cluster, kBroker, "abc").error_message == "Broker id must be an integer, but it is: abc");
 }
 
-TEST_CASE("Config changes get their results in request order, whether the broker or the controller refuses them",
+TEST_CASE("Config results keep the request's order, even if the broker and the controller each refuse some",
           "[kafka]") {
   SmallCluster cluster({1});
   cluster.CreateOn("t", {1});

@@ -24,7 +24,7 @@ Response AskController(const SmallCluster& cluster, const Request& request, int1
   return testing::Ask(cluster.table, request, version, context, kControllerListeners).template Answer<Response>();
 }
 
-TEST_CASE("A controllers' listener names the controllers", "[kafka]") {
+TEST_CASE("DescribeCluster on a controller listener lists the controllers", "[kafka]") {
   SmallCluster cluster({1});
   absl::Status trouble;
   cluster.requests.On<requests::DescribeQuorumRequest>(
@@ -68,7 +68,7 @@ TEST_CASE("Topics are created through a controller, too", "[kafka]") {
   CHECK(cluster.requests.image->FindTopic("orders").has_value());
 }
 
-TEST_CASE("Controllers are added and removed by Kafka's requests", "[kafka]") {
+TEST_CASE("AddRaftVoter and RemoveRaftVoter are passed on as requests to change the quorum", "[kafka]") {
   SmallCluster cluster({1});
   std::optional<requests::AddControllerRequest> added;
   std::optional<requests::RemoveControllerRequest> removed;

@@ -19,8 +19,8 @@
 namespace quorate::kafka {
 namespace {
 
-// Fake coordinators for some partitions of the offsets topic. Their responses name the partition that each group was
-// routed to. Unless `at_once` is set, they respond only when the test calls AnswerAll.
+// Fake coordinators for some partitions of the offsets topic. Each response names the partition that the request was
+// routed to. If `at_once` is false, responses are held until the test calls AnswerAll.
 class PartitionsOfGroups final : public broker::GroupCoordinators {
  public:
   void Handle(int32_t partition, groups::Caller caller, groups::Request request,
@@ -81,7 +81,7 @@ struct GroupsFixture {
   PartitionsOfGroups coordinators;
 };
 
-TEST_CASE("before there is a topic for groups, there is no coordinator", "[kafka]") {
+TEST_CASE("no group coordinator is available until the offsets topic exists", "[kafka]") {
   GroupsFixture f;
   CHECK(f.cluster.Ask<wire::HeartbeatResponse>(wire::HeartbeatRequest(), 4).error_code ==
         wire::kCoordinatorNotAvailable);

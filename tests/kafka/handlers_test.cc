@@ -35,7 +35,7 @@ TEST_CASE("A handler gets the decoded request and gives a typed answer", "[kafka
   CHECK(asked.Answer<wire::MetadataResponse>().cluster_id == "EXTERNAL");
 }
 
-TEST_CASE("An API is offered on its listeners, in its versions", "[kafka]") {
+TEST_CASE("An API is served only on the listeners and in the versions that it was registered for", "[kafka]") {
   const ApiTable table = MetadataTable();
   CHECK(table.Find(wire::ApiKey::kMetadata, kControllerListeners) == nullptr);
   CHECK(table.Find(wire::ApiKey::kFetch, kAllListeners) == nullptr);
@@ -47,7 +47,7 @@ TEST_CASE("An API is offered on its listeners, in its versions", "[kafka]") {
   CHECK_FALSE(row->Serves(-1));
 }
 
-TEST_CASE("A body that ends early reaches no handler", "[kafka]") {
+TEST_CASE("A truncated request body reaches no handler", "[kafka]") {
   const ApiTable table = MetadataTable();
   const auto exchange = std::make_shared<testing::RecordedExchange>();
   exchange->call.header = {&wire::ApiOf(wire::ApiKey::kMetadata), 9, 1, std::nullopt};
@@ -56,7 +56,7 @@ TEST_CASE("A body that ends early reaches no handler", "[kafka]") {
   CHECK(exchange->ends == 0);
 }
 
-TEST_CASE("A reply that is dropped closes the connection", "[kafka]") {
+TEST_CASE("If a handler drops its Reply without responding, the connection closes", "[kafka]") {
   ApiTable table;
   table.Serve<wire::ProduceRequest, wire::ProduceResponse>(
       {.pipelined = true}, [](const Call&, wire::ProduceRequest request, Reply<wire::ProduceResponse> reply) {

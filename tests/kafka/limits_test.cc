@@ -120,7 +120,7 @@ TEST_CASE("All connections share a byte budget, and each makes progress eventual
     std::vector<std::unique_ptr<Flood>> floods;
     for (int i = 0; i < kClients; ++i) floods.push_back(std::make_unique<Flood>(port.port(), kRequests, kRequestBytes));
     REQUIRE(WaitUntil([&] { return keeper.seen >= 3; }, absl::Seconds(20)));
-    // Each thread that was reading when the limit was reached may complete one request beyond it.
+    // The budget can be exceeded slightly, because each I/O thread may finish the request that it is reading.
     CHECK_FALSE(WaitUntil([&] { return keeper.seen > 8; }, absl::Milliseconds(50)));
     CHECK(WaitUntil(
         [&] {
@@ -163,7 +163,7 @@ TEST_CASE("Connections use at most half of the file descriptors", "[kafka]") {
   for (const int other : others) ::close(other);
 }
 
-TEST_CASE("A request that never ends is closed, and named", "[kafka]") {
+TEST_CASE("A connection that never finishes its request is closed, and the reason is logged", "[kafka]") {
   Keeper keeper;
   const auto log = std::make_shared<MemoryLog>();
   ServerOptions options;
@@ -221,11 +221,12 @@ TEST_CASE("A listener's own max.connections counts only its clients", "[kafka]")
   }
 }
 
-TEST_CASE("Clients can't lock followers or peers out of max.connections", "[kafka]") {
+TEST_CASE("Followers and peers can connect even when clients have used up max.connections", "[kafka]") {
   Keeper keeper;
   ServerOptions options = WithSecondBroker();
   options.connections_max = options.connections_per_address_max = 2;
-  // With 1,024 descriptors, 16 connections over the client limit may wait to identify themselves as nodes.
+  // With 1,024 descriptors, the server keeps up to 16 connections beyond the client limit. These extra connections get
+  // a chance to identify themselves as nodes.
   rlimit before{};
   REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
   const rlimit low{1024, before.rlim_max};
@@ -233,9 +234,9 @@ TEST_CASE("Clients can't lock followers or peers out of max.connections", "[kafk
   TestPort port(keeper.Table(), options);
   REQUIRE(::setrlimit(RLIMIT_NOFILE, &before) == 0);
   std::string said;
-  SECTION("that are silent") {}
-  SECTION("that never finish a request") { said = ProduceOf(1000, 1).substr(0, 500); }
-  SECTION("that are served") { said = TestClient::Encode(MetadataRequest(), 9, 1); }
+  SECTION("the clients send nothing") {}
+  SECTION("the clients never finish a request") { said = ProduceOf(1000, 1).substr(0, 500); }
+  SECTION("the clients send complete requests") { said = TestClient::Encode(MetadataRequest(), 9, 1); }
   std::vector<std::unique_ptr<TestClient>> clients;
   for (int i = 0; i < 50; ++i) clients.emplace_back(std::make_unique<TestClient>(port.port()))->Write(said);
   REQUIRE(WaitUntil([&] { return port.loop->counters().accepted == 50; }, absl::Seconds(10)));
@@ -255,10 +256,10 @@ TEST_CASE("Clients can't lock followers or peers out of max.connections", "[kafk
   CHECK(WaitUntil([&] { return port.loop->counters().handed_over > handed_over; }, absl::Seconds(10)));
 }
 
-TEST_CASE("A silent connection stays as long as an idle client", "[kafka]") {
+TEST_CASE("A connection that sends nothing is subject only to the idle timeout", "[kafka]") {
   Keeper keeper;
   ServerOptions options;
-  SECTION("beyond the handshake timeout") {
+  SECTION("it outlasts the handshake timeout") {
     TestPort port(keeper.Table(), options);
     const auto loop = port.Open("OTHER", kBrokerListeners, 0, absl::Milliseconds(200));
     TestClient silent(loop->port());
@@ -267,7 +268,7 @@ TEST_CASE("A silent connection stays as long as an idle client", "[kafka]") {
     CHECK(halting.IsClosed());
     silent.Ask<MetadataResponse>(MetadataRequest(), 9);
   }
-  SECTION("but not beyond the idle timeout") {
+  SECTION("it is closed at the idle timeout") {
     options.idle_max = absl::Milliseconds(50);
     TestPort port(keeper.Table(), options);
     const auto loop = port.Open("OTHER", kBrokerListeners, 0, absl::Hours(1));
@@ -291,11 +292,11 @@ TEST_CASE("Consumers that stop reading are evicted, and others are served", "[ka
   options.response_budget = budget;
   options.log_sink = log;
   int64_t consumers_left = 0;
-  SECTION("at once above the limit") {
+  SECTION("eviction is immediate if the response budget is exceeded") {
     options.stall_timeout = absl::Hours(1);
     consumers_left = 3;
   }
-  SECTION("after the stall timeout above half of it") {
+  SECTION("eviction waits for the stall timeout if more than half of the budget is used") {
     options.stall_timeout = absl::Milliseconds(50);
     consumers_left = 1;
   }
@@ -319,7 +320,7 @@ TEST_CASE("Consumers that stop reading are evicted, and others are served", "[ka
   CHECK(WaitUntil([&] { return budget->used() == 0; }, absl::Seconds(10)));
 }
 
-TEST_CASE("The parts of the descriptor budget leave descriptors for the rest of a node", "[kafka]") {
+TEST_CASE("The descriptor budget leaves a tenth of the file descriptors unassigned", "[kafka]") {
   for (const int limit : {256, 1024, 1 << 20}) {
     const net::DescriptorBudget budget(limit);
     const int listeners = 2 * (budget.rpc_connections() + budget.unidentified_connections());

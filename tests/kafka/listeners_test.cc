@@ -1,4 +1,4 @@
-// One broker on several ports. A client gets the addresses of the listener that it connected to (K-M6).
+// Tests a broker with several listeners. A client gets the advertised addresses for the listener that it uses (K-M6).
 #include <string>
 
 #include "kafka/handlers/backend.h"
@@ -63,7 +63,7 @@ TEST_CASE("Each listener returns the addresses that are advertised under its nam
   CHECK(TestClient(port.port()).Ask<wire::MetadataResponse>(wire::MetadataRequest(), 12).brokers.empty());
 }
 
-TEST_CASE("A controller's listener offers and serves only what is for controllers", "[kafka]") {
+TEST_CASE("A controller's listener neither advertises nor serves broker APIs", "[kafka]") {
   requests::FakeRequests requests;
   ApiTable table;
   const Backend backend{ClusterId(), NodeId(1), &requests, SystemClock()};

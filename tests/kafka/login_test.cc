@@ -91,7 +91,7 @@ TEST_CASE("Requests carry the principal of the login", "[kafka]") {
   CHECK(PrincipalOf(old) == "User:bob");
 }
 
-TEST_CASE("Nothing is served before the login, or behind a failed one", "[kafka]") {
+TEST_CASE("Nothing is served before the login, or after a failed login", "[kafka]") {
   const auto log = std::make_shared<quorate::testing::MemoryLog>();
   ServerOptions options = WithPlainAccounts();
   options.log_sink = log;
@@ -132,7 +132,7 @@ TEST_CASE("Nothing is served before the login, or behind a failed one", "[kafka]
 
 TEST_CASE("A login has a frame limit and a deadline", "[kafka]") {
   ServerOptions options = WithPlainAccounts();
-  SECTION("the limit ends with the login") {
+  SECTION("the frame limit applies only until the login succeeds") {
     options.login_frame_bytes_max = 100;
     TestPort port(PrincipalTable(), options);
     TestClient early(port.port());
@@ -177,7 +177,7 @@ TEST_CASE("A session expires unless the same user logs in again", "[kafka]") {
   CHECK(client.IsClosed());
 }
 
-TEST_CASE("A listener without SASL refuses both of its requests", "[kafka]") {
+TEST_CASE("A listener without SASL refuses SaslHandshake and SaslAuthenticate", "[kafka]") {
   TestPort port(PrincipalTable());
   TestClient client(port.port());
   CHECK(Handshake(client, "PLAIN").error_code == wire::kIllegalSaslState);
@@ -186,7 +186,7 @@ TEST_CASE("A listener without SASL refuses both of its requests", "[kafka]") {
   CHECK(PrincipalOf(client) == "User:ANONYMOUS");
 }
 
-TEST_CASE("Only a node's principal gets a place beyond the connection limit", "[kafka]") {
+TEST_CASE("Only a connection that logs in as a node may exceed the connection limit", "[kafka]") {
   ServerOptions options = WithPlainAccounts();
   options.connections_max = 1;
   options.may_be_node = [](const CallContext& context) { return context.principal == "User:bob"; };

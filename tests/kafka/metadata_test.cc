@@ -69,7 +69,7 @@ TEST_CASE("Metadata lists a missing topic with its error (K-M2)", "[kafka]") {
   CHECK(cluster.Ask<MetadataResponse>(by_id, 10).topics[0].error_code == wire::kInvalidRequest);
 }
 
-TEST_CASE("A partition without a leader says so and lists its replicas (K-M4)", "[kafka]") {
+TEST_CASE("A leaderless partition has LEADER_NOT_AVAILABLE and lists its offline replicas (K-M4)", "[kafka]") {
   SmallCluster cluster({1, 2});
   cluster.CreateOn("solo", {2});
   cluster.Fence(2);
@@ -83,7 +83,7 @@ TEST_CASE("A partition without a leader says so and lists its replicas (K-M4)", 
   CHECK(partition.offline_replicas == std::vector<int32_t>{2});
 }
 
-TEST_CASE("Brokers are shown by the listener that is asked (K-M6)", "[kafka]") {
+TEST_CASE("Metadata lists only the brokers that advertise the client's listener (K-M6)", "[kafka]") {
   SmallCluster cluster({1});
   cluster.CreateOn("orders", {1});
   const auto response = cluster.Ask<MetadataResponse>(AskFor({"orders"}), 12, "EXTERNAL");

@@ -15,7 +15,7 @@
 namespace quorate::kafka {
 namespace {
 
-// Responds with `error` for every partition, and echoes the other fields of the request.
+// Fake replicas. Produce returns `error` for every partition, and Fetch echoes the request's session id.
 class EchoingReplicas final : public broker::Replicas {
  public:
   void Produce(const CallContext&, int16_t, wire::ProduceRequest request, std::shared_ptr<const void> frame,

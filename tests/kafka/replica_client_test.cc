@@ -145,7 +145,7 @@ TEST_CASE("A follower fetches from the broker that the metadata names", "[kafka]
   CHECK(leader.server.server->counters().connections == 1);
 }
 
-TEST_CASE("A parked fetch holds up nothing else", "[kafka]") {
+TEST_CASE("A fetch that waits at the leader doesn't delay ListOffsets", "[kafka]") {
   Leader leader;
   leader.keeps = true;
   Follower follower;
@@ -163,7 +163,7 @@ TEST_CASE("A parked fetch holds up nothing else", "[kafka]") {
   CHECK(fetch.ends() == 1);
 }
 
-TEST_CASE("Consumers' reads wait side by side, up to a bound, and each ends once", "[kafka]") {
+TEST_CASE("Up to 64 consumer reads can wait concurrently, and each completes exactly once", "[kafka]") {
   Leader leader;
   leader.keeps = true;
   Follower follower;
@@ -228,7 +228,7 @@ TEST_CASE("A leader's death is detected, and the client reconnects when the lead
   CHECK(back.Wait().ok());
 }
 
-TEST_CASE("The death of a broker that is only watched is detected, and the client tries to reconnect", "[kafka]") {
+TEST_CASE("Watch detects a broker's death while no request is in flight, and tries to reconnect", "[kafka]") {
   auto leader = std::make_unique<Leader>();
   const uint16_t port = leader->server.port();
   Follower follower;
@@ -251,7 +251,7 @@ TEST_CASE("The death of a broker that is only watched is detected, and the clien
   CHECK(follower.gone == 2);
 }
 
-TEST_CASE("A broker that accepts and closes connections while it dies is known to be gone", "[kafka]") {
+TEST_CASE("A dying broker that still accepts connections is reported gone once its port closes", "[kafka]") {
   Leader leader;
   Follower follower;
   follower.Knows(leader.server.port());
@@ -265,7 +265,7 @@ TEST_CASE("A broker that accepts and closes connections while it dies is known t
   CHECK(WaitUntil([&] { return follower.gone == 1; }, absl::Seconds(10)));
 }
 
-TEST_CASE("A call ends at its deadline, and takes the connection with it", "[kafka]") {
+TEST_CASE("A call that reaches its deadline fails and closes the connection", "[kafka]") {
   Leader leader;
   leader.keeps = true;
   Follower follower;
@@ -280,7 +280,7 @@ TEST_CASE("A call ends at its deadline, and takes the connection with it", "[kaf
   CHECK(follower.gone == 0);
 }
 
-TEST_CASE("Calls that can't begin end with a reason", "[kafka]") {
+TEST_CASE("A call fails if the broker is unknown or the client has stopped", "[kafka]") {
   Follower follower;
   AnswerHeard<wire::FetchResponse> nowhere;
   follower.client->Fetch(kLeader, Fetch(1), absl::Seconds(20), nowhere.Done());

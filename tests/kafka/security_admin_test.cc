@@ -20,7 +20,8 @@ TEST_CASE("Without an authorizer the ACL APIs return SECURITY_DISABLED", "[kafka
   CHECK(cluster.Ask<wire::DeleteAclsResponse>(deletion, 2).filter_results.at(0).error_code == wire::kSecurityDisabled);
 }
 
-TEST_CASE("Q35: only the keys of a salted password are stored, and only iterations are described", "[kafka]") {
+TEST_CASE("Q35: a SCRAM user is stored as derived keys, and describing the user returns the iteration count",
+          "[kafka]") {
   testing::SmallCluster cluster({1});
   const std::string salted(32, 'p');
   wire::AlterUserScramCredentialsRequest change;
@@ -43,7 +44,7 @@ TEST_CASE("Q35: only the keys of a salted password are stored, and only iteratio
   CHECK(described.results[2].error_code == wire::kDuplicateResource);
 }
 
-TEST_CASE("Quotas are selected by their entities' parts, and malformed entries fail alone", "[kafka]") {
+TEST_CASE("Quota filters match entity components, and a malformed entry doesn't fail the other entries", "[kafka]") {
   testing::SmallCluster cluster({1});
   const wire::AlterClientQuotasRequest::OpData rate{"producer_byte_rate", 10};
   wire::AlterClientQuotasRequest change;

@@ -92,7 +92,7 @@ ProduceRequest Produce(int32_t id) {
   return request;
 }
 
-TEST_CASE("A new connection waits for its delay, or is refused", "[kafka]") {
+TEST_CASE("The admission callback can delay or refuse a new connection", "[kafka]") {
   Parked parked;
   std::atomic<int> admitted = 0;
   ServerOptions options;
@@ -109,7 +109,7 @@ TEST_CASE("A new connection waits for its delay, or is refused", "[kafka]") {
   CHECK(refused.IsClosed());
 }
 
-TEST_CASE("A throttled client's next request waits for the time that it was told", "[kafka]") {
+TEST_CASE("A throttled client's next request waits until the throttle time has passed", "[kafka]") {
   ApiTable table;
   table.Serve<MetadataRequest, MetadataResponse>({}, [](const Call&, MetadataRequest, Reply<MetadataResponse> reply) {
     const StatusDetail over{.retry_after = absl::Milliseconds(100), .kafka_error = wire::kThrottlingQuotaExceeded};
@@ -170,7 +170,7 @@ TEST_CASE("Responses that complete inside nested send scopes are all sent, in re
   for (int i = 0; i < kInFlight; ++i) CHECK(client.Receive<ProduceResponse>(kProduceVersion, i).throttle_time_ms == i);
 }
 
-TEST_CASE("K-B4: a request of another API waits until those before it are answered", "[kafka]") {
+TEST_CASE("K-B4: a request for a different API waits until all earlier requests have their responses", "[kafka]") {
   Parked parked;
   TestPort port(parked.Table());
   TestClient client(port.port());
@@ -198,7 +198,7 @@ TEST_CASE("K-B1: a request that can't be served closes the connection without a 
   client.Ask<MetadataResponse>(MetadataRequest(), 9);
   SECTION("an unknown API") { client.Write(std::string("\0\0\0\x0a\0\x22\0\0\0\0\0\x01\xff\xff", 14)); }
   SECTION("an API that this listener doesn't serve") { client.Send(wire::FetchRequest(), 12, 1); }
-  SECTION("a version that closes the connection although it is offered") {
+  SECTION("Produce v2, which is advertised but not served") {
     client.Write(std::string("\0\0\0\x14\0\0\0\x02\0\0\0\x01\xff\xff\0\x01\0\0\0\0\0\0\0\0", 24));
   }
   SECTION("a body that ends early") { client.Write(std::string("\0\0\0\x0b\0\x03\0\x01\0\0\0\x01\xff\xff\x01", 15)); }
@@ -210,7 +210,7 @@ TEST_CASE("K-B1: a request that can't be served closes the connection without a 
   CHECK(port.server->counters().refused_requests == 1);
 }
 
-TEST_CASE("K-B3: bytes behind a request are ignored, and a client need not have a name", "[kafka]") {
+TEST_CASE("K-B3: trailing bytes after a request are ignored, and the client id may be null", "[kafka]") {
   Parked parked;
   TestPort port(parked.Table());
   TestClient client(port.port());
@@ -219,7 +219,7 @@ TEST_CASE("K-B3: bytes behind a request are ignored, and a client need not have 
   client.Receive<MetadataResponse>(1, 7);
 }
 
-TEST_CASE("K-P1: no answer to acks=0, and a closed connection for its error", "[kafka]") {
+TEST_CASE("K-P1: the server sends no response to acks=0, and closes the connection on an error", "[kafka]") {
   ApiTable table;
   std::atomic<int> seen{0};
   table.Serve<ProduceRequest, ProduceResponse>(

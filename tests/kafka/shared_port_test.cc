@@ -42,7 +42,7 @@ TEST_CASE("A gRPC client and a Kafka client on one port", "[kafka]") {
   CHECK(quorate::testing::WaitUntil([&] { return echoed.load(); }, absl::Seconds(20)));
 
   listener->Stop(absl::Seconds(1));
-  // The port is closed, but the Kafka server owns its connections, so they stay open.
+  // Closing the port leaves existing Kafka connections open, because the Kafka server owns them.
   CHECK(kafka.Ask<wire::MetadataResponse>(wire::MetadataRequest(), 9).cluster_id == "EXTERNAL");
   server->Stop(absl::Seconds(10));
   CHECK(kafka.IsClosed());

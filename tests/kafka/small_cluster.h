@@ -41,7 +41,7 @@ class SmallCluster {
     ServeBrokerApis(backend, &table);
   }
 
-  // Creates a topic with one partition on these brokers.
+  // Creates a topic with one partition whose replicas are on the brokers in `replicas`.
   PartitionId CreateOn(const std::string& name, std::initializer_list<int> replicas) {
     const PartitionId id = cluster.CreateOn(name, replicas);
     requests.image = cluster.image();
@@ -63,7 +63,7 @@ class SmallCluster {
 
   controller::Cluster cluster;
   requests::FakeRequests requests;
-  config::Values properties;  // the settings in this node's file
+  config::Values properties;  // the static settings, as if read from the node's properties file
   StandingClock clock;
   Backend backend{controller::kCluster, NodeId(1), &requests, &clock};
   ApiTable table;

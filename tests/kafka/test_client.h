@@ -53,8 +53,8 @@ class TestClient {
     Write(Encode(request, version, correlation_id));
   }
 
-  // Returns the next frame, without its length. Returns nullopt if the server closed the connection, or sent nothing
-  // for ten seconds.
+  // Returns the next frame without its length prefix. Returns nullopt if the server closed the connection or sent
+  // nothing for ten seconds.
   std::optional<std::string> Read() {
     const std::optional<std::string> length = ReadBytes(4);
     if (!length.has_value()) return std::nullopt;

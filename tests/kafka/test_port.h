@@ -31,7 +31,7 @@ class TestPort {
   }
   [[nodiscard]] uint16_t port() const { return loop->port(); }
 
-  // Opens another listener of the same server. The listener must be destroyed before this object.
+  // Opens another listener of the same server. The listener must not outlive this TestPort.
   std::unique_ptr<net::AcceptLoop> Open(const std::string& name, Listeners kind = kBrokerListeners, uint16_t port = 0,
                                         absl::Duration handshake_timeout = absl::Seconds(10)) {
     net::AcceptLoopOptions options;

@@ -26,7 +26,7 @@ CreateTopicsRequest::CreatableTopic Topic(const std::string& name, int32_t parti
   return topic;
 }
 
-TEST_CASE("Each topic of a request succeeds or fails for itself", "[kafka]") {
+TEST_CASE("Each topic in a CreateTopics request succeeds or fails independently", "[kafka]") {
   SmallCluster cluster({1, 2, 3});
   cluster.CreateOn("there", {1});
   CreateTopicsRequest request;
@@ -103,7 +103,7 @@ TEST_CASE("Topics are deleted by name or by id", "[kafka]") {
   CHECK(cluster.cluster.image()->topic_count() == 1);
 }
 
-TEST_CASE("A topic that is named twice is refused once", "[kafka]") {
+TEST_CASE("A topic that appears twice in a request gets a single error entry", "[kafka]") {
   SmallCluster cluster({1});
   const PartitionId id = cluster.CreateOn("there", {1});
   CreateTopicsRequest creation;

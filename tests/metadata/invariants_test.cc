@@ -1,4 +1,4 @@
-// This module's classes check their preconditions at every call. These tests violate them.
+// The metadata classes check their preconditions at every call. Each test violates a precondition on purpose.
 #include "metadata/slot_set.h"
 #include "metadata/topics_state.h"
 #include "support/broken_invariant.h"
@@ -11,7 +11,7 @@ TEST_CASE("an empty set has no first slot", "[metadata][invariant]") {
   CHECK(Breaks("!empty()", [] { (void)SlotSet().First(); }));
 }
 
-TEST_CASE("only a slot in use has a topic", "[metadata][invariant]") {
+TEST_CASE("InfoOf rejects a topic index that is out of range or freed", "[metadata][invariant]") {
   TopicsState state;
   const TopicId id(Uuid(1, 1));
   REQUIRE(state.AddTopic(id, "gone").ok());

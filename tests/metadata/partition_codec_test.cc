@@ -1,4 +1,5 @@
-// Partition records are the most common metadata records, so they have a fast codec. Its output must match protobuf's.
+// Partition records are the most common metadata records, so they have their own fast codec. That codec must produce
+// the same bytes as protobuf.
 #include "metadata/partition_codec.h"
 
 #include <random>
@@ -43,7 +44,7 @@ class Draw {
   std::mt19937_64 random_;
 };
 
-TEST_CASE("partition records have the bytes that protobuf gives them") {
+TEST_CASE("the fast codec encodes partition records exactly as protobuf does") {
   Draw draw(1);
   for (int i = 0; i < 20'000; ++i) {
     const Record record = draw.Next();

@@ -1,4 +1,4 @@
-// Tests configs and producer ids in the metadata image, and that the first release's metadata still loads.
+// Tests configs and producer ids in MetadataImage. Also checks that metadata from the first release still loads.
 #include <string>
 #include <vector>
 
@@ -35,7 +35,7 @@ BuiltImage PlayAndCheck(const MetadataImagePtr& base, const std::vector<Record>&
   return built;
 }
 
-TEST_CASE("settings are found at their resource, replaced, and removed") {
+TEST_CASE("configs are stored per resource, and can be replaced and removed") {
   auto [image, delta] = PlayAndCheck(
       MetadataImage::Empty(), {TopicRecord{Topic(1), "email"}, TopicRecord{Topic(2), "audit"},
                                OfTopic("email", "retention.ms", "100"), OfTopic("email", "cleanup.policy", "compact"),

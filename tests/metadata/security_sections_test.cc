@@ -29,7 +29,7 @@ ScramCredentialRecord UserWithKeys(char key) {
 const AclBinding kReadOrders{AclResourceType::kTopic, "orders", AclPatternType::kLiteral, "User:a", "*",
                              AclOperation::kRead};
 
-TEST_CASE("a lookup of ACLs finds what a scan of all finds") {
+TEST_CASE("an ACL lookup returns the same ACLs as a full scan") {
   Xoshiro random(GENERATE(1, 2, 3));
   const auto some_name = [&] {
     std::string name;
@@ -64,7 +64,7 @@ TEST_CASE("a lookup of ACLs finds what a scan of all finds") {
   CHECK(found_in_all > 300);
 }
 
-TEST_CASE("a table is shared until it changes, and the delta names ACLs and quotas but no credential") {
+TEST_CASE("images share unchanged tables, and a delta reports ACL and quota changes but not credentials") {
   const auto [first, created] = ApplySecurity(MetadataImage::Empty(), {AclRecord{kReadOrders}});
   CHECK((created.acls_changed && !created.client_quotas_changed));
   const ClientQuotaEntity entity{.client_id = QuotaName::Default()};
@@ -89,7 +89,7 @@ TEST_CASE("a digest tells nothing about a credential's keys") {
   CHECK(digest == ApplySecurity(MetadataImage::Empty(), {UserWithKeys('b')}).image->digest());
 }
 
-TEST_CASE("Q40: a user who comes and goes within one image leaves the others alone") {
+TEST_CASE("Q40: adding and removing a user in one metadata update doesn't affect other users") {
   ScramCredentialRecord bob = UserWithKeys('b');
   bob.name = "bob";
   const MetadataImagePtr image =
@@ -100,7 +100,7 @@ TEST_CASE("Q40: a user who comes and goes within one image leaves the others alo
   CHECK(image->state().scram().table()->Find("bob", ScramMechanism::kSha256) == nullptr);
 }
 
-TEST_CASE("a second creation of an ACL, or the removal of an unknown ACL or user, contradicts the image") {
+TEST_CASE("creating an ACL twice, or removing an unknown ACL or user, is reported as corruption") {
   const MetadataImagePtr with = ApplySecurity(MetadataImage::Empty(), {AclRecord{kReadOrders}}).image;
   CHECK(ReasonOf(ImageBuilder(with).Replay(AclRecord{kReadOrders})) == Reason::kCorruption);
   CHECK(ReasonOf(ImageBuilder(MetadataImage::Empty()).Replay(AclRecord{kReadOrders, true})) == Reason::kCorruption);

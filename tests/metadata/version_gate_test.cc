@@ -10,7 +10,7 @@
 namespace quorate::metadata {
 namespace {
 
-TEST_CASE("Features that the previous release lacks are refused with a message until the cluster's level allows them") {
+TEST_CASE("A new feature is refused with an explanation until the cluster's quorate.version is high enough") {
   const absl::Status refused = RequireQuorateVersion(*MetadataImage::Empty(), 1, "changing configs");
   CHECK(KafkaErrorOf(refused) == 35);
   CHECK(OutcomeOf(refused) == Outcome::kNotApplied);

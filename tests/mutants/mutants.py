@@ -41,7 +41,7 @@ class Edit(NamedTuple):
 class Hunk:
     patch: str  # the name of the patch file
     path: str  # the source file, relative to the root of the repository
-    lines: tuple[str, ...]  # each begins with ' ', '-' or '+'
+    lines: tuple[str, ...]  # the hunk's diff lines, each with its prefix: ' ', '-' or '+'
 
     def old(self) -> list[str]:
         return [line[1:] for line in self.lines if line[0] != "+"]
@@ -68,7 +68,7 @@ class Hunk:
 
 
 def rank(hunk: Hunk, source: Sequence[str]) -> list[tuple[int, int]]:
-    """Returns the two best places for a hunk, each as (index of its first line, number of matching context lines).
+    """Returns the two best places for a hunk. A place is (index of the first line, matching context lines).
 
     A place counts only if the lines that the hunk changes match exactly.
     """
@@ -179,7 +179,7 @@ class Series:
                 copy.write_text(text)
 
     def named(self) -> dict[str, str]:
-        """Maps the id of each bug that a test enables to its description, which may be empty."""
+        """Returns the bugs that the tests enable, as a map from id to description. A description may be empty."""
         bugs: dict[str, str] = {}
         for test in sorted((self.root / "tests").glob("*/*.cc")):
             text = test.read_text()

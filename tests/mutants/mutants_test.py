@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests how mutants.py handles changes of the sources that its patches apply to."""
+"""Tests how mutants.py handles a patch after the patched source file has changed."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ class MutantsTest(unittest.TestCase):
             self.seeded()
         self.assertEqual(len(self.problems()), 1)
         self.assertEqual(len(mutants.Series(self.root).refresh()), 1)
-        # Do what the message says: put the new line into the patch. The hunk's line numbers needn't be updated.
+        # Follow the error message and put the new line into the patch. The hunk's line numbers needn't be updated.
         self.change("tests/mutants/M-01.patch", "epoch < epoch_", "IsOld(epoch)")
         self.assertEqual(mutants.Series(self.root).refresh(), [])
         self.assertEqual(self.problems(), [])

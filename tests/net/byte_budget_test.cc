@@ -24,7 +24,7 @@ TEST_CASE("A reader that finds the byte budget full is called back when space is
   CHECK(budget.used() == 60);
 }
 
-TEST_CASE("Only one reader with a partial frame at a time may exceed the byte budget", "[net]") {
+TEST_CASE("Only one reader at a time may exceed the byte budget to finish a partial frame", "[net]") {
   ByteBudget budget(100);
   BudgetShare first(&budget, 50);
   BudgetShare second(&budget, 50);
@@ -45,7 +45,7 @@ TEST_CASE("Only one reader with a partial frame at a time may exceed the byte bu
   CHECK(woken == 1);
   CHECK(budget.EnterOrWait(&b, true, [] {}));
   CHECK_FALSE(budget.EnterOrWait(&a, true, [&woken] { ++woken; }));
-  // The next reader is also woken when the reader that exceeded the budget leaves.
+  // Reader `b` leaves without finishing its frame. That also wakes the waiting reader.
   budget.Leave(&b);
   CHECK(woken == 2);
 }

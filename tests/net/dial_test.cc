@@ -39,7 +39,7 @@ TEST_CASE("Dialling connects to a host name or to an address", "[net]") {
   const int listener = *Bind({"", "127.0.0.1", 0});
   REQUIRE(Listen(listener, {}).ok());
   const uint16_t port = *LocalPort(listener);
-  // On most machines "localhost" has two addresses, and the test listens at only one, so Dial may have to try both.
+  // On most machines "localhost" has two addresses, but the test listens on only one. Dial may have to try both.
   for (const std::string host : {"127.0.0.1", "localhost"}) {
     const Dialled dialled = Connect(threads->Next(), {"", host, port});
     INFO(dialled.status);

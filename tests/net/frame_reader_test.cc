@@ -76,7 +76,7 @@ TEST_CASE("F-X05: a frame's length prefix allocates no memory before its bytes a
   }
 }
 
-TEST_CASE("A frame like the earlier ones gets its whole buffer at once, unless memory is short", "[net]") {
+TEST_CASE("A frame of similar size to earlier frames gets its whole buffer at once, unless memory is short", "[net]") {
   FrameReader reader(100 << 20);
   const auto first_memory = [&](size_t length) {
     const std::string framed = Framed(std::string(length, 'x'));
@@ -111,7 +111,7 @@ TEST_CASE("A large frame's buffer is reused, but only when nothing refers to it"
   CHECK(third.bytes == std::string(200'000, 'c'));
 }
 
-TEST_CASE("A pool's idle buffers are bounded, fit closely, and make way for other sizes", "[net]") {
+TEST_CASE("A buffer pool limits idle memory, returns close fits, and evicts buffers of unused sizes", "[net]") {
   constexpr size_t kLimit = 1 << 20;
   auto pool = std::make_shared<BufferPool<std::string>>(kLimit);
   std::vector<std::shared_ptr<std::string>> held;
@@ -130,7 +130,7 @@ TEST_CASE("A pool's idle buffers are bounded, fit closely, and make way for othe
   CHECK(pool->idle_bytes() == idle - held.back()->capacity());
   take(20, 50'000);
   CHECK(pool->idle_bytes() <= kLimit / 4);
-  pool.reset();  // the held buffers must outlive the pool
+  pool.reset();  // buffers that are in use must stay valid after the pool is destroyed
   held.back()->assign(50'000, 'x');
 }
 
@@ -177,7 +177,7 @@ int ReadWithoutMemory() {
   return 13;
 }
 
-TEST_CASE("A frame for which there is no memory is an error, and not the end of the process", "[net]") {
+TEST_CASE("Running out of memory for a frame returns an error instead of crashing", "[net]") {
   const pid_t child = ::fork();
   if (child == 0) ::_exit(ReadWithoutMemory());
   int status = 0;

@@ -52,7 +52,7 @@ class Recorder final : public FrameReceiver {
   absl::Status reason;
 };
 
-// A stream at one end of a socket pair, and the test at the other.
+// A socket pair. A FrameStream owns one socket, and the test reads and writes the other socket directly.
 struct End {
   explicit End(IoThread* thread, FrameStreamOptions options = {}, const std::string& first_bytes = "") {
     int fds[2];
@@ -107,7 +107,7 @@ TEST_CASE("Frames go both ways", "[net]") {
   CHECK(end.recorder->reason.ok());
 }
 
-TEST_CASE("Nothing is lost between two frames that are asked for one by one", "[net]") {
+TEST_CASE("No bytes are lost when the receiver pauses the stream after each frame", "[net]") {
   const auto threads = *IoThreads::Start(1);
   End end(threads->Next());
   end.recorder->one_by_one = true;
@@ -122,7 +122,7 @@ TEST_CASE("Nothing is lost between two frames that are asked for one by one", "[
   CHECK(end.recorder->frames.back().size() == 2900);
 }
 
-TEST_CASE("A slow reader gets everything, and is read again afterwards", "[net]") {
+TEST_CASE("A stream stops reading until a slow peer has received all pending output", "[net]") {
   const auto threads = *IoThreads::Start(1);
   FrameStreamOptions options;
   options.waits_for_output = true;
@@ -140,7 +140,7 @@ TEST_CASE("A slow reader gets everything, and is read again afterwards", "[net]"
   CHECK(end.Gets(1));
 }
 
-TEST_CASE("The end of a connection has a reason", "[net]") {
+TEST_CASE("A stream reports why its connection closed", "[net]") {
   const auto threads = *IoThreads::Start(1);
   FrameStreamOptions options;
   options.frame_bytes_max = 1000;
@@ -237,7 +237,7 @@ TEST_CASE("Sockets aren't read while the byte budget is full, and reading resume
   CHECK(WaitUntil([&] { return budget.used() == 0; }, absl::Seconds(10)));
 }
 
-TEST_CASE("A stalled frame that fills the budget stops no small frame, and is dropped", "[net]") {
+TEST_CASE("A stalled frame that fills the byte budget doesn't block small frames, and eventually times out", "[net]") {
   const auto threads = *IoThreads::Start(2);
   ByteBudget budget(100'000);
   FrameStreamOptions options;

@@ -1,4 +1,4 @@
-// This module's classes check their preconditions at every call. These tests violate them.
+// The network classes check their preconditions at every call. Each test violates a precondition on purpose.
 #include "absl/strings/string_view.h"
 #include "net/byte_budget.h"
 #include "net/frame_reader.h"
@@ -8,7 +8,7 @@
 namespace quorate::net {
 namespace {
 
-TEST_CASE("More bytes than a frame has are noticed") {
+TEST_CASE("FrameReader detects a Fill() past the end of the frame") {
   FrameReader reader(100);
   absl::string_view bytes("\0\0\0\3x", 5);
   REQUIRE(reader.Next(&bytes).ok());
@@ -16,7 +16,7 @@ TEST_CASE("More bytes than a frame has are noticed") {
   CHECK(Breaks("arrived_ == length_", [&] { CHECK_FALSE(reader.Next(&bytes).ok()); }));
 }
 
-TEST_CASE("A share goes beyond the budget for one frame only") {
+TEST_CASE("A BudgetShare may exceed the byte budget for only one frame") {
   ByteBudget first(0);
   ByteBudget second(0);
   BudgetShare share(&first, 10);

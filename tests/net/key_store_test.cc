@@ -74,7 +74,7 @@ TEST_CASE("keytool's stores load, and their subject is spelt as in Java", "[net]
   CHECK_THAT(ChainOf({.key_store_file = SampleStore("trust.jks")}), Contains("has no private key"));
 }
 
-TEST_CASE("A JKS file that is cut or changed anywhere is refused", "[net]") {
+TEST_CASE("A JKS file that is truncated or changed at any byte is refused", "[net]") {
   std::ifstream file(SampleStore("trust.jks"), std::ios::binary);
   const std::string bytes(std::istreambuf_iterator<char>(file), {});
   REQUIRE(ParseJks(bytes, "store-password").ok());
@@ -126,7 +126,7 @@ TEST_CASE("PEM loads in any order, with any line breaks, and with every kind of 
   }
 }
 
-TEST_CASE("A PKCS12 file of OpenSSL's has its chain, and serves as a trust store", "[net]") {
+TEST_CASE("A PKCS12 file from OpenSSL loads with its certificate chain, and also works as a trust store", "[net]") {
   const TestAuthority authority;
   TlsCertificate node = authority.Issue({"node"});
   node.certificate_pem += authority.own().certificate_pem;
@@ -146,7 +146,7 @@ TEST_CASE("A PKCS12 file of OpenSSL's has its chain, and serves as a trust store
   }
 }
 
-TEST_CASE("Options that don't load name the cause, and show no key", "[net]") {
+TEST_CASE("The error for invalid TLS options gives the cause, and never contains the private key", "[net]") {
   const TestAuthority authority;
   const TlsCertificate node = authority.Issue({"node"});
   const cli::TempDir dir;

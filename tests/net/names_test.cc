@@ -48,7 +48,7 @@ class SlowServer {
   int answered_ = 0;
 };
 
-// Collects the results of lookups, each under a number that the test chooses. Thread-safe.
+// Collects lookup results. The test identifies each lookup by a number. Thread-safe.
 class Answers {
  public:
   Names::Done Take(int number) {
@@ -72,7 +72,7 @@ class Answers {
   std::map<int, absl::StatusOr<Names::Addresses>> answers_;
 };
 
-TEST_CASE("A DNS lookup continues after its callers give up, and a new caller joins it", "[net]") {
+TEST_CASE("A DNS lookup continues after its callers give up, and a new caller gets its result", "[net]") {
   SlowServer server;
   Answers answers;
   Names names(server.look_up());

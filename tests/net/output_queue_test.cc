@@ -86,7 +86,7 @@ TEST_CASE("Output that is larger than one turn arrives whole", "[net]") {
   CHECK((Transfer(&queue, &pair) == "head " + body + " tail"));
 }
 
-TEST_CASE("Memory and ranges of files leave in order", "[net]") {
+TEST_CASE("Memory buffers and file ranges are sent in order", "[net]") {
   std::string body;
   for (int i = 0; i < 200'000; ++i) body += std::to_string(i);
   const cli::TempDir directory;
@@ -107,7 +107,7 @@ TEST_CASE("Memory and ranges of files leave in order", "[net]") {
   CHECK(queue.bytes() == 0);
 }
 
-TEST_CASE("A file that is shorter than promised breaks the connection", "[net]") {
+TEST_CASE("A write fails if the file ends before the queued range does", "[net]") {
   ForeignFile file("short");
   Pair pair;
   OutputQueue queue;
@@ -117,7 +117,7 @@ TEST_CASE("A file that is shorter than promised breaks the connection", "[net]")
   CHECK(absl::IsDataLoss(all.status()));
 }
 
-TEST_CASE("A closed socket is an error, and no signal", "[net]") {
+TEST_CASE("Writing to a closed socket returns an error instead of raising SIGPIPE", "[net]") {
   Pair pair;
   ::close(std::exchange(pair.fds[1], -1));
   OutputQueue queue;
@@ -158,7 +158,7 @@ TEST_CASE("Sending a file to a closed socket leaves the thread's signals as they
   CHECK(std::signal(SIGPIPE, disposition) == SIG_DFL);
 }
 
-TEST_CASE("A detached queue releases the buffers of which it held slices", "[net]") {
+TEST_CASE("Detach copies the queued bytes and releases the original buffers", "[net]") {
   auto buffer = std::make_shared<std::string>("a large frame");
   const std::weak_ptr<std::string> watched = buffer;
   OutputQueue queue;

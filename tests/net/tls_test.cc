@@ -61,8 +61,8 @@ class TlsLog final : public LogSink {
   std::string text_;
 };
 
-// One end of a stream. With `echoes`, it answers the first frame with the peer's principal, and sends every later frame
-// back.
+// One end of a stream. With `echoes`, this end responds to the first frame with the peer's principal. It then echoes
+// every later frame.
 class TlsEnd final : public FrameReceiver {
  public:
   static std::shared_ptr<TlsEnd> Start(IoThread* thread, Connection connection, bool echoes) {
@@ -191,7 +191,7 @@ std::string ExchangePlain(TlsPort& port, absl::string_view bytes) {
   return response;
 }
 
-TEST_CASE("A client's certificate gives its principal, and both sides learn why one is refused", "[net]") {
+TEST_CASE("A client's certificate gives its principal, and both sides learn why a certificate is refused", "[net]") {
   const std::string version = GENERATE("TLSv1.2", "TLSv1.3");
   INFO(version);
   const TestAuthority authority;
@@ -215,7 +215,7 @@ TEST_CASE("A client's certificate gives its principal, and both sides learn why 
   CHECK(port.loop->counters().handed_over == 1);
 }
 
-TEST_CASE("A certificate that isn't required is still verified, and one that isn't asked for gives no name", "[net]") {
+TEST_CASE("An optional client certificate is verified, and an unrequested one leaves the client anonymous", "[net]") {
   const TestAuthority authority;
   TlsPort requested(authority.Server(TlsClientAuth::kRequested));
   CHECK(requested.Visit(authority.Client()) == "User:ANONYMOUS");
@@ -252,7 +252,7 @@ TEST_CASE("A client checks the server's authority, its name, and the common prot
   CHECK_THAT(port.Visit(TlsOptions{.trust_store_file = "/no/such/file"}), Contains("can't be read"));
 }
 
-TEST_CASE("A refused chain is named by the server's own certificate", "[net]") {
+TEST_CASE("The error for a refused certificate chain names the server's own certificate", "[net]") {
   const TlsCertificate expired = MakeCertificateAuthority({.subject = "old", .lifetime = -absl::Hours(1)}).value();
   TlsOptions options = TlsOptionsOf(IssueCertificate(expired, {"broker", {"127.0.0.1"}}).value(), expired);
   options.certificate_pem += expired.certificate_pem;
@@ -262,7 +262,8 @@ TEST_CASE("A refused chain is named by the server's own certificate", "[net]") {
              Contains("'CN=broker' is refused because of its authority 'CN=old': certificate has expired"));
 }
 
-TEST_CASE("The wrong protocol on a port, an endless handshake and a stalled one are all ended", "[net]") {
+TEST_CASE("The server closes a connection for a wrong protocol, an oversized handshake or a stalled handshake",
+          "[net]") {
   const TestAuthority authority;
   TlsPort plain(std::nullopt);
   CHECK_THAT(plain.Visit(authority.Client()), Contains("isn't a TLS port"));
@@ -351,7 +352,7 @@ TEST_CASE("Encrypted bytes that the socket doesn't take count as unsent, and a c
   ::close(ends[1]);
 }
 
-TEST_CASE("A changed file is loaded for new connections, and a bad one keeps the old certificate", "[net]") {
+TEST_CASE("A changed file is loaded for new connections, and a bad file leaves the old certificate in use", "[net]") {
   const TestAuthority authority;
   const TestAuthority successor("successor");
   const cli::TempDir dir;
@@ -384,7 +385,8 @@ TEST_CASE("A changed file is loaded for new connections, and a bad one keeps the
   CHECK(open->Await(1) == "still there");
 }
 
-TEST_CASE("Between members or with mutual TLS, a reload must leave the own certificate trusted", "[net]") {
+TEST_CASE("With mutual TLS or between cluster members, a node must still trust its certificate after a reload",
+          "[net]") {
   const TlsClientAuth client_auth = GENERATE(TlsClientAuth::kNone, TlsClientAuth::kRequested, TlsClientAuth::kRequired);
   const TestAuthority authority;
   const TestAuthority successor("successor");

@@ -119,7 +119,7 @@ TEST_CASE("W6: a node with an authorizer doesn't start on a network without prin
   CHECK(ReasonOf(cluster.Start(1)) == Reason::kInvalidArgument);
 }
 
-TEST_CASE("W7, W8: only CLUSTER_ACTION sees beyond the high watermark, or moves it", "[node]") {
+TEST_CASE("W7, W8: a client needs CLUSTER_ACTION to see past the high watermark or to advance it", "[node]") {
   GuardedCluster cluster;
   cluster.Grant("ann", AclOperation::kAll, kOnTopic, "open");
   cluster.Grant("peer", AclOperation::kClusterAction, AclResourceType::kCluster, "kafka-cluster");
@@ -144,7 +144,7 @@ TEST_CASE("W7, W8: only CLUSTER_ACTION sees beyond the high watermark, or moves 
   CHECK(cluster.AskAs<wire::ListOffsetsResponse>("peer", leader, end).topics.at(0).partitions.at(0).offset == 1);
 }
 
-TEST_CASE("W9: a fetch session belongs to its principal, and ends with the right to read", "[node]") {
+TEST_CASE("W9: a fetch session belongs to its principal, and stops serving a topic once READ is denied", "[node]") {
   GuardedCluster cluster;
   for (const char* user : {"ann", "bob"}) cluster.Grant(user, AclOperation::kRead, kOnTopic, "open");
   const int leader = cluster.LeaderOf("open");
@@ -171,7 +171,7 @@ TEST_CASE("W9: a fetch session belongs to its principal, and ends with the right
   CHECK(after.responses.at(0).partitions.at(0).records.empty());
 }
 
-TEST_CASE("W11: clients auto-create topics in their own name, and groups show only visible topics", "[node]") {
+TEST_CASE("W11: auto-creation uses the client's rights, and group APIs hide unauthorized topics", "[node]") {
   GuardedCluster cluster;
   for (const char* topic : {"open", "new", "newer"}) cluster.Grant("ann", AclOperation::kRead, kOnTopic, topic);
   cluster.Grant("ann", AclOperation::kCreate, kOnTopic, "new");
@@ -235,7 +235,7 @@ TEST_CASE("W11: clients auto-create topics in their own name, and groups show on
   CHECK(hidden.members.empty());
 }
 
-TEST_CASE("W12: the application acts as its node, wherever the leader is, and ACLs outlast a restart", "[node]") {
+TEST_CASE("W12: in-process clients have their node's rights on every broker, and ACLs survive a restart", "[node]") {
   GuardedCluster cluster;
   cluster.Grant("*", AclOperation::kAll, kOnTopic, "*", AclPermission::kDeny);
   for (int node = 1; node <= 3; ++node) {
@@ -286,7 +286,7 @@ TEST_CASE("Byte quotas throttle clients, and never followers", "[node]") {
         6000);
 }
 
-TEST_CASE("The mutation quota is the controller's, whichever node a client asks", "[node]") {
+TEST_CASE("The controller enforces the mutation quota, whichever node receives the request", "[node]") {
   GuardedCluster cluster;
   cluster.Grant("ann", AclOperation::kAll, kOnTopic, "*");
   cluster.Limit("ann", kControllerMutationRate, 1);

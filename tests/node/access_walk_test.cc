@@ -1,4 +1,5 @@
-// A user without rights calls every version of every Kafka API, and every RPC method, in a three-node cluster.
+// Tests that a three-node cluster refuses a user who has no ACLs. The user calls every version of every Kafka API, and
+// every RPC method.
 #include <map>
 #include <set>
 #include <string>
@@ -65,7 +66,7 @@ class Walk {
   }
 };
 
-// The trailing arguments are statements that fill the request, which is named `q`.
+// Builds a request named `q` and passes it to Walk::Expect. The trailing arguments are statements that fill in `q`.
 #define WALK_VERSIONS(Api, error, from, to, ...)          \
   {                                                       \
     wire::Api##Request q;                                 \

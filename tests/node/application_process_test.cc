@@ -33,8 +33,8 @@ class IdleMachine final : public StateMachine {
   absl::Status Apply(absl::Span<const CommittedRecord>) override { return absl::OkStatus(); }
 };
 
-// Returns the blocked signals of each thread of this process except the main thread. The key is the thread's id and
-// name.
+// Returns the blocked signals of each thread of this process except the main thread. Each map key consists of a
+// thread's id and name.
 std::map<std::string, uint64_t> SignalMasks() {
   std::map<std::string, uint64_t> masks;
   for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
@@ -93,7 +93,7 @@ TEST_CASE("No thread of a running node, member or client takes the application's
     const std::map<std::string, uint64_t> masks = SignalMasks();
     CHECK(masks.size() >= 15);
     for (const auto& [thread, mask] : masks) {
-      if (before.contains(thread)) continue;  // a thread of an earlier test, or of a sanitizer
+      if (before.contains(thread)) continue;  // an earlier test or a sanitizer started this thread
       INFO("thread " << thread);
       for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGCHLD, SIGALRM, SIGPIPE}) {
         CHECK((mask >> (signal - 1) & 1) == 1);

@@ -61,7 +61,7 @@ AclBinding OnTopic(std::string name, std::string principal, Op operation, bool a
           allows ? AclPermission::kAllow : AclPermission::kDeny};
 }
 
-TEST_CASE("Only an ACL that allows implies other operations, and one that denies wins", "[security]") {
+TEST_CASE("Only ALLOW ACLs imply other operations, and DENY overrides ALLOW", "[security]") {
   const Resource topic = Resource::Topic("t");
   CHECK(Judge({OnTopic("t", "User:a", Op::kRead)}).Of("User:a").OperationsOn(topic) == 264);
   CHECK(Judge({OnTopic("t", "User:a", Op::kCreate)}).Of("User:a").OperationsOn(topic) == BitOf(Op::kCreate));
@@ -75,7 +75,7 @@ TEST_CASE("Only an ACL that allows implies other operations, and one that denies
   CHECK_FALSE(judge.Of("User:b").Allows(Op::kRead, Resource::Group("t")));
 }
 
-TEST_CASE("allow.everyone.if.no.acl.found opens only what no ACL of any principal covers", "[security]") {
+TEST_CASE("allow.everyone.if.no.acl.found applies only to resources that have no ACL at all", "[security]") {
   Judge judge({OnTopic("pay+", "User:a", Op::kRead)}, /*allows_uncovered=*/true);
   CHECK(judge.Of("User:b").Allows(Op::kWrite, Resource::Topic("pa")));
   CHECK_FALSE(judge.Of("User:b").Allows(Op::kRead, Resource::Topic("payroll")));
@@ -106,7 +106,7 @@ TEST_CASE("An ACL's host matches an address in every spelling", "[security]") {
   CHECK_FALSE(allows("0.0.0.0/0", "in-process"));
 }
 
-TEST_CASE("A right on some topic counts unless a denial covers all of it", "[security]") {
+TEST_CASE("AllowsOnSome accepts an ALLOW ACL unless a DENY ACL covers all of the same topics", "[security]") {
   const auto may_write = [](std::vector<AclBinding> acls) {
     return Judge(std::move(acls)).Of("User:a").AllowsOnSome(Op::kWrite, AclResourceType::kTopic);
   };
@@ -154,7 +154,7 @@ TEST_CASE("Before the ACLs are loaded only super users pass, and the others may 
   CHECK(judge.authorizer.CheckCluster("User:a", "", Op::kClusterAction, "Peer").ok());
 }
 
-TEST_CASE("The audit log escapes names, and is limited for each line and each principal", "[security]") {
+TEST_CASE("The audit log escapes names, and limits the line length and each principal's line count", "[security]") {
   Judge judge({});
   std::vector<std::string>& lines = judge.audit->lines;
   const Access eve = judge.Of("User:e\nve");

@@ -31,7 +31,7 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
     record.value = "v";
     return cluster.Send(*producer, record).ok();
   };
-  for (int32_t p = 0; p < 2; ++p) REQUIRE(write(p));  // no write opens the third partition
+  for (int32_t p = 0; p < 2; ++p) REQUIRE(write(p));  // the third partition gets no write, so no broker opens it
   CHECK_FALSE(cluster.Await([&] { return !all([](const PartitionInfo& p) { return p.partition_epoch == 0; }); },
                             absl::Seconds(10)));
 
@@ -121,7 +121,7 @@ TEST_CASE("A broker whose disk hangs loses a partition that has no records yet")
   CHECK(cluster.Await([&] { return cluster.Partition(1, "t", led)->isr.size() == 3; }, absl::Minutes(1)));
 }
 
-TEST_CASE("With a short lag timeout a silent broker is still found, unless its own probes arrive") {
+TEST_CASE("With a short lag timeout, an unreachable broker leaves the ISR only when it stops sending probes") {
   RecordsCluster cluster(3);
   cluster.Configure([](NodeOptions& options) { options.broker.replica_lag_time_max = absl::Seconds(4); });
   cluster.StartAll();
@@ -132,7 +132,7 @@ TEST_CASE("With a short lag timeout a silent broker is still found, unless its o
   const auto is_out = [&] { return !cluster.Partition(controller, "t", 0)->InIsr(NodeId(silent)); };
   cluster.network().SetLink("", cluster.Clients(silent).Address(), false);
   CHECK_FALSE(cluster.Await(is_out, absl::Seconds(3)));
-  cluster.Crash(silent);  // this network refuses no connection, so the crash looks like silence
+  cluster.Crash(silent);  // the simulated network never refuses a connection, so only a timeout reveals the crash
   CHECK(cluster.Await(is_out, absl::Seconds(2)));
 }
 

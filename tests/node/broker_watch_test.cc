@@ -72,8 +72,7 @@ class OneAnswer : public requests::Requests {
   }
 };
 
-TEST_CASE(
-    "A report that a broker is gone is resent soon if it got no response, and later if the controller rejected it") {
+TEST_CASE("BrokerWatch retries an unanswered report of a dead broker quickly, and a rejected report after a delay") {
   testing::ManualClock clock;
   OneAnswer requests;
   metadata::RegisterBrokerRecord record;
@@ -90,7 +89,7 @@ TEST_CASE(
   watch->OnGone(NodeId(2));
   CHECK(requests.asked == 1);
   CHECK(client.looks.empty());  // the broker is fenced, so it needs no further check
-  // The first report fails, because it went to the dead broker. The watch resends it to the next controller at once.
+  // The first report fails, as if the dead broker had been the controller. BrokerWatch resends the report at once.
   requests.breaks = 1;
   watch->OnGone(NodeId(2));
   CHECK(requests.asked == 3);

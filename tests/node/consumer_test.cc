@@ -1,4 +1,4 @@
-// The in-process Consumer.
+// Tests Consumer, the client that reads records from inside a node's process.
 #include <functional>
 #include <map>
 #include <set>
@@ -180,7 +180,7 @@ TEST_CASE("A re-created topic is read from its beginning, or reported if the con
   CHECK(PollFor(cluster, *consumer, 3) == std::vector<std::string>{"x", "y", "z"});
 }
 
-TEST_CASE("End() is the end at the time of Assign and Seek, not of the first Poll") {
+TEST_CASE("ReadFrom::End() is resolved when Assign or Seek is called, not at the first Poll") {
   RecordsCluster cluster;
   cluster.StartAll();
   SendValues(cluster, {"orders", 0}, {"old"});
@@ -208,7 +208,7 @@ TEST_CASE("A position beyond the end is reset on followers, too") {
   }
 }
 
-TEST_CASE("The position of a group that has committed nothing is reset, and isn't the end") {
+TEST_CASE("kNoOffset, which a group without commits gets, triggers an offset reset and doesn't mean the end") {
   RecordsCluster cluster;
   cluster.StartAll();
   SendValues(cluster, {"orders", 0}, {"a"});
@@ -220,7 +220,7 @@ TEST_CASE("The position of a group that has committed nothing is reset, and isn'
         kafka_errors::kOffsetOutOfRange);
 }
 
-TEST_CASE("A Poll stays within buffer_bytes although batches exceed their share, and the partitions take turns") {
+TEST_CASE("A Poll stays within buffer_bytes even with large batches, and serves the partitions round-robin") {
   RecordsCluster cluster;
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 6, 1).ok());
@@ -468,7 +468,7 @@ TEST_CASE("A member that stops polling loses its partitions, can't commit, and j
   CHECK(slow.calls == std::vector<std::string>{"assigned 1", "lost 1", "assigned 1"});
 }
 
-TEST_CASE("A group follows a topic that appears, and outlives its coordinator") {
+TEST_CASE("A group picks up a newly created topic, and survives a crash of its coordinator") {
   RecordsCluster cluster(3, 1, 1);
   cluster.StartAll();
   Subscriber member(cluster, 4);
@@ -490,7 +490,7 @@ TEST_CASE("A group follows a topic that appears, and outlives its coordinator") 
   CHECK(member.calls == std::vector<std::string>{"assigned 0", "revoked 0", "assigned 2"});
 }
 
-TEST_CASE("Subscribe names what it lacks, and Poll reports a refused join and a callback that throws") {
+TEST_CASE("Subscribe needs a group and topics, and Poll reports a refused join or a callback that throws") {
   RecordsCluster cluster;
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
@@ -549,7 +549,7 @@ std::vector<std::string> ValuesOf(const FetchedRecords& fetched) {
   return values;
 }
 
-TEST_CASE("K-F5: markers are no records, and aborted transactions are left out up to their marker") {
+TEST_CASE("K-F5: the consumer skips transaction markers, and skips aborted records up to their abort marker") {
   RawRecords raw =
       RawOf({Batch(0, 7, true, {"a", "b"}), Batch(2, 8, true, {"c"}), MarkerAt(3, 7, false), Batch(4, 7, true, {"d"}),
              MarkerAt(5, 8, true), Batch(6, -1, false, {"e"}), MarkerAt(7, 7, true)});
@@ -567,7 +567,7 @@ TEST_CASE("K-F5: an abort marker without its records doesn't hide the producer's
   CHECK(ValuesOf(*DecodeRecords(raw)) == std::vector<std::string>{"d"});
 }
 
-TEST_CASE("A batch that begins earlier is shown from the offset that was asked for") {
+TEST_CASE("A read from the middle of a batch skips the records before the requested offset") {
   const absl::StatusOr<FetchedRecords> read = DecodeRecords(RawOf({Batch(0, -1, false, {"a", "b", "c"})}, Offset(2)));
   REQUIRE(read.ok());
   CHECK(ValuesOf(*read) == std::vector<std::string>{"c"});

@@ -1,4 +1,5 @@
-// A broker hands its partitions to other brokers when its disk fails. It halts if its sole controller is reformatted.
+// A broker hands its partitions to other brokers when its disk fails. A broker also halts if the cluster's only
+// controller is reformatted.
 #include <memory>
 #include <string>
 
@@ -13,8 +14,8 @@ namespace {
 
 constexpr int32_t kDiskPartitions = 4;
 
-// Fails only the writes to the journal, the partitions' write-ahead log. Writes to the metadata log still succeed;
-// otherwise the node would halt before it could hand over.
+// Fails only the writes to the journal, the partitions' write-ahead log. Writes to the metadata log still succeed.
+// Otherwise the node would halt before it could hand over its leaderships.
 void FailRecords(NodeCluster& cluster, int id) {
   cluster.At(id).files.SetHook([](const testing::FileCallInfo& call) -> absl::Status {
     const bool writes = call.call == testing::FileCall::kWrite || call.call == testing::FileCall::kSync;
@@ -92,7 +93,7 @@ TEST_CASE("A broker halts, and keeps its metadata, when its sole controller was 
   controller.identity.directory_id = DirectoryId(Uuid(6, 6));
   if (!static_voters) controller.identity.initial_voters = {cluster.VoterOf(1)};
   REQUIRE(FormatDirectory(&controller.files, controller.path, controller.identity).ok());
-  // The new log is longer than the old one, and has a later epoch.
+  // Run the controller twice, so that its new log gets longer than the old log and reaches a later epoch.
   for (int life = 0; life < 2; ++life) {
     if (life > 0) cluster.Crash(1);
     REQUIRE(cluster.Start(1).ok());

@@ -32,7 +32,7 @@ class FirstStart {
       std::filesystem::temp_directory_path() / ("quorate-format-" + std::to_string(SystemRandom()->Next()));
 };
 
-TEST_CASE("A single node formats its directory once, and keeps its cluster") {
+TEST_CASE("A single node formats its directory once, and keeps its cluster id") {
   const FirstStart place;
   NodeOptions options = SingleNodeOptions(place.Path("data"), 0);
   const absl::StatusOr<ClusterId> first = FirstStart::Run(options);
@@ -57,7 +57,7 @@ TEST_CASE("An interrupted first format is completed, but a disk that is lost lat
   CHECK_FALSE(std::filesystem::exists(lost));
 }
 
-TEST_CASE("Only a node that founds a cluster alone may make up its id") {
+TEST_CASE("Only a standalone node may generate its own cluster id") {
   NodeOptions options = SingleNodeOptions("unused");
   options.static_voters = {{{NodeId(1)}, {{"CONTROLLER", "a", 1}}}, {{NodeId(2)}, {{"CONTROLLER", "b", 1}}}};
   CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "is standalone"));

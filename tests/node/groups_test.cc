@@ -1,4 +1,4 @@
-// Consumer groups on whole nodes under virtual time, driven through Kafka's protocol.
+// Tests consumer groups by sending Kafka requests to complete nodes that run on a simulated clock.
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,7 +24,7 @@ class Client {
  public:
   explicit Client(NodeCluster* cluster) : cluster_(cluster) {}
 
-  // Tries once. Returns Kafka's error code, or NETWORK_EXCEPTION (13) if there is no response.
+  // Commits `offset` without retries. Returns Kafka's error code, or NETWORK_EXCEPTION (13) if there is no response.
   int16_t Commit(const std::string& group, int64_t offset) {
     wire::OffsetCommitRequest request;
     request.group_id = group;

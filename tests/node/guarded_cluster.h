@@ -1,4 +1,4 @@
-// Three nodes with an authorizer under virtual time, and clients that call them as any principal.
+// A three-node cluster that enforces ACLs and runs on a simulated clock. Tests can send requests as any principal.
 #ifndef QUORATE_TESTS_NODE_GUARDED_CLUSTER_H_
 #define QUORATE_TESTS_NODE_GUARDED_CLUSTER_H_
 
@@ -93,7 +93,7 @@ class GuardedCluster : public RecordsCluster {
   Uuid IdOf(const std::string& topic) { return Image(1)->FindTopic(topic)->id.value(); }
   int LeaderOf(const std::string& topic) { return Partition(1, topic, 0)->leader.value(); }
 
-  // These requests name the topic both by name and by id, so that they suit every version.
+  // ProduceTo and FetchOf set both the topic name and the topic id, so their requests work in every API version.
   wire::ProduceRequest ProduceTo(const std::string& topic, size_t bytes = 5) {
     const std::string value(bytes, 'v');
     wire::BatchBuilder builder({});

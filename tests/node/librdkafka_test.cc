@@ -1,4 +1,5 @@
-// Runs librdkafka against a TestCluster. It must share a group with in-process consumers, and handle injected faults.
+// Runs librdkafka against a TestCluster. The tests cover injected faults, and consumer groups that mix librdkafka with
+// quorate's in-process Consumer.
 #include <librdkafka/rdkafka.h>
 
 #include <chrono>
@@ -30,7 +31,7 @@ std::unique_ptr<TestCluster> ClusterWithOrders(int nodes, int32_t partitions) {
   return *std::move(cluster);
 }
 
-// Repeats `step` for up to a minute, until it returns true. It needs no sleep, because `step` blocks briefly.
+// Repeats `step` for up to a minute, until it returns true. The loop needs no sleep, because `step` blocks briefly.
 bool RepeatUntil(absl::FunctionRef<bool()> step) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (std::chrono::steady_clock::now() < deadline) {
@@ -183,7 +184,7 @@ PartitionInfo FirstPartition(TestCluster& cluster, int at, const std::string& to
   return *image->FindPartition(image->FindTopic(topic)->id, 0);
 }
 
-TEST_CASE("librdkafka retries injected errors, and reports those that are final") {
+TEST_CASE("librdkafka retries injected errors, and reports those that aren't retriable") {
   const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(1, 1);
   const auto fail = [&](KafkaApi api, int16_t error, int count = 1) {
     REQUIRE_DONE(cluster->FailRequests({.api = api, .error = error, .count = count}));

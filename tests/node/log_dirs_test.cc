@@ -19,7 +19,7 @@
 namespace quorate::node {
 namespace {
 
-// One node that has run on /data, and has a record there.
+// A stopped single-node cluster whose directory /data holds one record.
 class UsedNode : public RecordsCluster {
  public:
   UsedNode() {
@@ -62,7 +62,7 @@ class UsedNode : public RecordsCluster {
   uint64_t directories_ = 0;
 };
 
-TEST_CASE("records and the metadata log are found behind a new first directory") {
+TEST_CASE("records and the metadata log are still found after a directory is prepended to log.dirs") {
   UsedNode node;
   node.Add("/new", node.NewIdentity());
   node.options().log_dirs = {"/new", "/data"};
@@ -111,18 +111,18 @@ TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
   DirectoryIdentity identity = node.NewIdentity();
   identity.initial_voters.reset();
   std::string expected;
-  SECTION("another cluster's") {
+  SECTION("a directory of another cluster") {
     identity.cluster_id = ClusterId(Uuid(77, 78));
     node.Add("/other", identity);
     expected = "belongs to cluster";
   }
-  SECTION("another node's") {
+  SECTION("a directory of another node") {
     identity.node_id = NodeId(2);
     node.Add("/other", identity);
     expected = "belongs to node 2";
   }
-  SECTION("a missing one") { expected = "missing or isn't formatted"; }
-  SECTION("an unreadable one") {
+  SECTION("a missing directory") { expected = "missing or isn't formatted"; }
+  SECTION("an unreadable directory") {
     node.Add("/other", identity);
     node.At(1).files.SetHook([](const testing::FileCallInfo& call) {
       const bool fails = call.call == testing::FileCall::kRead && absl::StartsWith(call.path, "/other");
@@ -130,20 +130,20 @@ TEST_CASE("a broker doesn't start on log.dirs that may hide or mix records") {
     });
     expected = "repair that disk";
   }
-  SECTION("Kafka's") {
+  SECTION("a directory of Apache Kafka") {
     REQUIRE(node.files()->CreateDirectories("/other/__cluster_metadata-0").ok());
     expected = "Apache Kafka";
   }
-  SECTION("one twice") {
+  SECTION("a directory that is listed twice") {
     node.options().log_dirs = {"/data", "/data"};
     expected = "twice";
   }
-  SECTION("one that has lost its journal") {
+  SECTION("a directory that has lost its journal") {
     node.Add("/other", identity);
     REQUIRE(storage::MarkJournal(node.files(), "/other").ok());
     expected = "has lost its journal";
   }
-  SECTION("a copy of another") {
+  SECTION("a copy of another directory") {
     identity.directory_id = node.At(1).identity.directory_id;
     node.Add("/other", identity);
     expected = "the same directory.id";
@@ -231,7 +231,8 @@ TEST_CASE("partitions spread over log.dirs, and a failed directory takes only it
 
   cluster.Break("/more");
   REQUIRE(cluster.Write(held.front(), "during").ok());
-  for (const int32_t p : held) CHECK(cluster.Await([&] { return !in_sync(p); }));  // idle partitions too
+  // Broker 3 also leaves the ISRs of idle partitions.
+  for (const int32_t p : held) CHECK(cluster.Await([&] { return !in_sync(p); }));
   cluster.executor().RunFor(absl::Seconds(20));
   CHECK(cluster.At(3).fault.ok() == !halts);
   const auto count_changes = [&] {
@@ -282,14 +283,14 @@ TEST_CASE("a broker starts without one of its log.dirs, whose replicas are offli
   }
 }
 
-TEST_CASE("a broker doesn't run without a directory while the controller may be too old for that") {
+TEST_CASE("a broker with a failed directory halts if quorate.version is too low for offline replicas") {
   SecondDirectory cluster(4);
   REQUIRE(cluster.RestartWithout("/more", EIO) == absl::OkStatus());
   REQUIRE(cluster.Await([&] { return !cluster.At(3).fault.ok(); }, absl::Minutes(1)));
   CHECK(absl::StrContains(cluster.At(3).fault.message(), "needs level 5"));
 }
 
-TEST_CASE("a broker that replays a topic's creation and deletion deletes its records, and keeps no stray") {
+TEST_CASE("a broker that replays a topic's creation and deletion deletes its records, and leaves no directory") {
   SecondDirectory cluster;
   REQUIRE_FALSE(cluster.Fill(3).empty());
   cluster.Crash(3);

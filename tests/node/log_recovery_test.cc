@@ -10,7 +10,7 @@
 namespace quorate::node {
 namespace {
 
-TEST_CASE("A log is described by the epoch of its last record and by its first damage") {
+TEST_CASE("DescribeLog reports the epoch of the last record and the first damaged offset") {
   journal::PartitionState state;
   state.start = Offset(0);
   state.end = Offset(100);
@@ -20,7 +20,7 @@ TEST_CASE("A log is described by the epoch of its last record and by its first d
   CHECK(DescribeLog(state) == controller::ReplicaLog{4, 30, 100});
 }
 
-TEST_CASE("An empty disk doesn't lead while other replicas hold records, and every partition gets a leader") {
+TEST_CASE("A wiped broker isn't elected while other replicas hold records, and all partitions recover") {
   const DataFlush flush = GENERATE(DataFlush::kJournal, DataFlush::kNone);
   const bool keeps_id = GENERATE(false, true);
   CAPTURE(flush, keeps_id);
@@ -41,7 +41,7 @@ TEST_CASE("An empty disk doesn't lead while other replicas hold records, and eve
     const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
     REQUIRE(cluster.Send(*producer, {.topic = "orders", .partition = 0, .value = "kept"}).ok());
   }
-  cluster.executor().RunFor(absl::Seconds(5));  // even flush=none has flushed by then
+  cluster.executor().RunFor(absl::Seconds(5));  // long enough for the record to reach the disk even with flush=none
   // Shut down brokers 1 and 2, so that broker 3 is the only member of every ISR.
   for (const int id : {1, 2}) REQUIRE(cluster.ControlledShutdown(id, absl::Seconds(30)).ok());
   for (const int id : {3, 2, 1}) cluster.Crash(id);

@@ -1,4 +1,4 @@
-// Applying metadata must not block the strand (serial executor) on which the node also takes part in elections.
+// Applying metadata must not block the node's serial executor (its strand), which also handles Raft elections.
 #include "node/metadata_applier.h"
 
 #include <memory>
@@ -77,7 +77,7 @@ std::vector<metadata::Record> WideTopic() {
   return records;
 }
 
-TEST_CASE("Thousands of records that are committed at once become an image while other events have their turns") {
+TEST_CASE("Other events keep running while a commit of thousands of records is applied") {
   Lone node;
   const int before = node.images;
   absl::StatusOr<Proposed> answer = absl::UnknownError("none yet");
@@ -101,7 +101,7 @@ TEST_CASE("Thousands of records that are committed at once become an image while
   CHECK(turns > 0);
 }
 
-TEST_CASE("One record that deletes thousands of partitions is applied while other events have their turns") {
+TEST_CASE("Other events keep running while the deletion of thousands of partitions is applied") {
   Lone node;
   const auto ignore = [](const absl::StatusOr<Proposed>&) {};
   node.Propose(WideTopic(), ignore);

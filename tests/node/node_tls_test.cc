@@ -1,4 +1,4 @@
-// Tests a running node's certificates: renewing them with AlterConfigs, the expiry warning, and their use for HTTPS.
+// Tests certificate renewal through AlterConfigs, the expiry warning, and HTTPS on a running node.
 #include <poll.h>
 #include <unistd.h>
 
@@ -143,7 +143,7 @@ TEST_CASE("AlterConfigs renews an expiring certificate, and the new one is used 
   CHECK(quorate::testing::WaitUntil([&] { return test.Problems().empty(); }, NodeWithTls::kTimeout));
 }
 
-TEST_CASE("A node whose TLS doesn't load isn't created", "[node]") {
+TEST_CASE("Node::Create fails if a TLS listener has no key", "[node]") {
   NodeWithTls test;
   test.options.security.listeners["SSL"].tls = test.authority.Client();
   CHECK_THAT(Node::Create(test.options, {}).status().ToString(), Contains("listener SSL: a TLS listener needs a key"));

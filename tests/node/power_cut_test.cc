@@ -1,4 +1,4 @@
-// All nodes lose their power at once, and not all come back.
+// Tests recovery after all nodes lose power at once. In some tests, a node stays down.
 #include <string>
 
 #include "node/node_cluster.h"
@@ -36,7 +36,7 @@ TEST_CASE("F-B06: three nodes lose their power, two come back, and every partiti
       return LeaderlessAt(cluster, at) == 0 && cluster.Image(at)->partition_count() > 0 &&
              cluster.Partition(at, "orders", 0)->leader != NodeId(gone);
     }));
-    // The two running brokers are in sync again. The third broker rejoins the ISR after its restart.
+    // The ISR holds the two running brokers until the third broker restarts.
     CHECK(cluster.Await([&] { return cluster.Partition(at, "orders", 0)->isr.size() == 2; }));
     REQUIRE(cluster.Start(gone).ok());
     CHECK(cluster.Await([&] { return cluster.Partition(at, "orders", 0)->isr.size() == 3; }));

@@ -145,7 +145,7 @@ TEST_CASE("A record that the topic refuses fails with the cause, and oversized b
   CHECK(cluster.ReadAll(*consumer, {"orders", 0}).size() == 99);
 }
 
-TEST_CASE("Over buffer_bytes records are refused at once, and taken again when there is room") {
+TEST_CASE("A producer refuses records at once while its buffer is full, and accepts them when space is free") {
   RecordsCluster cluster;
   cluster.StartAll();
   const std::unique_ptr<Producer> producer = cluster.MakeProducer(1, {.buffer_bytes = 10'000});
@@ -168,7 +168,7 @@ TEST_CASE("Over buffer_bytes records are refused at once, and taken again when t
   CHECK(cluster.Send(*producer, {.topic = "orders", .value = "x"}).ok());
 }
 
-TEST_CASE("TrySend refuses at once, keeps the callback, and counts a record until its callback begins") {
+TEST_CASE("A refused TrySend leaves the callback with the caller, and a record's space is freed at its callback") {
   RecordsCluster cluster;
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
@@ -219,7 +219,7 @@ TEST_CASE("A record that the topic refuses doesn't fail the others of its batch"
   std::vector<int> refused;
   std::vector<std::string> stored;
   for (int i = 0; i < 100; ++i) {
-    // InfinitePast stands for "no timestamp", so it is valid. The topic refuses InfiniteFuture.
+    // InfinitePast is valid, because it means "no timestamp". The topic refuses InfiniteFuture.
     const absl::Time time = i % 40 == 1 ? absl::InfiniteFuture() : absl::InfinitePast();
     producer->Send({.topic = "orders", .value = absl::StrCat(i), .timestamp = time},
                    [&, i](const absl::StatusOr<RecordPosition>& result) {
@@ -318,7 +318,7 @@ TEST_CASE("Destroying a producer completes its pending sends, even from one of i
   CHECK(called == 10);
 }
 
-TEST_CASE("F-H01: a callback that throws stops the node, and the others still have their turn") {
+TEST_CASE("F-H01: a callback that throws stops the node, and the remaining callbacks still run") {
   RecordsCluster cluster;
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 1, 1).ok());

@@ -1,5 +1,5 @@
-// Tests the in-process Producer's transactions. The producer runs on each node in turn, so its coordinators are
-// sometimes on its own broker and sometimes on another.
+// Tests the in-process Producer's transactions. The producer runs on each node in turn, so the tests cover both local
+// and remote coordinators.
 #include <memory>
 #include <optional>
 #include <string>
@@ -74,7 +74,8 @@ TEST_CASE("A Producer commits records with offsets, aborts, and is fenced by its
     if (node < 3) cluster.BeginWith(*producer, "fenced");
     zombie = std::move(producer);
   }
-  CHECK(cluster.Await([] { return false; }, absl::Seconds(1)) == false);  // followers learn the high watermark
+  // Wait a second, so that the followers learn the high watermark.
+  CHECK(cluster.Await([] { return false; }, absl::Seconds(1)) == false);
   CHECK(cluster.ReadAll(*consumer, {"out", 0}) == std::vector<std::string>(3, "committed"));
 }
 
@@ -115,7 +116,7 @@ TEST_CASE("A Producer goes on after its transaction has timed out") {
   CHECK(cluster.Commit(*producer, 1) == absl::OkStatus());
 }
 
-TEST_CASE("A transaction needs its level of quorate.version, and a transactional id") {
+TEST_CASE("Transactions require a high enough quorate.version and a transactional id") {
   TransactionsCluster cluster(1, kQuorateVersionTransactions - 1);
   CHECK(KafkaErrorOf(cluster.Begin(*cluster.MakeProducer(1, {.transactional_id = "t"}))) ==
         kafka_errors::kUnsupportedVersion);

@@ -39,7 +39,7 @@ ClientQuota QuotaOf(ClientQuotaEntity entity, absl::string_view key, double valu
   return {std::move(entity), {{std::string(key), value}}};
 }
 
-TEST_CASE("The first quota in Kafka's order wins", "[security]") {
+TEST_CASE("Quotas follow Kafka's order of precedence", "[security]") {
   const QuotaName user = QuotaName::Of("u");
   const QuotaName id = QuotaName::Of("c");
   const QuotaName any = QuotaName::Default();
@@ -54,7 +54,8 @@ TEST_CASE("The first quota in Kafka's order wins", "[security]") {
   }
 }
 
-TEST_CASE("A budget is shared by the clients that agree in the parts of the winning entity", "[security]") {
+TEST_CASE("Clients share a per-user quota if their users match, and a per-client quota if their ids match",
+          "[security]") {
   Budgets by_user({QuotaOf({QuotaName::Default()}, kProducerByteRate, 100)});
   CHECK(by_user.Produce(1000, "u", "c") == kNoWait);
   CHECK(by_user.Produce(250, "u", "d") == absl::Milliseconds(2500));
@@ -74,7 +75,8 @@ TEST_CASE("A client that obeys its throttle gets its rate", "[security]") {
   CHECK(sent / 600 < 1050);
 }
 
-TEST_CASE("A Fetch over the quota isn't counted, unless it could never fit", "[security]") {
+TEST_CASE("A Fetch over the quota is held back and not counted, but one that can never fit is sent eventually",
+          "[security]") {
   Budgets budgets({QuotaOf({QuotaName::Of("u")}, kConsumerByteRate, 100)});
   const auto fetch = [&](uint64_t bytes) {
     const Quotas::FetchVerdict verdict = budgets.quotas.RecordFetch(Budgets::Client(), bytes);
@@ -99,7 +101,7 @@ TEST_CASE("Request time delays the next request by at most a second", "[security
   CHECK(record(0) == absl::Seconds(1));
 }
 
-TEST_CASE("The mutation that overdraws passes, and the next one waits", "[security]") {
+TEST_CASE("The mutation that exceeds the quota is accepted, and the next mutation must wait", "[security]") {
   Budgets budgets({QuotaOf({QuotaName::Of("u")}, kControllerMutationRate, 2)});
   CHECK(budgets.quotas.TakeMutations(Budgets::Client(), 30) == kNoWait);
   CHECK(budgets.quotas.TakeMutations(Budgets::Client(), 1) == absl::Seconds(4));

@@ -70,7 +70,7 @@ TEST_CASE("Records for partitions of other brokers are sent on to them") {
   }
 }
 
-TEST_CASE("F-B02: a leader dies or is cut off, and nothing that was acknowledged is lost, doubled or displaced") {
+TEST_CASE("F-B02: a leader dies or is cut off, and no acknowledged record is lost, duplicated or reordered") {
   const auto seed = GENERATE(range(1, 6));
   const bool dies = GENERATE(true, false);
   INFO("seed " << seed << (dies ? ", dies" : ", cut off"));
@@ -138,7 +138,7 @@ TEST_CASE("F-B02: a leader dies or is cut off, and nothing that was acknowledged
   for (const Sender* sender : senders) CHECK(sender->Mine(seen) == sender->acknowledged());
 }
 
-TEST_CASE("An answer that comes after the producer has given its batch up is dropped") {
+TEST_CASE("A producer ignores a result that arrives after the batch has timed out") {
   RecordsCluster cluster(3);
   cluster.StartAll();
   REQUIRE(cluster.Create(cluster.AwaitController(), "orders", 3, 1).ok());
@@ -150,7 +150,7 @@ TEST_CASE("An answer that comes after the producer has given its batch up is dro
   std::vector<RpcReply> unanswered;
   const std::unique_ptr<RpcServer> silent = cluster.network().MakeRpcServer(cluster.Clients(leader));
   silent->Handle(kKafkaCall, [&](const RpcRequest& request, RpcReply reply) {
-    const bool is_produce = request.payload.starts_with(std::string(2, '\0'));  // the API key
+    const bool is_produce = request.payload.starts_with(std::string(2, '\0'));  // Produce has API key 0
     if (!is_produce) return std::move(reply)(absl::UnavailableError("stopped"));
     unanswered.push_back(std::move(reply));
   });

@@ -1,4 +1,5 @@
-// Producers and consumers inside the nodes of a NodeCluster, under virtual time.
+// Extends NodeCluster with in-process producers and consumers. Its helpers advance the simulated clock until a result
+// arrives.
 #ifndef QUORATE_TESTS_NODE_RECORDS_FIXTURE_H_
 #define QUORATE_TESTS_NODE_RECORDS_FIXTURE_H_
 

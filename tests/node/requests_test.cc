@@ -1,4 +1,4 @@
-// Any node accepts admin requests and forwards them if necessary. The changes take effect on all nodes.
+// Any node accepts admin requests and forwards them to the controller if necessary. Changes take effect on all nodes.
 #include <string>
 #include <utility>
 
@@ -86,7 +86,7 @@ TEST_CASE("Any node accepts requests to add partitions and to elect leaders") {
   const auto elected =
       Ask(cluster, other, requests::kElectLeaders, requests::EncodeElectLeaders(election), &requests::DecodeElected);
   REQUIRE(elected.partitions.size() == 2);
-  CHECK(KafkaErrorOf(elected.partitions[0].status) == 84);  // ELECTION_NOT_NEEDED: the first replica leads
+  CHECK(KafkaErrorOf(elected.partitions[0].status) == 84);  // ELECTION_NOT_NEEDED: the preferred replica leads
   CHECK(KafkaErrorOf(elected.partitions[1].status) == 3);
 
   const auto refused = cluster.Call(other, requests::kUpdateFeatures,

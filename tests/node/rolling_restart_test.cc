@@ -1,4 +1,4 @@
-// The nodes are restarted one after the other. Afterwards each must lead the partitions that it led before.
+// After a rolling restart, each node must again lead the partitions that it led before.
 #include <string>
 
 #include "node/node_cluster.h"
@@ -38,7 +38,7 @@ void RestartAll(NodeCluster& cluster) {
   }
 }
 
-TEST_CASE("After a rolling restart the preferred leaders are back by themselves") {
+TEST_CASE("After a rolling restart leadership returns to the preferred leaders automatically") {
   NodeCluster cluster(3);
   cluster.Configure([](NodeOptions& options) { options.properties["leader.imbalance.check.interval.seconds"] = "5"; });
   RestartAll(cluster);

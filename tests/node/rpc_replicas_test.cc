@@ -1,4 +1,4 @@
-// Tests replication over RPCs. A broker must still serve the methods of release 0.2.0, and a stopped RpcReplicaChannel
+// Tests replication over RPCs. A broker must still serve the methods of release 0.2.0. A stopped RpcReplicaChannel
 // must not use its RPC client.
 #include "node/rpc_replicas.h"
 

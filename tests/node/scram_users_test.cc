@@ -1,5 +1,5 @@
 // Tests SCRAM users on running nodes. Users are created when a directory is formatted, and can be changed through any
-// node. A starting node knows them even before it has applied the metadata log.
+// node. Each node also stores the users in a file, so it can authenticate them before it has applied the metadata log.
 #include "node/scram_users.h"
 
 #include <string>
@@ -32,7 +32,7 @@ bool HasUser(const MetadataImagePtr& image, const std::string& name) {
   return image->state().scram().table()->Find(name, kSha256) != nullptr;
 }
 
-// Whether a node that starts on this disk lets the user in before it has any metadata.
+// Returns whether a node that starts on `member`'s disk can authenticate the user before it has any metadata.
 bool KnowsAtStart(NodeCluster::Member& member, const std::string& name) {
   const auto users = ScramUsers::Open(&member.files, member.path, NullLogSink());
   REQUIRE(users.ok());
@@ -56,7 +56,7 @@ TEST_CASE("Q44: nodes know their users before the log is applied, and a deleted 
   CHECK(HasUser(cluster.Image(4), "first"));
 
   ChangeUsersAt(cluster, 4, {{{"first", kSha256}, {"later", kSha256, UserCalled("later").credential}}});
-  // A node that forwards a request responds only when its own image has the change.
+  // A node that forwards a request responds only after it has applied the change to its own metadata.
   CHECK((HasUser(cluster.Image(4), "later") && !HasUser(cluster.Image(4), "first")));
   for (int id = 1; id <= 4; ++id) REQUIRE(cluster.Await([&] { return KnowsAtStart(cluster.At(id), "later"); }));
   REQUIRE(cluster.TakeSnapshot(1).ok());
@@ -86,7 +86,7 @@ TEST_CASE("The stored SCRAM users apply until the metadata image catches up with
   CHECK((*users)->Find(*cluster.Image(1), kSha256, "new").has_value());
 }
 
-TEST_CASE("Formatted users that can't take effect, or are damaged, stop the start with a remedy") {
+TEST_CASE("Startup fails with advice if the stored users are damaged or quorate.version.max is too low") {
   NodeCluster cluster(1);
   NodeCluster::Member& member = cluster.At(1);
   CHECK_FALSE(FormatScramUsers(&member.files, member.path, {UserCalled("late")}).ok());

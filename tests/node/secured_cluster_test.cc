@@ -61,7 +61,7 @@ TEST_CASE("A secured cluster replicates, and admits only its users", "[node]") {
   }
 }
 
-TEST_CASE("A node warns once of the listeners that strangers can use", "[node]") {
+TEST_CASE("A node logs one warning that lists the listeners open to unauthenticated remote clients", "[node]") {
   testing::MemoryLog log;
   NodeOptions options = SingleNodeOptions("/data");
   options.listeners.insert(options.listeners.end(), {{"SASL", "", 1}, {"MUTUAL", "", 2}, {"LOCAL", "127.0.0.2", 3}});
@@ -76,7 +76,7 @@ TEST_CASE("A node warns once of the listeners that strangers can use", "[node]")
   CHECK(log.Count("listeners=\"MUTUAL://:2,LOCAL://127.example:3\"") == 1);
 }
 
-TEST_CASE("A client with a login doesn't use an open listener", "[node]") {
+TEST_CASE("A client with SASL credentials refuses a listener without SASL", "[node]") {
   const auto cluster = TestCluster::Create({});
   REQUIRE(cluster.ok());
   const absl::Status status = CreateTopicAs(**cluster, {.sasl = SaslOptions{SaslMechanism::kPlain, "a", "b"}}, "t");

@@ -136,14 +136,14 @@ TEST_CASE("a cluster works at both bounds of every effective key", "[settings]")
         const absl::Status configured =
             ConfigureFromText(cluster, 3, "offsets.topic.num.partitions=1\n", {{std::string(key.name), value}});
         if (!configured.ok()) {
-          // A rule that relates two keys may refuse the value, but its error must name the key.
+          // Validation may refuse the value because it conflicts with another key. The error must name the tested key.
           CHECK(absl::StrContains(configured.message(), key.name));
           continue;
         }
         const std::string failure = RunSettingsWorkload(cluster);
         INFO(failure);
-        // With this setting, brokers are fenced nearly all the time, and a warning says so. Any step may fail, but none
-        // may hang.
+        // With this setting, brokers are fenced nearly all the time, and the node logs a warning. Any step may fail,
+        // but none may hang.
         if (setting == "broker.session.timeout.ms=1") continue;
         const auto forbidding = ForbiddingSettings().find(setting);
         CHECK((forbidding == ForbiddingSettings().end() ? failure.empty()

@@ -1,4 +1,4 @@
-// Clusters for tests, with real threads, sockets and files.
+// Tests TestCluster, which runs nodes in this process with real threads, sockets and files.
 #include "quorate/test_cluster.h"
 
 #include <netinet/in.h>
@@ -101,7 +101,7 @@ TEST_CASE("A single-node cluster keeps its records through a crash, and leaves n
   CHECK(place.empty());
 }
 
-TEST_CASE("Producers of many threads: each keeps its order, nothing is lost, and Flush waits for all") {
+TEST_CASE("A producer shared by several threads keeps each thread's order, and Flush waits for all records") {
   const std::unique_ptr<TestCluster> cluster = Make();
   REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
   const std::unique_ptr<Producer> producer = *Producer::Create(cluster->node(1), {});
@@ -133,7 +133,7 @@ TEST_CASE("Producers of many threads: each keeps its order, nothing is lost, and
   CHECK(ReasonOf(within.get_future().get()) == Reason::kRefused);
 }
 
-TEST_CASE("SendOrWait leaves no holes, and a blocked callback keeps the buffer full") {
+TEST_CASE("SendOrWait drops no record, and a blocked callback keeps the buffer full") {
   const std::unique_ptr<TestCluster> cluster = Make();
   REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
   const std::unique_ptr<Producer> producer = *Producer::Create(cluster->node(1), {.buffer_bytes = 10'000});
@@ -161,7 +161,7 @@ TEST_CASE("SendOrWait leaves no holes, and a blocked callback keeps the buffer f
   for (size_t i = 0; i < sent; ++i) REQUIRE(values[i] == std::to_string(i));
 }
 
-TEST_CASE("Assign knows the end when it returns, on every node, and Wake ends a Poll") {
+TEST_CASE("On every node, Assign resolves the end offset before it returns, and Wake interrupts a Poll") {
   const std::unique_ptr<TestCluster> cluster = Make({.nodes = 2});
   REQUIRE(cluster->CreateTopic({.name = "orders", .replication_factor = 1}).ok());
   REQUIRE(Send(**Producer::Create(cluster->node(1), {}), {.topic = "orders"}).ok());
@@ -234,7 +234,7 @@ TEST_CASE("Faults that can't be injected are refused, and a sole node starts emp
   CHECK(cluster->node(1)->image()->topic_count() == 0);
 }
 
-TEST_CASE("A node of a cluster that keeps its data copies its replicas after a wipe") {
+TEST_CASE("A wiped node restores its replicas when the cluster uses a directory that the caller chose") {
   const OwnPlace place;
   const std::unique_ptr<TestCluster> cluster = Make({.nodes = 3, .directory = std::getenv("TMPDIR")});
   REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
@@ -285,7 +285,7 @@ TEST_CASE("A cluster may wait without a limit, as under a debugger") {
   CHECK(Make({.start_timeout = absl::InfiniteDuration()})->CreateTopic({.name = "orders"}) == absl::OkStatus());
 }
 
-TEST_CASE("Of three nodes one may go, and come back") {
+TEST_CASE("A three-node cluster keeps working while one node is killed and restarted") {
   const std::unique_ptr<TestCluster> cluster = Make({.nodes = 3});
   REQUIRE(cluster->CreateTopic({.name = "orders", .partitions = 3}).ok());
   const auto leaders = [&](Node* node) {

@@ -5,7 +5,7 @@
 namespace quorate::node {
 namespace {
 
-TEST_CASE("A cluster at level 0 of quorate.version rises once its controllers let it, and loses nothing") {
+TEST_CASE("quorate.version rises from level 0 once all nodes allow it, and the topics survive") {
   NodeCluster cluster(3, 1);
   cluster.Configure([](NodeOptions& options) { options.quorate_version_max = 0; });
   cluster.StartAll();
@@ -26,7 +26,7 @@ TEST_CASE("A cluster at level 0 of quorate.version rises once its controllers le
   }
 }
 
-TEST_CASE("A voter that the active controller has never heard from holds quorate.version back") {
+TEST_CASE("A voter that the active controller has never heard from keeps quorate.version from rising") {
   NodeCluster cluster(3);
   cluster.Configure([](NodeOptions& options) { options.quorate_version_max = 0; });
   cluster.StartAll();

@@ -80,7 +80,7 @@ acls --remove --force --allow-principal User:x --operation Read --topic payroll
 topics --delete --topic shop.writer
 """.strip().splitlines()
 
-# A refusal is compared by its exit code and its type of resource, because the servers word it differently.
+# The two servers word their refusals differently, so the script compares only the exit code and the resource type.
 REFUSALS = [("cluster", r"cluster.authorization.failed|needs \w+ permission"),
             ("transactional id", r"transactional.id.authorization.failed"),
             ("group", r"group.authorization.failed"),
@@ -147,7 +147,7 @@ class Server:
         return text
 
     def transact(self, user, transactional_id, topic, group):
-        """Returns the first error of a transaction by librdkafka, or "committed"."""
+        """Runs a transaction with librdkafka. Returns the name of the first error, or "committed"."""
         login = {"bootstrap.servers": f"127.0.0.1:{self.port}", "security.protocol": "SASL_PLAINTEXT", "log_level": 0,
                  "sasl.mechanism": "PLAIN", "sasl.username": user, "sasl.password": f"{user}-secret"}
         producer = Producer(login | {"transactional.id": transactional_id})

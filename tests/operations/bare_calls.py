@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from nodes import TIMEOUT_S
 
-DATA, HEADERS, SETTINGS = 0, 1, 4  # the types of HTTP/2's frames
+DATA, HEADERS, SETTINGS = 0, 1, 4  # HTTP/2 frame types
 END_STREAM, END_HEADERS = 1, 4
 
 
@@ -24,7 +24,7 @@ def serves_kafka(connection: socket.socket) -> bool:
 
 
 def call_grpc(port: int, method: str, payload: bytes = b"") -> bytes | None:
-    """Returns the raw trailers, with gRPC's status message in plain text. Returns None if the connection closed."""
+    """Calls a gRPC method. Returns the raw trailers, which hold the status text, or None if the connection closed."""
     def frame(kind: int, flags: int, stream: int, body: bytes) -> bytes:
         return len(body).to_bytes(3) + struct.pack(">BBI", kind, flags, stream) + body
 

@@ -1,8 +1,9 @@
 """A minimal Kafka client that retries at once, so that gaps between its writes show only the cluster's downtime.
 
 It has one acks=all write in flight for each partition. After an error, or half a second without a response, it sends
-the write to the next broker. If no other broker takes the write, it goes on waiting for the silent broker, which may
-only be slow. It keeps no metadata and isn't idempotent, so its records can't be checked for loss or duplicates.
+the write to the next broker. If no other broker takes the write, the client resumes waiting for the silent broker,
+which may only be slow. The client keeps no metadata and isn't idempotent, so its records can't be checked for loss or
+duplicates.
 """
 
 import select
@@ -15,7 +16,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from itertools import cycle
 
 TIMEOUT_S = 0.5
-INTERVAL_S = 0.02  # between an acknowledgement and the next write
+INTERVAL_S = 0.02  # the pause between an acknowledgement and the next write
 BACKOFF_S = 0.002
 GAP_S = 0.05
 
@@ -57,7 +58,7 @@ class EagerWriter:
         self.connect = connect
         self.stopped = threading.Event()
         self.gaps: list[tuple[float, float]] = []  # the start and end of each write gap, by the monotonic clock
-        self.acknowledged_at: dict[int, float] = {}  # by partition
+        self.acknowledged_at: dict[int, float] = {}  # the time of each partition's last acknowledgement
 
     def write_until_error(self, port: int, partition: int, request: bytes, silent: dict[int, socket.socket]) -> None:
         """`silent` holds the connections, keyed by port, on which this write still awaits a response."""
@@ -92,7 +93,7 @@ class EagerWriter:
         request = produce_request(self.topic, partition)
         silent: dict[int, socket.socket] = {}
         for port in cycle(self.ports):
-            with suppress(OSError, struct.error):  # refused, timed out or closed
+            with suppress(OSError, struct.error):  # the connection was refused, timed out or was closed
                 self.write_until_error(port, partition, request, silent)
             if self.stopped.wait(BACKOFF_S):
                 break

@@ -113,7 +113,8 @@ class Connect:
             "offset.storage.partitions": PARTITIONS,
             "status.storage.topic": "connect-status",
             "status.storage.partitions": 1,
-            "producer.transaction.timeout.ms": 10000,  # A worker's start waits for its predecessor's transaction.
+            # A restarted worker waits for the killed worker's open transaction, so keep the timeout short.
+            "producer.transaction.timeout.ms": 10000,
             "plugin.discovery": "service_load",
             "session.timeout.ms": 6000,
             "heartbeat.interval.ms": 1000,
@@ -188,7 +189,7 @@ class Applications:
         self.exits["connect's task"] += self.connect.supervise()
 
     def archive_classes(self) -> None:
-        """Stops the JVMs gracefully, so that they archive their loaded classes. That halves later start costs."""
+        """Stops the JVMs gracefully, so that they archive their loaded classes. That halves the cost of a restart."""
         for name in JVMS:
             self.processes[name].terminate()
         for name in JVMS:
@@ -274,7 +275,7 @@ def count_aborts(nodes: Nodes, topic: str) -> tuple[int, int]:
             length, attributes, producer, count = struct.unpack_from(">8xi9xh20xq6xi", log, position)
             if not attributes & 0x20:
                 open_records[producer] += count
-            elif (ended := open_records.pop(producer, 0)) and log[position + 69] == 0:  # the marker's type
+            elif (ended := open_records.pop(producer, 0)) and log[position + 69] == 0:  # 0: an abort marker
                 transactions += 1
                 records += ended
             position += 12 + length
@@ -300,7 +301,7 @@ def run(nodes: Nodes, minutes: float, hold_s: float) -> None:
             print(f"{time.strftime('%T')} {workload.sent} records; killing {' and '.join(victims)}", flush=True)
             for _ in range(random.randint(2, 5)):
                 workload.step()
-            workload.step(read_s=random.uniform(0, 0.03))  # so that transactions are open
+            workload.step(read_s=random.uniform(0, 0.03))  # a short last step, so the kill hits open transactions
 
         end = time.monotonic() + 60 * minutes
         for node, application in zip(itertools.cycle(IDS), itertools.cycle(APPLICATIONS)):
@@ -323,7 +324,7 @@ def run(nodes: Nodes, minutes: float, hold_s: float) -> None:
         workload.run_until(expected, sends=False)
         workload.applications.kill()
         wait_until("no transaction is open", lambda: "Ongoing" not in nodes.tool("transactions", "list"))
-        workload.results.read(3)  # duplicates would come now
+        workload.results.read(3)  # keep reading, to catch late duplicates
         require(workload.outputs() == expected, f"{workload.outputs()} of {workload.sent}")
     nodes.stop(1)
     print(f"Each application wrote {workload.sent} records exactly once.\nKills: {dict(sorted(kills.items()))}\n"

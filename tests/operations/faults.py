@@ -1,6 +1,6 @@
 """Injects faults into a three-node cluster, one node at a time, while an idempotent producer writes to all nodes.
 
-It fails if an acknowledged record is lost, duplicated or misplaced, or if the cluster doesn't heal after a fault. For
+The run fails if an acknowledged record is lost, duplicated or misplaced, or if the cluster doesn't heal afterwards. For
 each kind of fault it reports the write gaps of two clients: that producer (librdkafka), and an "eager" client that
 retries at once. It needs root and nftables. The nodes run in their own network and mount namespaces, where a firewall
 cuts links and each data directory is a small tmpfs.
@@ -29,8 +29,9 @@ from secured import STYLES
 
 RATE = 300
 SETTINGS: dict[str, object] = {"quorate.data.journal.bytes": 256 << 20, "quorate.data.reserve.bytes": 64 << 20}
-# By default, librdkafka waits a minute for a silent broker, even if the metadata names a new leader. It checks its
-# timeouts only every one or two seconds, so even with these settings it may need over 2 s to give up on a request.
+# By default, librdkafka waits a minute for a silent broker, even if the metadata names a new leader. These settings
+# shorten that wait. librdkafka checks its timeouts only every one or two seconds, so it may still need over 2 s to give
+# up on a request.
 CLIENT_SETTINGS = ("socket.timeout.ms=500", "socket.connection.setup.timeout.ms=1000", "request.timeout.ms=400",
                    "linger.ms=15")
 FIRST_GROUP = 61000
@@ -285,7 +286,7 @@ def print_table(rounds: list[Round]) -> None:
 
 
 def cpu_ticks() -> tuple[int, int]:
-    """Idle ticks and all ticks of the machine."""
+    """Returns the machine's idle CPU ticks and its total CPU ticks."""
     ticks = [int(word) for word in Path("/proc/stat").read_text().split()[1:9]]
     return ticks[3] + ticks[4], sum(ticks)
 
