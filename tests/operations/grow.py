@@ -1,4 +1,4 @@
-"""Grows and shrinks a cluster under load, with kills in between, and requires that no record is lost or doubled.
+"""Grows and shrinks a cluster under load, and kills nodes along the way. No record may be lost or duplicated.
 
     grow.py PROGRAM [ROUNDS]
 
@@ -18,7 +18,7 @@ from nodes import IDS, TIMEOUT_S, Nodes, require, three_nodes, wait_until
 
 RATE = 300
 NEWCOMER = 4
-STILL = 1  # a throttle, in bytes per second, under which no copy completes
+STILL = 1  # a replication throttle, in bytes per second, so low that no reassignment completes
 FAST = 10_000_000
 ARCHIVE_RECORDS = 100
 RECORD_BYTES = 5000
@@ -60,7 +60,7 @@ def restart(nodes: Nodes, load: Load, *ids: int) -> None:
 
 
 def fill_archive(nodes: Nodes) -> None:
-    """Creates and fills a topic with its sole replica on broker 1, and with min.insync.replicas=2."""
+    """Creates and fills the topic "archive". Its only replica is on broker 1, and it has min.insync.replicas=2."""
     nodes.tool("topics", "--create", "--topic", "archive", "--replica-assignment", 1,
                "--config", "min.insync.replicas=2")
     producer = Producer({"bootstrap.servers": nodes.servers, "batch.num.messages": 1, "enable.idempotence": True})
@@ -70,7 +70,7 @@ def fill_archive(nodes: Nodes) -> None:
 
 
 def check_throttles(nodes: Nodes) -> None:
-    """The leader's throttle and the follower's throttle must each slow a copy down without the other."""
+    """Checks that the leader's throttle alone slows a reassignment down, and that the follower's alone does too."""
     size = ARCHIVE_RECORDS * RECORD_BYTES
     for side, target in (("leader", 2), ("follower", 3)):
         key = f"{side}.replication.throttled"
@@ -108,7 +108,7 @@ def check_cancellation(nodes: Nodes) -> None:
 
 
 def rebalance(nodes: Nodes, load: Load) -> None:
-    """Rebalances the cluster. Halfway through, it kills the command and a broker, and runs the command again."""
+    """Starts a rebalance, kills the command and a broker halfway through, and then runs the command again."""
     before = replicas(nodes, "orders")
     require("Would reassign" in cluster(nodes, "rebalance", "--dry-run"), "there is nothing to rebalance")
     require(replicas(nodes, "orders") == before, "a dry run has moved replicas")
@@ -132,7 +132,7 @@ def decommission(nodes: Nodes, load: Load, broker: int) -> None:
 
 
 def raise_replication_factor(nodes: Nodes, load: Load) -> None:
-    """The partition must accept acks=all writes while its sole replica is being copied."""
+    """Raises the replication factor from 1 to 3. The partition must accept acks=all writes during the copy."""
     words = ("topics", "--alter", "--topic", "archive", "--replication-factor", 3)
     begin(nodes, *words).kill()
     errors: list[object] = []

@@ -1,10 +1,11 @@
-"""Checks that this release loses no data when it opens directories that three nodes of release 0.2 left after a kill.
+"""Checks that this release opens the data directories of release 0.2 without losing data.
 
     keepsake.py check PROGRAM
     keepsake.py make PROGRAM      writes the archive; PROGRAM must be release 0.2
 
-The directories hold records of every codec in segments and in the journal, a compacted topic, a raised log start
-offset, a deleted topic, and the offsets of a group.
+The archive holds the directories of three killed nodes. They contain a compacted topic, a deleted topic, a raised log
+start offset and a group's offsets. They also contain records of every codec, both in segments and in the journal (the
+write-ahead log).
 """
 
 import json
@@ -24,9 +25,9 @@ SETTINGS: dict[str, object] = {
     "offsets.topic.num.partitions": 2,
     "log.cleaner.backoff.ms": 100,
 }
-CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # one partition of "orders" for each
-RECORDS = 1500  # in each partition of "orders", and in "prices"
-DELETED = 100  # records deleted from the beginning of orders-0
+CODECS = ("none", "gzip", "snappy", "lz4", "zstd")  # partition N of "orders" is compressed with CODECS[N]
+RECORDS = 1500  # the number of records in each partition of "orders" and "prices"
+DELETED = 100  # the number of records that are deleted from the beginning of orders-0
 COMMITTED = 700
 KEYS = 50
 
@@ -51,7 +52,7 @@ def consumer_of(nodes: Nodes) -> Consumer:
 
 
 def read_offsets(nodes: Nodes, topic: str, partition: int) -> list[int]:
-    """Requires that each record has the value that was written at its offset."""
+    """Returns the offsets of the partition's records. Each record must still have the value that was written."""
     consumer = consumer_of(nodes)
     consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING)])
     offsets = []
@@ -67,7 +68,7 @@ def read_offsets(nodes: Nodes, topic: str, partition: int) -> list[int]:
 
 
 def delete_oldest_records(nodes: Nodes) -> None:
-    """Writes to orders-0 during the deletion, because 0.2's followers learn a log start offset only with records."""
+    """Deletes records while writing to orders-0. In 0.2, only new records bring the log start offset to followers."""
     request = nodes.folder / "delete.json"
     partitions = [{"topic": "orders", "partition": 0, "offset": DELETED}]
     request.write_text(json.dumps({"version": 1, "partitions": partitions}))

@@ -10,7 +10,7 @@ from pathlib import Path
 from nodes import TIMEOUT_S, Nodes, require, wait_until
 
 PRODUCER = Path(__file__).resolve().parents[1] / "clients" / "steady_producer.py"
-# The client retries at once, so that a write gap shows the cluster's downtime and not the client's backoff.
+# The client retries almost at once. A gap in the writes then measures the cluster's downtime, not the client's backoff.
 CLIENT_SETTINGS = (
     "retry.backoff.ms=5",
     "reconnect.backoff.ms=5",
@@ -28,7 +28,7 @@ class Load:
         with self.output.open("wb") as output:
             self.process = subprocess.Popen(command, stdout=output, stderr=output)
         self.parsed_bytes = 0
-        self.parsed: dict[str, list[list[str]]] = defaultdict(list)  # the producer's output lines, by first word
+        self.parsed: dict[str, list[list[str]]] = defaultdict(list)  # the output lines, keyed by their first word
 
     def lines(self, first_word: str) -> list[list[str]]:
         with self.output.open("rb") as output:
@@ -50,15 +50,15 @@ class Load:
         wait_until(f"{records} more records are acknowledged", lambda: self.acknowledged() >= enough)
 
     def gaps(self) -> list[tuple[float, float]]:
-        """Returns the start and end of each write gap (a partition accepted no record), in monotonic time."""
+        """Returns the start and end, in monotonic time, of each period in which a partition accepted no record."""
         return [(float(began), float(ended)) for began, ended in self.lines("gap")]
 
     def sent_times(self, verdict: str) -> list[float]:
-        """Returns the monotonic send times of the records with this verdict, "lost" or "twice". Call after finish."""
+        """Returns the monotonic send times of the records whose verdict is "lost" or "twice". Call finish first."""
         return [float(sent) for (sent,) in self.lines(verdict)]
 
     def finish(self) -> str:
-        """Requires that each acknowledged record is read back once and in order, and returns the producer's counts."""
+        """Stops the producer and returns its summary. Each acknowledged record must be read back once and in order."""
         self.process.terminate()
         code = self.process.wait(3 * TIMEOUT_S)
         verdict = self.output.read_text().splitlines()[-1]

@@ -1,7 +1,7 @@
 """Tests the monitoring of three real nodes: the `quorate health` command, the metrics, the status page and the log.
 
     monitoring.py PROGRAM quick              one fault; ctest runs this
-    monitoring.py PROGRAM faults             ten faults, and how soon each is reported
+    monitoring.py PROGRAM faults             injects ten faults and measures how soon each is reported
     monitoring.py PROGRAM survey             faults that show only when each broker is queried
     monitoring.py PROGRAM prometheus         promtool, and the shipped queries on a real Prometheus
     monitoring.py PROGRAM page DIRECTORY     the page in headless Chromium; the screenshots go to DIRECTORY
@@ -52,7 +52,7 @@ def metrics(nodes: Nodes, node: int) -> str:
 
 
 def total(nodes: Nodes, series: str) -> float:
-    """The sum over all running nodes of the samples that begin with `series`."""
+    """Sums the metric samples whose lines begin with `series`, over all running nodes."""
     lines = [line for node in nodes.processes for line in metrics(nodes, node).splitlines()]
     return sum(float(line.rpartition(" ")[2]) for line in lines if line.startswith(series))
 
@@ -84,7 +84,7 @@ def commit(nodes: Nodes, group: str, topic: str, offset: int) -> None:
     offsets = [TopicPartition(topic, partition, offset) for partition in range(3)]
 
     def is_committed() -> bool:
-        """Tries the commit. The client's own two retries may end before a new coordinator has loaded."""
+        """Tries the commit once. The client itself retries only twice, and a new coordinator may still be loading."""
         try:
             return not any(each.error for each in consumer.commit(offsets=offsets, asynchronous=False))
         except KafkaException as error:
@@ -105,7 +105,9 @@ def start_with_data(nodes: Nodes) -> None:
 
 
 def expect(nodes: Nodes, kind: str, inject: Callable[[], object], fault: str) -> None:
-    """Injects a fault that spares node 1. Times how soon `quorate health`, metrics, page and log report it."""
+    """Injects a fault and measures how soon `quorate health`, the metrics, the status page and the log report it.
+
+    The fault must leave node 1 running, because the metrics and the page are read from that node."""
     offsets = {node: len((nodes.folder / f"node-{node}.log").read_bytes()) for node in IDS}
     began = time.monotonic()
     inject()
@@ -225,7 +227,7 @@ def faults(nodes: Nodes) -> None:
     heal(3)
     expect(nodes, "no_quorum", lambda: nodes.kill(2, 3), "two nodes are killed")
     heal(2, 3)
-    # A large reserve stands in for a small disk.
+    # Reserving most of the free space makes the node behave as if its disk were small.
     disk = shutil.disk_usage(nodes.folder)
     expect(nodes, "disk_low", lambda: restart(2, quorate_data_reserve_bytes=disk.free - disk.total // 40),
            "a disk is nearly full")
@@ -244,8 +246,9 @@ def survey(nodes: Nodes) -> None:
     nodes.format(*IDS)
     nodes.start(*IDS)
     nodes.wait_until_healthy()
-    # Broker 4 keeps its metadata log in a separate directory. The test restores an old copy of its data directory, and
-    # that copy must not include the metadata log, because the quorum would refuse it.
+    # Broker 4 copies the settings of node 1, and so gets a separate directory for its metadata log. The test later
+    # restores an old copy of broker 4's data directory. If that copy included the metadata log, the quorum would refuse
+    # the broker.
     nodes.settings[1]["metadata.log.dir"] = nodes.folder / "metadata-4"
     nodes.add_broker(4)
     del nodes.settings[1]["metadata.log.dir"]
@@ -355,7 +358,7 @@ def prometheus(nodes: Nodes) -> None:
 
 def page(nodes: Nodes) -> None:
     def render(name: str, fragment: str = "", height: int = 800, seconds: int = 4) -> str:
-        """Returns the page's elements, without its script, and takes a screenshot."""
+        """Takes a screenshot of the status page, and returns the page's HTML without the script."""
         command = ["chromium", "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--dump-dom",
                    "--disable-background-networking", "--disable-component-update", "--no-first-run",
                    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",

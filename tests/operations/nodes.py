@@ -32,7 +32,7 @@ def wait_until(what: str, condition: Callable[[], bool], timeout_s: float = TIME
 
 
 def reserve_ports() -> Iterator[int]:
-    """Yields ports below the ephemeral range. Like FreePorts in C++, it locks each port until the process ends."""
+    """Yields free ports below the ephemeral range. A file lock keeps other tests off each port until this one ends."""
     first, span = 12_000, 18_000
     locks = os.open(Path(tempfile.gettempdir()) / "quorate-test-ports", os.O_RDWR | os.O_CREAT, 0o666)
     for step in range(span):
@@ -53,19 +53,19 @@ def free_ports(count: int) -> list[int]:
 
 
 class Nodes:
-    """Runs the nodes. The quorum is static, so a data directory holds no address and works with any ports."""
+    """Runs the nodes. The voters are set in the configuration, so a data directory can be reused with other ports."""
 
     def __init__(self, program: str, folder: Path, settings: dict[str, object]) -> None:
-        self.program = program  # for the operator's commands
+        self.program = program  # the executable that runs the admin commands
         self.folder = folder
         self.programs = dict.fromkeys(IDS, program)
         self.settings = {node: dict(settings) for node in IDS}
         self.groups: dict[int, int] = {}  # each node's Unix group id; firewall rules match on it
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         self.commands: list[subprocess.Popen[str]] = []  # operator commands that run in the background
-        self.login: list[str] = []  # the options with which the operator's commands log in
+        self.login: list[str] = []  # the options that the admin commands use to log in
         self.format_options: list[str] = []
-        self.log_offsets: dict[int, int] = {}  # where the current process's output starts in each log
+        self.log_offsets: dict[int, int] = {}  # for each node, the size of its log file when it last started
         ports = free_ports(2 * len(IDS))
         self.broker_ports = dict(zip(IDS, ports[::2], strict=True))
         self.controller_ports = dict(zip(IDS, ports[1::2], strict=True))
@@ -152,7 +152,7 @@ class Nodes:
                   *settings)
 
     def is_healthy(self) -> bool:
-        """All brokers serve, and every partition has a leader and a full ISR."""
+        """Returns whether all brokers respond, and every partition has a leader and a full ISR."""
         for node, process in self.processes.items():
             require(process.poll() is None, f"node {node} exited with {process.returncode}")
         for port in self.broker_ports.values():
@@ -177,7 +177,7 @@ class Nodes:
 
 @contextmanager
 def three_nodes(program: str, settings: dict[str, object]) -> Iterator[Nodes]:
-    """Kills the nodes afterwards. After a failure, it keeps their directories and logs, and prints the path."""
+    """Yields the nodes and kills them afterwards. If the test fails, their directories and logs stay on disk."""
     nodes = Nodes(program, Path(tempfile.mkdtemp(prefix="quorate-operations-")), settings)
     try:
         yield nodes

@@ -3,7 +3,7 @@
     same_as_kafka.py PROGRAM QUORATE_HOST:PORT KAFKA_HOST:PORT
 
 Each cluster must be new, and have one node with id 1. The script creates and deletes topics and groups. It prints each
-difference, and exits with 1 if there is one that DEPARTURES doesn't explain.
+difference. It exits with 1 if any difference isn't listed in DEPARTURES.
 """
 
 import difflib
@@ -16,8 +16,8 @@ import tempfile
 import time
 from pathlib import Path
 
-# Run in order. Commands after "wait" are repeated for a while until their outputs agree, because Kafka's brokers learn
-# of a change a moment after the controller.
+# The commands run in order. A command with the prefix "wait" is repeated for up to five seconds, until both outputs
+# agree. Kafka needs this, because its brokers learn of a change a moment after the controller does.
 COMMANDS = """
 cluster cluster-id
 cluster list-endpoints
@@ -86,7 +86,8 @@ OFFSETS = {"version": 1, "partitions": [{"topic": "log", "partition": 0, "offset
                                         {"topic": "nosuch", "partition": 0, "offset": 1}]}
 RECORDS = "key\tone\nkey\ttwo\nkey\tthree\n"
 
-# Values that differ between any two clusters: ids, addresses, times, positions in the metadata log, and disks.
+# These patterns mask values that differ between any two clusters: ids, addresses, times, metadata log offsets, and disk
+# paths and sizes.
 MASKS = [
     (r"(?<![\w-])[\w-]{22}(?![\w-])", "ID"),
     (r"(ClusterId:|Cluster ID:) +\S+", r"\1 ID"),

@@ -2,8 +2,8 @@
 
     secured.py PROGRAM
 
-In each style, records written with acks=all survive the kill of a node and of all nodes, and a stranger is refused.
-faults.py takes the same styles through all its faults.
+In each style, records written with acks=all must survive the kill of one node, and then of all nodes. A client with
+invalid credentials must be refused. faults.py injects all its faults into clusters of the same two styles.
 """
 
 import socket
@@ -28,9 +28,9 @@ AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 @dataclass
 class Clients:
-    """The clients' login settings. `stranger` has invalid credentials, and the others log in as a super user."""
+    """The clients' login settings. `stranger` has invalid credentials. The other fields log in as a super user."""
 
-    user: Path  # properties for the commands
+    user: Path  # the properties file for the admin commands
     stranger: Path
     librdkafka: tuple[str, ...]
     connect: Connect
@@ -54,7 +54,7 @@ def secure_listeners(nodes: Nodes, broker: str, controller: str, protocol: str) 
 
 
 def connect_with_plain(port: int) -> socket.socket:
-    """Logs in with SASL/PLAIN. After version 0 of SaslHandshake, the token and its response have no Kafka header."""
+    """Logs in with SASL/PLAIN. With SaslHandshake v0, the token and the response to it travel without Kafka headers."""
     with ExitStack() as stack:
         connection = stack.enter_context(connect_openly(port))
         for frame in (struct.pack(">hhihh5s", 17, 0, 0, -1, 5, b"PLAIN"), f"\0inter_broker_user\0{PASSWORD}".encode()):
@@ -174,8 +174,8 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
     wait_until("the topic is created", lambda: command(
         user, "topics", "--create", "--if-not-exists", "--topic", "t", "--replication-factor", 3,
         "--config", "min.insync.replicas=2").returncode == 0)
-    # This producer has no security settings and must fail with a hint. It runs in the background, because the command
-    # waits a second for librdkafka before it prints the hint.
+    # This producer has no security settings, so it must fail and print a hint. The command waits a second for
+    # librdkafka before it prints the hint. Running it in the background saves the test that second.
     careless = write_properties(nodes.folder / "careless.properties", {"max.block.ms": 3_600_000, PASSWORD: ""})
     nodes.commands.append(subprocess.Popen(
         [nodes.program, "console-producer", "--topic", "t", "--bootstrap-server", nodes.servers, "--command-config",
@@ -204,7 +204,7 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
 
 
 def enter_without_certificate(nodes: Nodes) -> None:
-    """W13: a TLS port serves nothing to a plaintext client, or to a TLS client without a certificate."""
+    """A TLS port refuses plaintext clients, and TLS clients that have no certificate (W13 in ways_in.py)."""
     context = ssl.create_default_context(cafile=nodes.folder / "ca.crt")
     for port in (*nodes.broker_ports.values(), *nodes.controller_ports.values()):
         require(not serves_kafka(connect(port)), "a TLS port serves plain Kafka")
@@ -214,8 +214,9 @@ def enter_without_certificate(nodes: Nodes) -> None:
 
 
 def replace_a_node(nodes: Nodes) -> None:
-    """W14: nodes refuse a stranger on a voter's port, and don't fall back to plain text. W15: a node refuses to start
-    with a security setting that is unsupported or misspelled."""
+    """Puts a server with an untrusted certificate on a voter's port. The other nodes must refuse it, and must not fall
+    back to plaintext (W14). Then checks that an unsupported or misspelled security setting stops a node from starting
+    (W15)."""
     nodes.kill(3)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(nodes.folder / "stranger.crt", nodes.folder / "stranger.key")

@@ -1,8 +1,9 @@
-"""Secures an open cluster by three rolling restarts under load, and renews its certificates (docs/manual/security.md).
+"""Secures a plaintext cluster with three rolling restarts under load, and then renews its certificates.
 
     securing.py PROGRAM [SSL | SASL_SSL]
 
-The second argument is the protocol of the controllers' new listener. No acknowledged record may be lost.
+The steps follow docs/manual/security.md. The second argument is the protocol of the controllers' new listener. No
+acknowledged record may be lost.
 """
 
 import ssl
@@ -21,7 +22,7 @@ ACCOUNTS = f'{PLAIN} username="node" password="n-secret" user_node="n-secret" us
 
 
 def make_key_store(folder: Path, name: str, authority: str | None) -> Path:
-    """Writes the key store that all nodes share. The rename keeps a node from reading a half-written file."""
+    """Writes the key store that all nodes share. It is renamed into place, so no node reads a half-written file."""
     issue(folder, "node", authority)
     (folder / "next.pem").write_text((folder / "node.key").read_text() + (folder / "node.crt").read_text())
     return (folder / "next.pem").rename(folder / name)

@@ -22,12 +22,12 @@ from nodes import TIMEOUT_S, Nodes, free_ports, require, wait_until
 
 PACKAGING = Path(__file__).resolve().parents[2] / "cmake/packaging"
 PROGRAM = sys.argv[1]
-READY = r"\] ready after"  # a slow start also logs "not ready after"
+READY = r"\] ready after"  # the bracket excludes "not ready after", which a slow start logs
 
 
 @contextmanager
 def running(log: Path, *arguments: object, **variables: str) -> Iterator[subprocess.Popen[bytes]]:
-    """Runs the program with `variables`, and without inherited KAFKA_* variables. It must exit with 0 on SIGTERM."""
+    """Runs the program with `variables` instead of the inherited KAFKA_* variables. SIGTERM must end it with code 0."""
     environment = {name: value for name, value in os.environ.items() if not name.startswith("KAFKA_")} | variables
     with log.open("wb") as output:
         if "JOURNAL_STREAM" in variables:
@@ -108,7 +108,7 @@ def check_dev(folder: Path) -> None:
 
 
 def check_compose(folder: Path) -> None:
-    """Runs compose.yaml's services as local processes. Each gets its own loopback ports instead of a host name."""
+    """Runs the services of compose.yaml as local processes. Each host name and port is mapped to a loopback port."""
     dockerfile = (PACKAGING / "Dockerfile").read_text()
     image = dict(word.split("=") for word in re.findall(r"^ENV (.*)", dockerfile, re.MULTILINE)[0].split())
     command = yaml.safe_load(re.findall(r"^CMD (.*)", dockerfile, re.MULTILINE)[0])[1:]
@@ -196,7 +196,7 @@ def check_samples(folder: Path) -> None:
 
 
 def check_unit(folder: Path) -> None:
-    """Runs the unit's command line on the sample that check_samples formatted. A socket stands in for systemd."""
+    """Runs the systemd unit's command on the sample that check_samples formatted. A socket stands in for systemd."""
     config, log = folder / "server.properties", folder / "unit.log"
     broker, controller = free_ports(2)
     config.write_text(config.read_text().replace(":9092", f":{broker}").replace(":9093", f":{controller}"))

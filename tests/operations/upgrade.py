@@ -3,8 +3,8 @@ Until the last node is upgraded, transactions must be refused with an error that
 
     upgrade.py PROGRAM [PROGRAM_OF_0_2]
 
-tests/release/rolling_update.sh builds PROGRAM_OF_0_2. Without that argument, the old nodes run PROGRAM too,
-with quorate.version capped at the level of release 0.2.
+tests/release/rolling_update.sh builds PROGRAM_OF_0_2. Without that argument, the old nodes run PROGRAM too. Their
+feature level, quorate.version, is then capped at the level of release 0.2.
 """
 
 import sys
@@ -35,9 +35,9 @@ def install_this_release(nodes: Nodes, node: int) -> None:
 def restart(nodes: Nodes, load: Load, node: int, gracefully: bool, is_last: bool = False) -> None:
     (nodes.stop if gracefully else nodes.kill)(node)
     load.wait_for(RATE // 2)
-    # A node of release 0.2 makes a transactional producer wait instead of refusing it. So check the refusal only now,
-    # while the last such node is down. Skip the check without a real 0.2 program, because a node with a capped
-    # quorate.version holds the level back only while it is the active controller.
+    # A node of release 0.2 makes a transactional producer wait instead of refusing it. So the refusal can be checked
+    # only now, while the last old node is down. The check needs a real 0.2 program. A node that only has a capped
+    # quorate.version stops holding the feature level back as soon as it isn't the active controller.
     if is_last and len(sys.argv) > 2:
         require_refusal(nodes)
     nodes.start(node)
@@ -53,7 +53,7 @@ def transactional_producer(server: str) -> Producer:
 
 
 def await_transactions(nodes: Nodes) -> Producer:
-    """Retries until a transactional producer starts, because brokers learn the new level after the controller."""
+    """Retries until a transactional producer starts. Brokers learn the new feature level later than the controller."""
     started: list[Producer] = []
 
     def starts() -> bool:
@@ -128,7 +128,7 @@ def main() -> None:
             pay(producer, "aborted")
             producer.abort_transaction(TIMEOUT_S)
             pay(producer, "last")
-            # The directories hold the writes of both releases now.
+            # Both releases have now written to the data directories. The nodes must recover that mix after a kill.
             nodes.kill(*IDS)
             nodes.start(*IDS)
             nodes.wait_until_healthy()

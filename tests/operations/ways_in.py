@@ -2,8 +2,8 @@
 
     ways_in.py PROGRAM
 
-The ways into a node are named W1, W2 and so on. Other files test some of them: secured.py covers W13 to W15,
-tests/service/secured_member_test.cc covers W5, and tests/node/access*_test.cc cover the rest.
+Each way to get access to a node has a number: W1, W2 and so on. This file tests W1, W3, W4, W6 and W10. secured.py
+tests W13 to W15, tests/service/secured_member_test.cc tests W5, and tests/node/access*_test.cc test the rest.
 """
 
 import socket
@@ -25,7 +25,7 @@ def login(user: str) -> dict[str, object]:
 
 
 def secure(nodes: Nodes) -> dict[int, int]:
-    """Returns the ports of a third listener, whose clients are User:ANONYMOUS."""
+    """Turns on SASL and ACLs, and adds a plaintext listener for User:ANONYMOUS. Returns that listener's ports."""
     ports = dict(zip(IDS, free_ports(len(IDS)), strict=True))
     for node in IDS:
         nodes.settings[node] |= login("node") | {
@@ -73,7 +73,7 @@ def join_without_rights(nodes: Nodes) -> None:
 
 
 class Fetcher:
-    """Sends Fetch version 7 under a broker's client id."""
+    """A client that sends Fetch version 7, and poses as a broker by using a broker's client id."""
 
     def __init__(self, port: int) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), TIMEOUT_S)
@@ -95,7 +95,7 @@ class Fetcher:
 
 
 def pipeline_without_rights(port: int) -> None:
-    """W10: only a real broker may end its parked fetch with a second fetch. A broker's client id isn't enough."""
+    """W10: only a real broker may cut a waiting fetch short by sending another. A broker's client id isn't enough."""
     def error() -> int:
         fetcher.send(0, -1, 0)
         return fetcher.receive()[1]
@@ -120,7 +120,7 @@ def is_throttled(port: int) -> bool:
 
 
 def call_grpc_without_rights(nodes: Nodes, ports: dict[int, int]) -> None:
-    """W1, W3, W6: a client port authorizes gRPC's admin methods and serves no others. A SASL port serves no gRPC."""
+    """W1, W3, W6: a client port serves only the admin methods of gRPC, and checks ACLs. A SASL port serves no gRPC."""
     for node in IDS:
         require(b"authorization failed" in (call_grpc(ports[node], "Admin/DescribeQuorum") or b""), "gRPC is open")
         for method in ("Controller/BrokerGone", "Peer/Exchange", "Replicas/Fetch", "Replicas/Produce", "Kafka/Ask"):

@@ -12,7 +12,8 @@ namespace {
 
 using ChangeKind = LogChange::Kind;
 
-// Replica 1 of brokers 1, 2 and 3. Its log ends at offset 100. All records are committed and have leader epoch 1.
+// Broker 1's replica of a partition on brokers 1, 2 and 3. Its log ends at offset 100. All records are committed and
+// have leader epoch 1.
 struct Troubled {
   Troubled() : replica({.self = NodeId(1)}) {
     replica.SetKnowsLossyElections(true);
@@ -37,7 +38,7 @@ struct Troubled {
     replica.OnAssignment(now, info, {{NodeId(2), BrokerEpoch(2), true}, {NodeId(3), BrokerEpoch(3), true}}, &effects);
   }
   FetchPosition Position() {
-    now = now + absl::Seconds(1);  // past any backoff
+    now = now + absl::Seconds(1);  // move the clock past any backoff
     return replica.NextFetch(now).value();
   }
   void Answer(const Fetched& answer) {
@@ -91,31 +92,31 @@ TEST_CASE("a follower keeps committed records that its leader lacks", "[failures
   CHECK(t.replica.high_watermark() == Offset(100));
 }
 
-TEST_CASE("a follower gives up committed records after a lossy election", "[failures]") {
+TEST_CASE("a follower truncates committed records after an election that accepted data loss", "[failures]") {
   Troubled t;
   t.Open({}, 50);
-  SECTION("that the metadata keeps") { t.info.lossy_leader_epoch = 4; }
-  SECTION("that the metadata may not have kept") { t.replica.SetKnowsLossyElections(false); }
+  SECTION("the metadata records that election") { t.info.lossy_leader_epoch = 4; }
+  SECTION("the metadata may not record such elections") { t.replica.SetKnowsLossyElections(false); }
   t.Assign(2, 5, {2});
   t.Diverge(60);
   CHECK(t.Changed(ChangeKind::kTruncate, 60));
 }
 
-TEST_CASE("a follower whose log starts above an unclean leader's end resets", "[failures]") {
+TEST_CASE("a follower resets its log if the log starts above an unclean leader's end offset", "[failures]") {
   Troubled t;
   t.info.lossy_leader_epoch = 5;
   t.Assign(2, 5, {2});
-  SECTION("by its epochs") {
+  SECTION("the follower learns it from the diverging epoch") {
     t.Open({}, 90);
     t.Diverge(10);
   }
-  SECTION("by the leader's offsets") {
+  SECTION("the follower learns it from the leader's offsets") {
     t.Open({}, 90);
     t.Answer({.error = wire::kOffsetOutOfRange});
     const FetchPosition asked = t.Position();
     t.replica.OnLeaderOffsets(t.now, asked, Offset(0), Offset(10), &t.effects);
   }
-  SECTION("without epochs, when the leader has grown past it") {
+  SECTION("the follower has no epochs, and the leader's log has grown past the follower's start") {
     StoredLog blank;
     blank.start = blank.high_watermark = blank.end = Offset(90);
     t.replica.OnOpened(t.now, std::move(blank), &t.effects);
@@ -132,7 +133,7 @@ TEST_CASE("a leader that lacks a follower's committed records stops leading", "[
   fetch.high_watermark = Offset(110);
   bool stops = false;
   SECTION("the records were committed") { stops = true; }
-  SECTION("they weren't") { fetch.high_watermark = Offset(100); }
+  SECTION("the records weren't committed") { fetch.high_watermark = Offset(100); }
   SECTION("an election accepted their loss") { t.info.lossy_leader_epoch = 5; }
   t.Assign(1, 5, {1, 2});
   t.replica.OnFollowerFetch(t.now, fetch, &t.effects);
@@ -154,7 +155,7 @@ TEST_CASE("a leader whose log fails resigns, and resumes if it has no successor"
   CHECK(t.replica.Append(t.now, {}, {.token = 2}, &t.effects).base == Offset(100));
 }
 
-TEST_CASE("a damaged leader hands over, but not again at once", "[failures]") {
+TEST_CASE("a leader with a damaged log resigns, and waits before it resigns a second time", "[failures]") {
   Troubled t;
   t.Open();
   t.Assign(1, 5, {1, 2});
@@ -168,7 +169,7 @@ TEST_CASE("a damaged leader hands over, but not again at once", "[failures]") {
   CHECK(t.Resigns());
 }
 
-TEST_CASE("readers pass a hole only if no other replica can serve it", "[failures]") {
+TEST_CASE("readers skip a damaged range only if no other replica can serve that range", "[failures]") {
   Troubled t;
   t.Open(TwentyToThirty());
   const ClientRead consumer{.from = Offset(25)};
@@ -233,7 +234,7 @@ TEST_CASE("a damaged follower fetches only its damaged ranges, and truncates not
   CHECK(t.effects.log.empty());
 }
 
-TEST_CASE("a damaged follower leaves a range that the leader lacks to the next leader", "[failures]") {
+TEST_CASE("if the leader lacks a damaged range too, the follower asks the next leader for it", "[failures]") {
   Troubled t;
   t.Open(TwentyToThirty());
   t.Assign(2, 5, {2});
@@ -251,7 +252,7 @@ TEST_CASE("a damaged follower leaves a range that the leader lacks to the next l
   CHECK(t.Position().from == Offset(20));
 }
 
-TEST_CASE("a follower builds its producer state again after a repair, if damage had hidden batches", "[failures]") {
+TEST_CASE("a follower rebuilds its producer state after a repair, if the damage had hidden batches", "[failures]") {
   Troubled t;
   StoredLog log;
   log.end = log.high_watermark = Offset(100);
@@ -265,7 +266,7 @@ TEST_CASE("a follower builds its producer state again after a repair, if damage 
   CHECK(t.Changed(ChangeKind::kTruncate, 100) == is_partial);
 }
 
-TEST_CASE("a leader gives up only the offsets that are damaged on every replica", "[failures]") {
+TEST_CASE("a leader skips only the offsets that are damaged on every replica", "[failures]") {
   Troubled t;
   t.Open(TwentyToThirty());
   t.Assign(1, 5, {1});

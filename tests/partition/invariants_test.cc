@@ -1,4 +1,5 @@
-// This module's classes check their preconditions at every call. These tests violate them.
+// The classes of the partition module check their preconditions at every call. These tests violate the preconditions
+// and expect the checks to fail.
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 #include "partition/leading.h"
@@ -45,7 +46,7 @@ TEST_CASE("CheckInvariants detects the inconsistent offsets that an invalid step
   CHECK(leaves("durable_ <= end_", [&] { one.log.Append({.base = Offset(25)}, 0); }));
 }
 
-TEST_CASE("a leader notices when its log or its placement changes behind its back") {
+TEST_CASE("a leader detects when other code changes its log or its assignment") {
   OpenLog one;
   const ReplicaOptions options{.self = NodeId(1)};
   Placement placement;
@@ -55,7 +56,7 @@ TEST_CASE("a leader notices when its log or its placement changes behind its bac
   LastRefusal refusal;
   Leading leading(options, placement, &one.log, &refusal);
   leading.Begin(Instant(), std::nullopt, &one.out);
-  const Instant late = Instant() + absl::Minutes(1);  // the follower has been silent for too long
+  const Instant late = Instant() + absl::Minutes(1);  // by then, the follower has been silent for too long
   const auto check = [&] { leading.CheckInvariants(); };
   CHECK(BrokenInvariant(check).empty());
   SECTION("a closed log") {
@@ -80,7 +81,7 @@ TEST_CASE("a leader notices when its log or its placement changes behind its bac
     ++info.partition_epoch;
     CHECK(Breaks("proposal_->partition_epoch ==", check));
   }
-  SECTION("no replica of its own") {
+  SECTION("the leader is missing from the replica list") {
     info.replicas = {NodeId(2)};
     CHECK(Breaks("!wanted.empty()", [&] { leading.ProposeIsr(late, /*resigns=*/false, &one.out); }));
   }

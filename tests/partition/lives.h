@@ -1,4 +1,5 @@
-// One random run of a partition: traffic with faults, then a quiet phase in which the replicas must converge.
+// Simulates one partition with a random seed. Clients first write while faults occur. Then the faults stop, and the
+// replicas must converge.
 #ifndef QUORATE_TESTS_PARTITION_LIVES_H_
 #define QUORATE_TESTS_PARTITION_LIVES_H_
 

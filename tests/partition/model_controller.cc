@@ -10,7 +10,8 @@ bool ModelController::IsActive(NodeId id) const {
   return std::any_of(brokers_.begin(), brokers_.end(), [id](const Peer& peer) { return peer.id == id && peer.active; });
 }
 
-// A broker that returns with its disk stays in the ISR, but a partition that it led gets a new leader epoch (K-R6).
+// A broker that restarts with its disk intact stays in the ISR. If it was the leader, an election starts a new leader
+// epoch (K-R6).
 BrokerEpoch ModelController::Register(int id) {
   std::erase_if(brokers_, [id](const Peer& peer) { return peer.id == NodeId(id); });
   brokers_.push_back({NodeId(id), BrokerEpoch(++last_broker_epoch_), true});

@@ -1,4 +1,5 @@
-// A model of the controller for one partition. It is never down, and the brokers get its updates after a delay.
+// A model of the controller for one partition. The controller is never down. Its updates reach the brokers after a
+// delay.
 #ifndef QUORATE_TESTS_PARTITION_MODEL_CONTROLLER_H_
 #define QUORATE_TESTS_PARTITION_MODEL_CONTROLLER_H_
 
@@ -21,7 +22,7 @@ class ModelController {
   BrokerEpoch Register(int id);
   void Fence(int id);
   void Unfence(int id);
-  // Elects a random active member of the ISR, in a new leader epoch.
+  // Elects a random unfenced member of the ISR, and starts a new leader epoch.
   void MoveLeadership();
   // Applies the proposal if it is valid. Returns a Kafka error code, or 0.
   int16_t AlterIsr(const IsrProposal& proposal);

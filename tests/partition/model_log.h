@@ -11,13 +11,13 @@ namespace quorate::partition {
 
 struct StoredBatch {
   BatchInfo info;
-  int64_t record = 0;  // stands for the batch's contents
+  int64_t record = 0;  // a unique id that represents the batch's contents
 };
 
 struct ModelLog {
   Offset start, high_watermark, end;
   std::vector<EpochStart> epochs;
-  std::vector<StoredBatch> batches;  // keeps batches below the log start, to rebuild producer state
+  std::vector<StoredBatch> batches;  // batches below `start` stay here, so that Opened can rebuild producer state
 
   void Append(const std::vector<StoredBatch>& appended, Offset high_watermark_then);
   void Change(const LogChange& change);

@@ -1,5 +1,5 @@
-// Checks that the random runs find deliberately inserted bugs, modeled on real bugs in other implementations. These
-// tests link a copy of the module that contains each bug behind a named switch.
+// Checks that the random simulations find deliberately inserted bugs. The bugs are modeled on real bugs in other
+// implementations. These tests link a copy of the partition module in which each bug can be switched on by name.
 #include "partition/lives.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
@@ -8,14 +8,14 @@
 namespace quorate::partition {
 namespace {
 
-// Whether the run violates a guarantee, or one of the module's own invariants.
+// Returns whether the simulation with this seed violates a guarantee to clients, or an internal invariant.
 bool IsBrokenLife(uint64_t seed) {
   bool violates = false;
   const std::string broken = BrokenInvariant([&] { violates = !LiveOnce(seed).violations.empty(); });
   return violates || !broken.empty();
 }
 
-// Returns the first seed whose run fails with the bug switched on, or 0 if none does.
+// Returns the first seed whose simulation fails with the bug switched on. Returns 0 if all of them pass.
 uint64_t FindBreak(const char* bug, uint64_t seeds) {
   const testing::OneMutant mutant(bug);
   for (uint64_t seed = 1; seed <= seeds; ++seed) {

@@ -1,5 +1,5 @@
-// Thousands of random runs of a partition, with leader changes, crashes that lose unsynced data, and lost, late or
-// duplicated messages. world.h lists the invariants.
+// Runs thousands of random simulations of a partition. Leaders change, crashes lose unsynced data, and messages are
+// lost, delayed or duplicated. world.h lists the invariants that must hold.
 #include "partition/lives.h"
 #include "support/catch.h"
 
@@ -25,7 +25,7 @@ World::Totals LiveAll(uint64_t first, uint64_t last) {
 
 TEST_CASE("random runs of a partition keep every invariant and converge") {
   const World::Totals totals = LiveAll(1, 2000);
-  // Make sure that the runs do enough to test something.
+  // The simulations prove little unless each kind of event happened often.
   CHECK(totals.acknowledged > 50'000);
   CHECK(totals.elections > 5000);
   CHECK(totals.truncations > 500);

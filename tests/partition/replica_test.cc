@@ -45,7 +45,7 @@ struct Lone {
 
 bool Says(const std::string& broken, const char* what) { return broken.find(what) != std::string::npos; }
 
-TEST_CASE("a replica whose log knows a later leader doesn't lead by old metadata", "[replica]") {
+TEST_CASE("a replica doesn't lead in an old epoch if its log has a later epoch", "[replica]") {
   Lone lone;
   lone.replica.OnOpened(Instant(), LogOf(100, {{2, Offset(0)}, {5, Offset(60)}}), &lone.effects);
   lone.replica.OnAssignment(Instant(), Led(kSelf, 3), {}, &lone.effects);
@@ -62,7 +62,7 @@ TEST_CASE("a follower doesn't keep its old log start offset after a reset", "[re
   lone.replica.OnAssignment(Instant(), Led(kOther, 0), {}, &lone.effects);
   const auto asked = lone.replica.NextFetch(Instant());
   REQUIRE(asked.has_value());
-  // The leader's log start offset is 100, which lies inside a batch.
+  // The leader's log start offset is 100, inside the batch that begins at 95. The follower must reset its log to 95.
   const std::vector<BatchInfo> batches = {Batch(95, 10)};
   const Fetched answer{.high_watermark = Offset(105), .start = Offset(100), .batches = batches};
   CHECK(lone.replica.OnFetched(Instant(), *asked, answer, 0, &lone.effects) == 1);
@@ -112,7 +112,7 @@ TEST_CASE("an inconsistent log is detected", "[replica]") {
              "!open_"));
 }
 
-TEST_CASE("a batch that would lose records is noticed", "[replica]") {
+TEST_CASE("an invariant fails on an append that would lose records", "[replica]") {
   Lone lone;
   StoredLog log = LogOf(10, {});
   // The producer state refers to a batch that the log no longer has.

@@ -1,4 +1,5 @@
-// The state that all parts of a World share: the clock, the random generator, the nodes and the network.
+// The state that all parts of a simulated partition (world.h) share: the clock, the random generator, the nodes and the
+// network.
 #ifndef QUORATE_TESTS_PARTITION_STAGE_H_
 #define QUORATE_TESTS_PARTITION_STAGE_H_
 
@@ -31,7 +32,7 @@ struct WorldOptions {
   bool deletes_records = false;
 };
 
-// Counts of the events of a run.
+// Counts how often each kind of event has happened in a simulation.
 struct WorldTotals {
   int64_t acknowledged = 0;
   int elections = 0;
@@ -65,9 +66,9 @@ struct WorldNode {
   std::map<uint64_t, std::function<void(int16_t, Offset)>> waiting;
   BrokerEpoch broker_epoch = kNoBrokerEpoch;
   Instant proposing_until;
-  int64_t news = 0;          // the number of the newest controller update that has arrived
-  bool in_the_past = false;  // the node still replays old metadata, and serves no client
-  Offset checked;            // the invariant checker has verified the log up to here
+  int64_t news = 0;          // the sequence number of the newest metadata update received
+  bool in_the_past = false;  // true while the node replays old metadata and serves no client
+  Offset checked;            // the invariant checker has verified the log below this offset
 };
 
 struct Stage : testing::Agenda {

@@ -1,4 +1,4 @@
-// A leader detects a stalled replica that delays the others. The stalled replica may be a follower or the leader
+// Tests how a leader detects a stalled replica that delays commits. The stalled replica may be a follower or the leader
 // itself.
 #include <algorithm>
 #include <optional>
@@ -14,7 +14,7 @@ namespace {
 
 using Ids = std::vector<int>;
 
-// Broker 1 leads the replicas 1, 2 and 3. Its proposals to change the ISR take effect at once.
+// A partition on brokers 1, 2 and 3, with broker 1 as the leader. The leader's ISR proposals take effect at once.
 struct LeaderOfThree {
   explicit LeaderOfThree(int32_t min_isr = 1)
       : replica({NodeId(1), absl::Seconds(30), min_isr, {absl::Milliseconds(750), absl::Seconds(5)}}) {
@@ -39,11 +39,11 @@ struct LeaderOfThree {
     replica.OnFollowerFetch(
         now, {NodeId(id), BrokerEpoch(id), from, Offset(0), info.leader_epoch, from > Offset(0) ? 0 : -1}, &effects);
   }
-  // Lets these replicas catch up, so that they have the whole log on their disks.
+  // Reports to the leader that the replicas in `ids` have the whole log on their disks.
   void Catch(const Ids& ids) {
     for (const int id : ids) id == 1 ? replica.OnDurable(now, replica.end(), &effects) : Fetch(id, replica.end());
   }
-  // Advances the time, and returns the ISR. Like the broker, it calls ProposeIsr only if `effects.isr` is set.
+  // Advances the clock and returns the ISR. Calls ProposeIsr only when `effects.isr` is set, as a real broker does.
   Ids Pass(absl::Duration time) {
     const Instant end = now + time;
     for (Decide(); replica.next_deadline() <= end; Decide()) {
@@ -107,18 +107,18 @@ TEST_CASE("no follower leaves the ISR early if too few replicas would remain", "
   CHECK(leader.Pass(absl::Seconds(29)) == Ids{1, 2, 3});
 }
 
-TEST_CASE("below the floor a leader whose disk hangs hands over after Kafka's lag timeout", "[stalls]") {
+TEST_CASE("a leader whose disk hangs waits for Kafka's lag timeout if the ISR would get too small", "[stalls]") {
   LeaderOfThree leader(3);
   leader.Append();
   leader.Catch({2, 3});
   CHECK(leader.Pass(absl::Seconds(31)) == Ids{2, 3});
 }
 
-TEST_CASE("a leader whose disk hangs hands over rather than drop the followers that it can't serve", "[stalls]") {
+TEST_CASE("a leader whose disk hangs resigns instead of dropping the followers that it can't serve", "[stalls]") {
   LeaderOfThree leader;
   leader.Append();
   CHECK(leader.Pass(absl::Seconds(31)) == Ids{1, 2, 3});
-  leader.effects.isr = true;  // the periodic check for lag
+  leader.effects.isr = true;  // simulate the broker's periodic lag check
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{2, 3});
 }
 
@@ -168,7 +168,7 @@ TEST_CASE("a busy partition keeps its ISR", "[stalls]") {
     leader.now = leader.now + absl::Seconds(10);
     CHECK(leader.Pass(absl::Milliseconds(300)) == Ids{1, 2, 3});
   }
-  SECTION("all replicas are slow, and one more so") {
+  SECTION("all replicas are slow, and one is slower than the rest") {
     leader.Append();
     leader.Pass(absl::Seconds(1));
     leader.Catch({1, 2});
@@ -191,7 +191,7 @@ TEST_CASE("followers that were dropped for silence don't rejoin without a fetch"
   leader.Catch({1});
   leader.Pass(absl::Seconds(31));
   for (int i = 0; i < 3; ++i) {
-    leader.effects.isr = true;  // the periodic check for lag
+    leader.effects.isr = true;  // simulate the broker's periodic lag check
     CHECK(leader.Pass(absl::Seconds(1)) == Ids{1});
   }
   leader.Catch({2});
@@ -238,7 +238,7 @@ TEST_CASE("a member that fetches below the high watermark leaves the ISR at once
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2});
 }
 
-TEST_CASE("a leader whose resignation a controller of release 0.2 refuses goes on changing its ISR", "[stalls]") {
+TEST_CASE("a leader keeps changing its ISR after a controller of release 0.2 refuses its resignation", "[stalls]") {
   LeaderOfThree leader;
   leader.replica.Resign(leader.now, &leader.effects);
   const IsrProposal resignation = leader.replica.ProposeIsr(leader.now, &leader.effects).value();
@@ -268,7 +268,7 @@ TEST_CASE("a leader resigns with or without a log, once another member can take 
     leader.replica.Resign(leader.now, &leader.effects);
     CHECK(leader.Pass(absl::ZeroDuration()) == Ids{2, 3});
   }
-  SECTION("it is the only member at first") {
+  SECTION("the leader is alone in the ISR at first") {
     leader.Append();
     leader.Catch({1});
     leader.Pass(absl::Seconds(31));
@@ -290,7 +290,7 @@ TEST_CASE("an isolated leader whose followers are silent fails its producers' re
   leader.Append();
   leader.Catch({1});
   leader.Pass(absl::Seconds(2));
-  CHECK(leader.effects.finished.empty());  // the followers' disks may be slow
+  CHECK(leader.effects.finished.empty());  // the write still waits, because the followers may only be slow
   leader.replica.SetIsolated(true);
   leader.Pass(absl::Milliseconds(200));
   CHECK(leader.effects.finished == std::vector<Finished>{{1, wire::kNotLeaderOrFollower, Offset(0)}});

@@ -1,12 +1,13 @@
-// Simulates the replicas of one partition in virtual time, with their disks, a network, and a controller that elects
-// leaders and keeps the ISR. Producers retry until they get a response, and an invariant checker sees each step.
+// World simulates the replicas of one partition in virtual time. It includes their disks, a network, and a controller
+// that elects leaders and maintains the ISR. Producers retry until they get a response. An invariant checker
+// (WorldReferee) runs after each step.
 //
 // The checker requires at every moment:
 //   - a record below any replica's high watermark is committed, and no other record ever takes its offset
 //   - a committed record is on the disk of every member of the ISR
 //   - an acknowledged record is at the offset that its acknowledgement reported
 //   - an idempotent producer's records are in the log exactly once, and in order
-// At the end, once the faults stop, all replicas must be equal and in sync, and no producer may wait for a response.
+// Once the faults stop, all replicas must become equal and in sync, and every producer must get its responses.
 #ifndef QUORATE_TESTS_PARTITION_WORLD_H_
 #define QUORATE_TESTS_PARTITION_WORLD_H_
 
@@ -38,7 +39,7 @@ class World {
   void StopDropping() { stage_.options.drop_permille = 0; }
 
   [[nodiscard]] bool alive(int node) const { return stage_.alive(node); }
-  // Whether all replicas are equal and in sync, and every producer has its responses.
+  // Returns whether all replicas are equal and in sync, and every batch has been acknowledged.
   [[nodiscard]] bool Settled() const;
   [[nodiscard]] std::string Describe() const;
   [[nodiscard]] const Totals& totals() const { return stage_.totals; }

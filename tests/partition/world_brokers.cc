@@ -25,8 +25,8 @@ void WorldBrokers::Start(int id) {
   self.news = 0;
   self.proposing_until = stage_.now();
   Do(id, [&](Replica& replica, Effects* out) { replica.OnOpened(stage_.now(), self.memory.Opened(), out); });
-  // The broker starts from its old metadata, and may act as the leader until it registers. While it replays the
-  // metadata, it may briefly see a state from long ago.
+  // A restarted broker may act as the leader before it registers, because its metadata still names it. While the broker
+  // replays the metadata log, it may also briefly see a much older state.
   if (!controller_.history().empty()) {
     self.in_the_past = stage_.random.Below(3) == 0;
     const PartitionInfo& then = self.in_the_past
@@ -45,7 +45,7 @@ void WorldBrokers::Start(int id) {
   stage_.OnNode(id, stage_.options.lag_time_max / 2, [this, id](WorldNode&) { CheckLag(id); });
 }
 
-// A prefix of the writes in flight survives the crash.
+// Crashes the broker. A random number of its oldest pending writes still reach the disk.
 void WorldBrokers::Crash(int id) {
   WorldNode& self = stage_.node(id);
   const uint64_t kept = stage_.random.Below(self.calls.size() + 1);
@@ -56,7 +56,7 @@ void WorldBrokers::Crash(int id) {
   self.waiting.clear();
   self.replica = nullptr;
   ++self.life;
-  // The broker's connections break, so the controller soon fences it unless it has restarted by then.
+  // The crash closes the broker's connections. The controller soon fences the broker, unless the broker has restarted.
   stage_.After(stage_.Below(absl::Milliseconds(300)), [this, id] {
     if (!stage_.alive(id)) Fence(id);
   });
@@ -94,8 +94,8 @@ void WorldBrokers::CheckLag(int id) {
   Do(id, [&](Replica& replica, Effects* out) { replica.OnTime(stage_.now(), out); });
 }
 
-// A broker has at most one proposal in flight. It may send the next at `proposing_until`, because the last one has
-// reached the controller by then.
+// A broker has at most one ISR proposal in flight. If the response is lost, the broker may propose again at
+// `proposing_until`. The earlier proposal has reached the controller by then.
 void WorldBrokers::ProposeIsr(int id) {
   if (stage_.now() < stage_.node(id).proposing_until) return;
   std::optional<IsrProposal> proposal;
@@ -170,7 +170,7 @@ void WorldBrokers::OnIsrProposal(int from, const IsrProposal& proposal) {
   });
 }
 
-// ---- Disks: calls take effect in memory at once, and on the disk one after the other ----
+// ---- Disks: a write changes the in-memory log at once, and reaches the disk later, in order ----
 
 void WorldBrokers::Call(int id, DiskCall call) {
   WorldNode& self = stage_.node(id);

@@ -1,5 +1,5 @@
-// The brokers of a World (world.h). Each broker does the I/O that its Replica asks for: disk writes, fetches and
-// controller requests.
+// The brokers of the simulated partition (world.h). Each broker performs the I/O that its Replica asks for. It writes
+// to the disk, fetches from the leader, and sends requests to the controller.
 #ifndef QUORATE_TESTS_PARTITION_WORLD_BROKERS_H_
 #define QUORATE_TESTS_PARTITION_WORLD_BROKERS_H_
 
@@ -23,9 +23,10 @@ class WorldBrokers {
   void Do(int id, const std::function<void(Replica&, Effects*)>& event);
   void Carry(int id, const Effects& effects);
   void Fence(int id);
-  // Makes the controller elect a random active member of the ISR, and publishes the change.
+  // Makes the controller elect a random unfenced member of the ISR, and sends the new metadata to the brokers.
   void MoveLeadership();
-  // Elects a new leader and stalls its disk. That leader then crashes and restarts before the controller has noticed.
+  // Elects a new leader and stalls that leader's disk. The leader then crashes and restarts before the controller
+  // notices.
   void BounceNextLeader();
   void Write(int id, const std::vector<StoredBatch>& batches);
 

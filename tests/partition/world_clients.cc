@@ -14,13 +14,13 @@ constexpr absl::Duration kRetryAfter = absl::Milliseconds(60);
 
 void WorldClients::Produce(int producer) {
   Producer& self = producers_[static_cast<size_t>(producer)];
-  // Like real clients, stay within five batches of the oldest unacknowledged batch. To detect duplicates, the leader
-  // remembers only a producer's last five batches.
+  // The leader remembers only a producer's last five batches when it checks for duplicates. So, like a real client, the
+  // producer stays within five batches of its oldest unacknowledged batch.
   if (!self.open.empty() && self.batches - self.open.front().number >= kInFlightMax) return;
-  // A non-empty partition accepts any sequence from an unknown producer (K-I5). If the second batch arrived first, the
-  // first would be rejected forever. A real connection keeps the order but this network doesn't, so wait until the
-  // first batch is acknowledged. In runs that delete records, send only one batch at a time, because a deletion can
-  // make the producer unknown again.
+  // A non-empty partition accepts any sequence number from an unknown producer (K-I5). If the second batch arrived
+  // first, the first batch would be rejected forever. Unlike a real connection, the simulated network reorders
+  // messages. So the producer waits until its first batch is acknowledged. Deleting records can make the producer
+  // unknown again. So in simulations that delete records, it always sends one batch at a time.
   if ((self.batches == 1 || stage_.options.deletes_records) && !self.open.empty()) return;
   Batch batch;
   batch.number = self.batches++;
@@ -43,7 +43,7 @@ void WorldClients::SendOpen(int producer) {
     const int to = controller_.truth().leader == kNoNode || stage_.random.Below(8) == 0
                        ? static_cast<int>(1 + stage_.random.Below(static_cast<uint64_t>(stage_.options.replicas)))
                        : controller_.truth().leader.value();
-    const int copies = stage_.random.Below(20) == 0 ? 2 : 1;  // sometimes a duplicate, which may arrive late
+    const int copies = stage_.random.Below(20) == 0 ? 2 : 1;  // sometimes send a duplicate, which may arrive late
     for (int i = 0; i < copies; ++i)
       stage_.Send(0, to, [=, this](WorldNode&) { OnProduceRequest(to, producer, batch); });
     stage_.After(kRetryAfter, [=, this, record = batch.record] {
@@ -60,7 +60,7 @@ void WorldClients::OnProduceRequest(int id, int producer, const Batch& batch) {
   if (self.in_the_past) return;
   const uint64_t token = ++stage_.last_token;
   const auto answer = [=, this](int16_t error, Offset offset) {
-    stage_.Send(id, 0, [](WorldNode&) {});  // has no effect except to draw random numbers
+    stage_.Send(id, 0, [](WorldNode&) {});  // only advances the random generator
     stage_.After(stage_.Below(stage_.options.delay_max),
                  [=, this] { OnProduceAnswer(producer, batch.record, error, offset); });
   };

@@ -1,5 +1,5 @@
-// The clients of a World (world.h): idempotent producers, and an operator who deletes records. A producer has up to
-// five batches in flight, and resends each until it is acknowledged.
+// The clients of the simulated partition (world.h) are idempotent producers, and an operator who deletes records. A
+// producer has up to five batches in flight. It resends each batch until the batch is acknowledged.
 #ifndef QUORATE_TESTS_PARTITION_WORLD_CLIENTS_H_
 #define QUORATE_TESTS_PARTITION_WORLD_CLIENTS_H_
 
@@ -29,13 +29,13 @@ class WorldClients {
  private:
   struct Batch {
     int64_t record = 0;
-    size_t number = 0;  // the batch's position among its producer's batches
+    size_t number = 0;  // how many batches the producer created before this one
     BatchInfo info;
     bool on_its_way = false;
   };
 
   struct Producer {
-    std::deque<Batch> open;  // not acknowledged yet, in order
+    std::deque<Batch> open;  // the unacknowledged batches, oldest first
     int32_t next_sequence = 0;
     size_t batches = 0;
   };

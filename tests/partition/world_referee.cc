@@ -20,7 +20,7 @@ Offset WorldReferee::deleted_below(int32_t leader_epoch) const {
   return highest;
 }
 
-// Checks the records that replica `id` has newly exposed below its high watermark.
+// Checks the records that replica `id`'s high watermark has passed since the last check.
 void WorldReferee::Check(int id) {
   WorldNode& self = stage_.node(id);
   const Replica& replica = *self.replica;
@@ -29,9 +29,9 @@ void WorldReferee::Check(int id) {
     Complain(absl::StrCat("node ", id, " has its offsets in disorder"));
   }
   if (!replica.open()) return;
-  // Check only the deletions up to this leader's epoch. As in Kafka, a deletion doesn't wait for a fenced broker, which
-  // may still believe that it leads. Such a broker returns UNKNOWN_LEADER_EPOCH to clients that know a later epoch, so
-  // they can't read the deleted records.
+  // A leader must have applied only the deletions of its own and earlier epochs. As in Kafka, a deletion doesn't wait
+  // for a fenced broker, which may still believe that it leads. Clients that know a later epoch can't read the deleted
+  // records there, because that broker returns UNKNOWN_LEADER_EPOCH.
   if (replica.role() == Replica::Role::kLeader && replica.start() < deleted_below(replica.assignment().leader_epoch)) {
     Complain(absl::StrCat("leader ", id, " shows deleted records from ", replica.start().value(), " on"));
   }
@@ -59,7 +59,7 @@ void WorldReferee::Check(int id) {
   self.checked = std::max(self.checked, replica.high_watermark());
 }
 
-// Any replica that may lead next must have every record that was ever below a high watermark.
+// Any ISR member may become the next leader, so it must have every committed record that hasn't been deleted.
 void WorldReferee::CheckMember(NodeId member) {
   const ModelLog& disk = stage_.node(member.value()).disk;
   for (auto shown = shown_.lower_bound(disk.start.value()); shown != shown_.end(); ++shown) {

@@ -25,7 +25,8 @@ class WorldReferee {
   void OnProduced(int64_t record, int producer, int64_t sequence) { sequence_of_[record] = {producer, sequence}; }
   void OnDeleted(int32_t leader_epoch, Offset below) { deletions_.emplace_back(leader_epoch, below); }
 
-  // Returns the highest log start offset that DeleteRecords has acknowledged in epochs up to `leader_epoch`.
+  // Returns the highest log start offset that a leader has acknowledged for DeleteRecords. Only leader epochs up to
+  // `leader_epoch` count.
   [[nodiscard]] Offset deleted_below(int32_t leader_epoch = INT32_MAX) const;
   [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
 
@@ -33,9 +34,9 @@ class WorldReferee {
   Stage& stage_;
   ModelController& controller_;
 
-  std::map<int64_t, Offset> acknowledged_;                  // record -> its acknowledged offset
-  std::map<int64_t, int64_t> shown_;                        // offset -> record, for every committed record
-  std::map<int64_t, std::pair<int, int64_t>> sequence_of_;  // record -> its producer and sequence number
+  std::map<int64_t, Offset> acknowledged_;                  // record id -> its acknowledged offset
+  std::map<int64_t, int64_t> shown_;                        // offset -> id of the record committed there
+  std::map<int64_t, std::pair<int, int64_t>> sequence_of_;  // record id -> its producer and sequence number
   std::vector<std::pair<int32_t, Offset>> deletions_;
   std::vector<std::string> violations_;
 };

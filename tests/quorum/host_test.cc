@@ -1,5 +1,5 @@
-// Tests a node whose application misbehaves: it stops the node from callbacks, throws, hangs, or ignores results. These
-// tests use real threads.
+// Tests a node inside a misbehaving application. The application stops the node from callbacks, throws exceptions,
+// hangs, or ignores results. These tests use real threads.
 #include <atomic>
 #include <functional>
 #include <future>
@@ -116,21 +116,21 @@ struct Host {
 TEST_CASE("a node can't start after Shutdown, whenever Shutdown was called", "[quorum][host]") {
   Host host;
   host.Create();
-  SECTION("before") {
+  SECTION("Shutdown comes before Start") {
     CHECK(host.node->Shutdown(absl::Seconds(1)).ok());
     CHECK(ReasonOf(host.node->Start()) == Reason::kShuttingDown);
   }
-  SECTION("without waiting") {
+  SECTION("ShutdownAsync comes before Start") {
     host.node->ShutdownAsync(absl::Seconds(1), nullptr);
     CHECK(ReasonOf(host.node->Start()) == Reason::kShuttingDown);
   }
-  SECTION("meanwhile") {
+  SECTION("Shutdown runs concurrently with Start") {
     std::thread stopper([&] { CHECK(host.node->Shutdown(absl::Seconds(5)).ok()); });
     const absl::Status started = host.node->Start();
     CHECK((started.ok() || ReasonOf(started) == Reason::kShuttingDown));
     stopper.join();
   }
-  SECTION("a second time") {
+  SECTION("Start is called twice") {
     CHECK(host.node->Start().ok());
     CHECK(ReasonOf(host.node->Start()) == Reason::kInvalidArgument);
   }
@@ -187,7 +187,7 @@ TEST_CASE("a node still shuts down cleanly after its fault callback throws", "[q
   CHECK(host.node->Shutdown(absl::Seconds(5)).ok());
 }
 
-TEST_CASE("a node that one of its callbacks destroys ends, and leaves the state machine alone", "[quorum][host]") {
+TEST_CASE("a node that its own callback destroys stops, and no longer calls the state machine", "[quorum][host]") {
   Host host;
   host.Lead();
   std::promise<int> gone;
@@ -208,8 +208,8 @@ TEST_CASE("a node that one of its callbacks destroys ends, and leaves the state 
     host.node->Propose({.records = {"y"}}, [&](const absl::StatusOr<Proposed>& r) { pending.set_value(r.status()); });
   }
   const int calls = gone.get_future().get();
-  (void)pending.get_future().get();  // every callback runs
-  // A node releases its log sink last, so the node has ended once only the test holds the sink.
+  (void)pending.get_future().get();  // the pending proposal's callback must still run
+  // The log sink is the last thing that a node releases. When the test is the sink's only owner, the node has ended.
   CHECK(testing::WaitUntil([&] { return host.lines.use_count() == 1; }, kPatience));
   CHECK(host.machine.calls <= calls);
 }
@@ -234,7 +234,8 @@ TEST_CASE("F-H02: no success callback runs while Apply is stuck", "[quorum][host
   while (!host.machine.inside) std::this_thread::yield();
   for (int i = 0; i < 10; ++i) {
     host.node->ReadStale([&](LogPosition) { count(absl::OkStatus()); });
-    // These calls wait for no new record, yet their callbacks must not report success while Apply is stuck.
+    // These calls don't depend on any new record. Even so, their callbacks must not report success while Apply is
+    // stuck.
     host.node->TakeSnapshot([&](const auto& r) { count(r.status()); });
     host.node->TransferLeadership(NodeId(1), kPatience, [&](const auto& r) { count(r); });
   }
@@ -276,7 +277,7 @@ TEST_CASE("Shutdown stops between two calls into the application, and logs which
   CHECK(entered == 1);
 }
 
-TEST_CASE("Shutdown says, too, that it waits for the source of a snapshot", "[quorum][host]") {
+TEST_CASE("Shutdown also logs when it waits for a SnapshotSource", "[quorum][host]") {
   Host host;
   host.dependencies.snapshots = NewMemorySnapshotStore();
   std::atomic<bool> entered{false};

@@ -1,4 +1,5 @@
-// Tests a rolling update of the application, whose new version writes records that the old version can't read.
+// Tests a rolling update of the application that embeds the quorum. The new version writes records that the old version
+// can't read.
 #include <string>
 #include <utility>
 
@@ -49,7 +50,7 @@ TEST_CASE("New records wait until the programs of all voters can read them, and 
     cluster.Crash(updated);
     StartProgram(cluster, updated, 2);
     if (updated == 3) break;
-    // Member 3 has been at version 0 from the start, like a member of release 0.1.
+    // Member 3 still reports version 0, as a member of release 0.1 does. So every member must name it as the lowest.
     for (int id = 1; id <= 3; ++id) {
       CHECK(AwaitLowest(cluster, id, {0, NodeId(3), id == 3 ? Source::kItself : Source::kConnected}));
     }
@@ -76,14 +77,14 @@ TEST_CASE("LowestHostVersion reports how the member's version is known", "[quoru
   cluster.Crash(2);
   CHECK(AwaitLowest(cluster, 1, {1, NodeId(2), Source::kRemembered}));
 
-  // A removed voter no longer holds the version back. Observers never hold it back.
+  // Only voters count towards the lowest version. Removing voter 2 therefore raises it.
   const int leader = cluster.AwaitLeader();
   REQUIRE(cluster.RemoveVoter(leader, cluster.At(2).key).ok());
   CHECK(cluster.At(leader).node->LowestHostVersion().version == 2);
   CHECK(ProposeNewRecord(cluster, leader).ok());
 }
 
-TEST_CASE("A host version is formatted as readable text", "[quorum]") {
+TEST_CASE("An application version is formatted as readable text", "[quorum]") {
   CHECK(HostVersion{}.ToString() == "no voter is known yet");
   CHECK(HostVersion{1, NodeId(3), Source::kConnected}.ToString() ==
         "the program of node 3 reads records up to version 1");

@@ -1,4 +1,5 @@
-// This module's classes check their preconditions at every call. These tests violate them.
+// The classes of the quorum module check their preconditions at every call. These tests violate the preconditions and
+// expect the checks to fail.
 #include "quorum/pending.h"
 #include "quorum/sole_voter.h"
 #include "support/broken_invariant.h"
@@ -7,14 +8,14 @@
 namespace quorate::quorum {
 namespace {
 
-TEST_CASE("a sink that goes back halts its node (I-23)", "[quorum][invariant]") {
+TEST_CASE("a node halts if its applied offset doesn't move forward (I-23)", "[quorum][invariant]") {
   SoleVoter node(/*pending_bytes_max=*/4096);
   Engine& engine = node.engine();
-  SECTION("it applies a chunk twice") {
+  SECTION("the same records are applied twice") {
     CHECK(Breaks("end > applied_end_",
                  [&] { engine.RunOnStrandAndWait([&] { engine.Applied(engine.applied_end()); }); }));
   }
-  SECTION("it loads an older state") {
+  SECTION("an older state is loaded") {
     CHECK(Breaks("position.end >= applied_end_",
                  [&] { engine.RunOnStrandAndWait([&] { engine.Loaded(LogPosition()); }); }));
   }

@@ -1,5 +1,5 @@
-// Tests lasting faults: slow disks, dead machines and corrupt bits. A healthy majority must still make progress, and
-// must report the fault without flooding the log output.
+// Tests faults that don't go away: slow disks, dead machines and corrupt bits. A healthy majority must still make
+// progress. The nodes must report the fault without flooding the log output.
 #include "quorum/snapshot_support.h"
 #include "storage/layout.h"
 #include "support/catch.h"
@@ -68,7 +68,7 @@ struct LastRecord : QuorumCluster {
   int lagging = 0;
 };
 
-TEST_CASE("R-05: a voter with a corrupt last batch waits to get it back, and elects no leader without it",
+TEST_CASE("R-05: a voter with a corrupt last batch doesn't vote for a candidate that lacks that batch",
           "[quorum][lasting]") {
   LastRecord cluster;
   cluster.Crash(cluster.leader);
@@ -125,13 +125,13 @@ TEST_CASE("a voter that returns with an empty disk votes for no candidate that h
   CHECK_FALSE(cluster.Await([&] { return cluster.Leader() != 0; }, absl::Seconds(30)));
   REQUIRE(cluster.Start(cluster.leader).ok());
   cluster.CheckNothingLost();
-  // The member has caught up, so it may vote again.
+  // The reformatted voter has caught up, so it may vote again. The next election needs its vote.
   cluster.executor().RunFor(absl::Seconds(1));
   cluster.Crash(cluster.leader);
   REQUIRE(cluster.Await([&] { return cluster.Leader() != 0; }));
 }
 
-TEST_CASE("F-D03: a leader whose newest snapshot has rotted serves the one before, and takes another",
+TEST_CASE("F-D03: a leader whose newest snapshot is corrupt serves the previous snapshot, and takes a new one",
           "[quorum][lasting]") {
   QuorumCluster cluster(3);
   cluster.segment_bytes = 8192;

@@ -1,4 +1,5 @@
-// A node that is alone for a long time must name no leader, and must not flood its log output.
+// Tests a node that can't reach the other voters for a long time. The node must report that there is no leader, and
+// must not flood its log output.
 #include <string>
 #include <vector>
 
@@ -9,7 +10,7 @@
 namespace quorate::quorum {
 namespace {
 
-TEST_CASE("a lone survivor doesn't name the dead leader", "[quorum][lasting]") {
+TEST_CASE("the only surviving node doesn't report the dead leader as its leader", "[quorum][lasting]") {
   QuorumCluster cluster(3);
   cluster.StartAll();
   const int first = cluster.AwaitLeader();
@@ -42,7 +43,7 @@ struct LoneLog final : LogSink {
   std::vector<std::string> lines;
 };
 
-TEST_CASE("a node without a leader logs that at first, and then once a minute", "[quorum][lasting]") {
+TEST_CASE("a node without a leader logs no_leader at once, and then once a minute", "[quorum][lasting]") {
   auto log = std::make_shared<LoneLog>();
   SoleVoter node(1u << 20, nullptr, /*alone=*/false, log);
   REQUIRE(log->lines.size() == 2);

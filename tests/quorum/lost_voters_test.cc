@@ -1,5 +1,5 @@
-// Tests how a quorum recovers from lost disks. A static quorum that keeps its majority recovers by itself; otherwise an
-// operator must form a new quorum.
+// Tests how a quorum recovers from lost disks. A static quorum (controller.quorum.voters) recovers by itself as long as
+// a majority survives. Otherwise, an operator must form a new quorum.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -13,14 +13,15 @@
 namespace quorate::quorum {
 namespace {
 
-// Gives the initial voters no directory ids, as controller.quorum.voters does.
+// Removes the directory ids from the initial voters, because controller.quorum.voters has no such ids.
 void MakeStatic(QuorumCluster& cluster) {
   std::vector<Voter> voters = cluster.At(1).initial_voters;
   for (Voter& voter : voters) voter.key.directory = {};
   cluster.adjust = [voters](QuorumOptions& options) { options.initial_voters = voters; };
 }
 
-// Waits until the committed voter set has `count` voters, each with the directory id of its member's current disk.
+// Waits until the committed voter set has `count` voters. Each entry must have the directory id of the disk that the
+// voter uses now.
 bool AwaitAllSeats(QuorumCluster& cluster, int count) {
   return cluster.Await([&] {
     if (cluster.Leader() == 0) return false;
@@ -37,7 +38,7 @@ FileStorageOptions StorageOfMember(QuorumCluster& cluster, int id) {
   return {.path = "/data", .segment_bytes = cluster.segment_bytes, .files = &cluster.At(id).files};
 }
 
-TEST_CASE("A static quorum outlives all of its disks, one after the other", "[quorum]") {
+TEST_CASE("A static quorum survives the loss of every disk, one at a time", "[quorum]") {
   QuorumCluster cluster(3);
   MakeStatic(cluster);
   cluster.StartAll();
@@ -78,7 +79,7 @@ TEST_CASE("A new quorum is formed from one survivor, and fences the others until
   REQUIRE(cluster.Read(1).ok());
   CHECK(ReasonOf(FormNewQuorum(StorageOfMember(cluster, 1)).status()) == Reason::kInUse);
   cluster.Crash(1);
-  // Node 2 gets a committed record, and a snapshot, that the new quorum lacks. Node 3 loses its disk.
+  // Node 2 gets a committed record that the new quorum will lack, and in one variant a snapshot. Node 3 loses its disk.
   REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"1000"}).ok());
   REQUIRE(cluster.Read(2).ok());
   if (GENERATE(false, true)) REQUIRE(cluster.TakeSnapshot(2).ok());
@@ -106,7 +107,7 @@ TEST_CASE("A new quorum is formed from one survivor, and fences the others until
   kept.path = RejoinQuorum(StorageOfMember(cluster, 2), epoch).value();
   CHECK(InspectQuorumDirectory(kept).value().log_end == behind.log_end);
 
-  // Two empty members are a majority of the static voters, but they must not form a quorum of their own.
+  // Nodes 2 and 3 now have empty logs. They are a majority of the static voters, but must not elect a leader.
   cluster.Crash(1);
   REQUIRE(cluster.Start(2).ok());
   REQUIRE(cluster.Start(3).ok());

@@ -41,7 +41,7 @@ TEST_CASE("Loopback addresses are accepted when all voters run on one machine", 
   CHECK(started.ok());
 }
 
-TEST_CASE("A loopback address may stand beside host names, which can be those of the same machine", "[quorum]") {
+TEST_CASE("A voter list may mix loopback addresses with host names, which may name the same machine", "[quorum]") {
   const char* const host = GENERATE("localhost", "127.0.0.1", "::1");
   CHECK(StartWith(1, [&](QuorumOptions& options) { options.initial_voters[1].endpoints[0].host = host; }).ok());
 }
@@ -61,7 +61,7 @@ TEST_CASE("A node doesn't run on the directory of another member", "[quorum]") {
   CHECK(refused.message().find("give each node its own directory") != absl::string_view::npos);
 }
 
-TEST_CASE("An observer that left is listed for five minutes, and no longer", "[quorum]") {
+TEST_CASE("An observer stays listed for five minutes after it has left", "[quorum]") {
   QuorumCluster cluster(3);
   cluster.StartAll();
   const int leader = cluster.AwaitLeader();

@@ -1,4 +1,5 @@
-// A quorum whose members restart at new addresses, as containers do. The log still holds their old addresses.
+// Tests a quorum whose members restart at new addresses, as containers do. The voter set in the Raft log still holds
+// the old addresses.
 #include <string>
 
 #include "quorum/quorum_cluster.h"
@@ -18,7 +19,7 @@ TEST_CASE("All members come back under other addresses, and find each other by t
   const int leader = cluster.AwaitLeader();
   REQUIRE(leader != 0);
   CHECK(cluster.Propose(leader, {"6"}).ok());
-  // The members publish their new addresses, after which they no longer need the bootstrap servers.
+  // The members write their new addresses into the voter set. After that, they no longer need the bootstrap servers.
   CHECK(cluster.Await([&] {
     for (const ReplicaStatus& voter : cluster.At(leader).node->Describe().voters) {
       if (voter.endpoints.empty() || voter.endpoints[0].host != "moved-" + std::to_string(voter.key.id.value())) {

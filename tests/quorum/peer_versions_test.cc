@@ -5,7 +5,7 @@
 namespace quorate::quorum {
 namespace {
 
-TEST_CASE("F-P12: a peer that doesn't support the cluster's quorate.version is refused once that level is effective") {
+TEST_CASE("F-P12: a peer is refused once the cluster's quorate.version is higher than the peer supports") {
   PeerVersions versions;
   const ReplicaKey old{NodeId(4), DirectoryId(Uuid(1, 4))};
   CHECK(versions.Of(old.id) == 0);

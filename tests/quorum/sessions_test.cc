@@ -1,5 +1,6 @@
-// A proposal with an id is applied only once, even across leader changes, snapshots and restarts, as long as its
-// session stays within the limits of the session table.
+// Tests client sessions, which let the quorum detect repeated proposals. A proposal with an id is applied only once,
+// even across leader changes, snapshots and restarts. This holds as long as its session stays within the limits of the
+// session table.
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,7 +30,7 @@ absl::StatusOr<SessionId> OpenSessionAt(QuorumCluster& cluster, int at) {
   return *response;
 }
 
-TEST_CASE("M-30: a repeated proposal gets its first response from any later leader", "[quorum]") {
+TEST_CASE("M-30: any later leader returns the original response to a repeated proposal", "[quorum]") {
   QuorumCluster cluster(3);
   cluster.StartAll();
   int leader = cluster.AwaitLeader();
@@ -79,7 +80,7 @@ TEST_CASE("The least recently used session expires, on all members alike", "[quo
   }
 }
 
-TEST_CASE("The first session waits until every voter has said that it reads sessions", "[quorum]") {
+TEST_CASE("No session opens until every voter has reported that it supports sessions", "[quorum]") {
   QuorumCluster cluster(3);
   REQUIRE(cluster.Start(1).ok());
   REQUIRE(cluster.Start(2).ok());
@@ -99,7 +100,7 @@ TEST_CASE("The first session waits until every voter has said that it reads sess
         Reason::kOverloaded);
 }
 
-TEST_CASE("Session records have a fixed encoding, which a release without sessions treats as a later release's",
+TEST_CASE("Session records have a fixed encoding, and older releases report them as an unsupported version",
           "[quorum]") {
   using namespace std::string_literals;
   std::vector<std::string> records = {"a", "b"};

@@ -1,4 +1,4 @@
-// A quorum Engine without a QuorumNode around it, whose log writes complete when the test says so.
+// A test fixture that runs a quorum Engine without a QuorumNode around it.
 #ifndef QUORATE_TESTS_QUORUM_SOLE_VOTER_H_
 #define QUORATE_TESTS_QUORUM_SOLE_VOTER_H_
 
@@ -15,8 +15,9 @@
 
 namespace quorate::quorum {
 
-// A sole voter that applies on the strand, and whose log writes complete when the test says so. It can also be one of
-// two voters; the other never starts, so there is no leader.
+// The only voter of a quorum. It applies records directly on the engine's serial executor. Its log writes complete only
+// when the test calls Sync. With `alone` set to false, the quorum has a second voter that never starts, so no leader is
+// elected.
 class SoleVoter final : private CommitSink {
  public:
   explicit SoleVoter(size_t pending_bytes_max, raft::Observer* observer = nullptr, bool alone = true,
@@ -61,7 +62,7 @@ class SoleVoter final : private CommitSink {
     }
   }
   void Wait(absl::Duration span) { executor_.RunFor(span); }
-  // While `hold` is set, committed records wait to be applied.
+  // Pauses or resumes the applying of committed records. Resuming applies the records that have queued up.
   void HoldApplying(bool hold) {
     hold_ = hold;
     if (hold) return;

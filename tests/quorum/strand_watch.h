@@ -1,5 +1,5 @@
-// Detects snapshot file I/O on a node's strand (its serial executor). Such I/O may block, so it must run elsewhere.
-// Calls are counted instead of timed, so that a busy machine makes no difference.
+// Detects snapshot file I/O on a node's strand (its serial executor). File I/O may block, so it must run elsewhere. The
+// tests count the calls instead of timing them, so that a busy machine can't change the result.
 #ifndef QUORATE_TESTS_QUORUM_STRAND_WATCH_H_
 #define QUORATE_TESTS_QUORUM_STRAND_WATCH_H_
 
@@ -19,7 +19,7 @@ class StrandWatch final : public raft::Observer {
   void OnStep(const raft::Core&, const raft::Effects&) override {}
   void OnTurn(bool begins) override { in_turn_ = begins; }
 
-  // Counts a call that may block.
+  // Counts a call that may block, and notes whether it ran on the strand.
   void Called() { ++(in_turn_ ? on_strand_ : elsewhere_); }
   [[nodiscard]] int on_strand() const { return on_strand_; }
   [[nodiscard]] int elsewhere() const { return elsewhere_; }
@@ -30,7 +30,7 @@ class StrandWatch final : public raft::Observer {
   std::atomic<int> elsewhere_{0};
 };
 
-// A SnapshotStore that counts all calls on itself, its readers and its writers.
+// Wraps a SnapshotStore. It reports the I/O calls of the store, its readers and its writers to a StrandWatch.
 class WatchedSnapshots final : public SnapshotStore {
  public:
   WatchedSnapshots(std::unique_ptr<SnapshotStore> store, StrandWatch* watch)

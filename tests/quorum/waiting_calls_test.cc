@@ -1,7 +1,7 @@
-// Waiting calls must not slow down consensus. The node's strand (serial executor) also runs elections, so each of its
-// turns (tasks) must stay short even while ten thousand calls of each kind wait. The tests count the work of a turn
-// instead of timing it. Only the test for quadratic cost measures time, and its limit lies far above the linear cost
-// and far below the quadratic cost.
+// Waiting calls must not slow down consensus. One serial executor handles both the calls and the elections. So each of
+// its tasks, called a turn, must stay short even while ten thousand calls of each kind wait. The tests count the work
+// of a turn instead of timing it. Only the last test measures time. Its limit is far above a linear cost and far below
+// a quadratic cost.
 #include <algorithm>
 #include <ctime>
 #include <functional>
@@ -15,8 +15,8 @@ namespace quorate::quorum {
 namespace {
 
 constexpr int kCalls = 10'000;
-// However many calls are waiting, at most this many complete in one turn, and at most this many reads reach the Raft
-// core in one step.
+// The limits on the calls that complete in one turn, and on the reads that reach the Raft core in one step. They hold
+// no matter how many calls are waiting.
 constexpr int kEndsPerTurnMax = 1024;
 constexpr size_t kReadsPerStepMax = 32;
 

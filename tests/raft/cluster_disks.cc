@@ -99,7 +99,7 @@ void ClusterDisks::OnCrash(ClusterNode& n) {
   }
   n.disk.log = std::move(kept);
   n.taking_snapshot = false;
-  // A log reset that is in flight survives the crash completely or not at all.
+  // If a reset of the log is in flight, the crash either completes the reset or restores the old log.
   CoreDisk& disk = n.disk;
   if (auto old = std::exchange(disk.former, std::nullopt); old.has_value() && nodes_.random().Below(2) == 0) {
     disk.log = std::move(old->log);
@@ -155,7 +155,7 @@ void ClusterDisks::TakeSnapshot(int id) {
   n.snapshot_done_at = std::max(n.snapshot_done_at, nodes_.now() + DiskTime());
   const auto keep = [this, file = std::move(file)](ClusterNode& target) {
     target.taking_snapshot = false;
-    // Drop the snapshot if a newer one was installed meanwhile. The same happens if the disk is full (F-D11).
+    // The new snapshot is dropped if the disk is full (F-D11), or if a newer snapshot was installed meanwhile.
     if (SnapshotFails() || file.info.id.end <= target.core->snapshot().end) return;
     const LogPosition trim_to = target.core->snapshot();
     CoreDisk& disk = target.disk;

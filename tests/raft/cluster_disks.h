@@ -1,7 +1,7 @@
-// The disks of a CoreCluster. They finish their work late, in the order of the calls, or when a test lets them.
+// The simulated disks of a CoreCluster. Writes complete in order, after a delay. A test can also hold them back.
 //
-// A snapshot file holds the history of the records that it covers. Two files for one position are therefore equal
-// exactly if the state machines were (I-18).
+// A simulated snapshot file lists every batch that it covers. Two snapshots at the same position are therefore equal
+// only if both nodes applied the same records (I-18).
 #ifndef QUORATE_TESTS_RAFT_CLUSTER_DISKS_H_
 #define QUORATE_TESTS_RAFT_CLUSTER_DISKS_H_
 
@@ -24,7 +24,7 @@ class ClusterDisks {
   // While set, log completions of this node wait.
   void HoldDisk(int id, bool hold);
   void HoldStores(int id, bool hold);
-  // Sets the disk's contents as a restart would find them, for tests that don't begin with an empty log.
+  // Fills the node's disk before the node starts. This is for tests that don't begin with an empty log.
   void SetLog(int id, std::vector<Batch> log, std::optional<ElectionState> election);
   // Rolls the stopped node's disk back to its first `batches` batches (fault F-P11).
   void RollBack(int id, size_t batches);

@@ -15,7 +15,7 @@ class ClusterNetwork {
  public:
   explicit ClusterNetwork(ClusterNodes& nodes) : nodes_(nodes) {}
 
-  // Gives the stopped node another port. Its old address no longer reaches it.
+  // Gives a stopped node a new port. Messages to the old port no longer reach the node.
   void Move(int id);
   void OnPeer(DrivenCore& driven, const PeerAddress& peer);
   void Isolate(int id);
@@ -27,12 +27,13 @@ class ClusterNetwork {
   void OnStart(int id);
   void CutLink(int from, int to) { cut_.insert({from, to}); }
   void HealLinks() { cut_.clear(); }
-  // From now on a node's former addresses reach it too. This is an operator's last resort when voters have moved: they
-  // need an election to learn each other's new addresses, but can't hold one without them.
+  // From now on, messages to a node's former addresses reach the node too. This is an operator's last resort after
+  // voters have moved. The voters learn each other's new addresses only through an election, but an election needs
+  // working addresses.
   void KeepFormerAddresses() { keep_former_addresses_ = true; }
 
  private:
-  int NodeAt(const Endpoint& endpoint) const;  // 0: no node has that address
+  int NodeAt(const Endpoint& endpoint) const;  // returns the node's id, or 0 if no node has that address
   void ConnectLater(ClusterNode& n, NodeId peer, const Endpoint& endpoint);
   void Deliver(int to, const Message& message);
 

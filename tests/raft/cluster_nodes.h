@@ -1,5 +1,5 @@
-// The nodes of a CoreCluster, with their clock and random generator. The network and the disks deliver events to the
-// cores through this class.
+// The nodes of a CoreCluster, with their shared clock and random generator. The simulated network and disks use this
+// class to deliver events to each node's Raft core.
 #ifndef QUORATE_TESTS_RAFT_CLUSTER_NODES_H_
 #define QUORATE_TESTS_RAFT_CLUSTER_NODES_H_
 
@@ -61,7 +61,7 @@ class ClusterNodes : public testing::Agenda {
  public:
   using NodeEvent = std::function<void(ClusterNode&)>;
 
-  // `after_event` runs after each event of a core.
+  // `after_event` is called each time that a node's Raft core has handled an event.
   ClusterNodes(ClusterOptions options, NodeEvent after_event)
       : Agenda(Instant::FromNanos(1'000'000'000)),
         options_(std::move(options)),
@@ -74,8 +74,8 @@ class ClusterNodes : public testing::Agenda {
   const ClusterOptions& options() const { return options_; }
   Xoshiro& random() { return random_; }
 
-  // Runs `event` on node `id`. Drops it if the node's incarnation `life` has ended, and defers it if the node is
-  // paused.
+  // Runs `event` on node `id`. `life` names the incarnation that the event is meant for. The event is dropped if the
+  // node has crashed or restarted since. If the node is paused, the event waits until the node resumes.
   void OnNode(int id, uint64_t life, const NodeEvent& event) {
     ClusterNode& n = at(id);
     if (n.core == nullptr || n.life != life) return;

@@ -1,12 +1,13 @@
 // The driver for all tests that run whole Raft cores. A core does no I/O, so this driver simulates it.
 //
-// After each event the driver carries out the core's effects in a fixed order, on a disk that is plain data, and runs
-// the invariant checker (referee.h). Subclasses decide when disk work completes, what happens to a message, and where
-// results go.
+// After each event, the core returns effects: the writes, reads and messages that it wants. The driver carries them out
+// in a fixed order, using an in-memory disk. Then it runs the invariant checker (referee.h). Subclasses decide when
+// disk work completes, what happens to a message, and where results go.
 //
-// In production the engine of lib/quorum does this work. The tests avoid it, because its threads and files would hide
-// the effect of a single message or write. The simulator in lib/testing covers that engine. Tests that act as the disk
-// and the peers themselves use one_core.h. Benchmarks have their own drivers, because they measure a driver's cost.
+// In production, the Engine in lib/quorum does this work. These tests avoid the Engine, because its threads and files
+// would hide the effect of a single message or write. The simulator in lib/testing covers the Engine. Tests that play
+// the disk and the peers by hand use one_core.h. Benchmarks have their own drivers, because they measure a driver's
+// cost.
 //
 // Single-threaded.
 #ifndef QUORATE_TESTS_RAFT_CORE_DRIVER_H_
@@ -37,17 +38,17 @@ class CoreDriver {
 
   Referee& referee() { return referee_; }
   const Referee& referee() const { return referee_; }
-  // Registers a snapshot that a test made. Other nodes can load only registered files.
+  // Registers a snapshot that a test made. A node that receives an unregistered snapshot rejects it as corrupt.
   void Know(const SnapshotFile& file) { known_[file.info.digest] = file; }
 
  protected:
-  // `snapshot_piece`: how many bytes of a snapshot a disk reads at once.
+  // `snapshot_piece` is the number of bytes of a snapshot that a disk reads at once.
   explicit CoreDriver(size_t snapshot_piece) : snapshot_piece_(snapshot_piece) {}
 
-  // Returns the disk's state for a starting core. If a crash came while the log was being reset to the newest snapshot,
-  // Recover completes that reset.
+  // Reads the state that a starting core needs from the node's disk. A crash may have interrupted a reset of the log to
+  // the newest snapshot. Recover then completes that reset.
   RecoveredState Recover(DrivenCore& node);
-  // To be called after each event of a core.
+  // Carries out the core's effects and checks the invariants. Call it after each event that the core handles.
   void Absorb(DrivenCore& node);
 
   // ---- Hooks for the test. ------------------------------------------------------------------------------
@@ -78,7 +79,7 @@ class CoreDriver {
 
   const size_t snapshot_piece_;
   Referee referee_;
-  std::map<uint64_t, SnapshotFile> known_;  // by digest
+  std::map<uint64_t, SnapshotFile> known_;  // the registered snapshots, keyed by digest
 };
 
 }  // namespace quorate::raft

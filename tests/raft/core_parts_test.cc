@@ -1,5 +1,9 @@
-// Tests the parts of the Raft core that can run alone: peer connections, the detection of a failed leader, the choice
-// of successors, pending voter changes, and the votes of a replica that has lost records.
+// Tests the parts of the Raft core that can run alone:
+// - the tracking of peer connections
+// - the detection of a failed leader
+// - the choice of a leader's successors
+// - pending voter changes
+// - the votes of a replica that has lost records
 #include "raft/leader_watch.h"
 #include "raft/lost_records.h"
 #include "raft/one_core.h"
@@ -23,7 +27,7 @@ Peers::Addresses AddressesAt(const std::vector<std::pair<int, int>>& peers) {
 
 TEST_CASE("peers: the driver is notified only of changes") {
   Peers peers;
-  CHECK(peers.TakeRecheck());  // no peers have been requested yet
+  CHECK(peers.TakeRecheck());  // true at first, because Want has never been called
   CHECK_FALSE(peers.TakeRecheck());
   std::vector<PeerAddress> changes;
   peers.Want(AddressesAt({{2, 2}, {3, 3}}), &changes);
@@ -54,7 +58,7 @@ TEST_CASE("peers: a disconnect means a lost peer only if the connection was esta
   CHECK(peers.unreachable().empty());
   peers.Connected(NodeId(8), /*matters=*/false);
   CHECK(peers.Disconnected(NodeId(8)) == Peers::Break::kNeverStood);
-  CHECK(peers.unreachable().empty());  // that peer was never requested
+  CHECK(peers.unreachable().empty());  // peer 8 was never passed to Want
 }
 
 struct Watch : LeaderWatch {
@@ -74,7 +78,7 @@ TEST_CASE("leader watch: a leader that resigns stays deposed for its epoch, but 
   CHECK(watch.IsInDoubt(kStart));
   watch.Heard(kStart, true);
   CHECK(watch.MayBeNamed());
-  watch.Heard(kStart, /*connected=*/false);  // a message read after its connection broke
+  watch.Heard(kStart, /*connected=*/false);  // the message is read after its connection broke
   CHECK(watch.gone());
   watch.IsDeposed();
   watch.Forget();
@@ -85,7 +89,7 @@ TEST_CASE("leader watch: a leader that resigns stays deposed for its epoch, but 
   CHECK(watch.id() == NodeId(3));
 }
 
-TEST_CASE("leader watch: a silent leader isn't named or waited for until it speaks") {
+TEST_CASE("leader watch: a silent leader isn't reported or waited for until it sends a message") {
   Watch watch;
   watch.Lead(2, kStart);
   watch.Heard(kStart, true);
@@ -100,7 +104,8 @@ TEST_CASE("leader watch: a silent leader isn't named or waited for until it spea
 }
 
 // Leader 2 is silent for 400 ms, so leader 3 replaces it. Node 2 then sends a message with the incarnation id `speaks`.
-// Returns the failure-detection timeout after leader 3 has sent punctual heartbeats.
+// An unchanged id means that node 2 was paused, and a new id means that it restarted. Returns the follower's
+// failure-detection timeout after leader 3 has sent regular heartbeats.
 absl::Duration PatienceAfterPause(const IncarnationId& speaks) {
   Watch watch;
   Instant now = kStart;
@@ -125,7 +130,7 @@ TEST_CASE("leader watch: a leader's pause raises the failure-detection timeout, 
   CHECK(PatienceAfterPause(IncarnationId(Uuid(8, 2))) < Milliseconds(200));
 }
 
-TEST_CASE("leader watch: a read round is new once in each epoch") {
+TEST_CASE("leader watch: a repeated read round is ignored until the epoch changes") {
   Watch watch;
   watch.Lead(2, kStart);
   CHECK(watch.NoteReadRound(1));
@@ -185,7 +190,7 @@ TEST_CASE("a voter change: each requester waits until its own deadline, and a re
 
 LogPosition End(int epoch, int64_t offset) { return {Epoch(epoch), Offset(offset)}; }
 
-TEST_CASE("R-05: a log that lost its end votes for no shorter log, until it knows that no voter has more") {
+TEST_CASE("R-05: a voter whose log lost its end rejects shorter logs, until it knows that no voter has more") {
   RecoveredState recovered;
   recovered.election = ElectionState{Epoch(3), ReplicaKey(), kNoNode};
   recovered.log = {End(0, 0), End(3, 8)};
@@ -215,7 +220,7 @@ TEST_CASE(
   present.VotedFor(End(0, 0), Epoch(4));
   CHECK(present.IsBlankBefore(End(3, 3)));
   CHECK_FALSE(present.IsBlankBefore(End(4, 3)));
-  // The replica now has every record that a leader of its epoch committed.
+  // An empty replica votes normally again once it has every record that a leader of its epoch committed.
   ReplicaLog log{RecoveredState(), Voters({1, 2, 3}), 1000};
   REQUIRE(log.Append(OneCore::Data(0, 1)).ok());
   blank.Followed(log, Epoch(1), Offset(2));

@@ -1,4 +1,5 @@
-// One core of a test, with its disk and its clock. This is plain data that CoreDriver changes and Referee checks.
+// One Raft core in a test, with its disk and its clock. CoreDriver changes this data, and the invariant checker
+// (Referee) reads it.
 #ifndef QUORATE_TESTS_RAFT_DRIVEN_CORE_H_
 #define QUORATE_TESTS_RAFT_DRIVEN_CORE_H_
 
@@ -23,13 +24,13 @@ struct SnapshotFile {
   RecoveredState::VotersAt voters;
 };
 
-// The state that survives a crash, except for the batches above `synced`.
+// A node's simulated disk. Its contents survive a crash, but batches above `synced` may be lost.
 struct CoreDisk {
   LogPosition start;       // the log begins after this position
   std::vector<Batch> log;  // includes unsynced batches
   Offset synced;
   std::optional<ElectionState> election;
-  std::vector<SnapshotFile> snapshots;  // ascending
+  std::vector<SnapshotFile> snapshots;  // sorted by end offset, oldest first
   std::optional<SnapshotFile> partial;  // being received; `bytes` so far
   // The log as it was before a reset. Until the disk has completed the reset, a crash may bring this log back.
   struct FormerLog {
@@ -56,9 +57,9 @@ struct DrivenCore {
   CoreConfig config;
   Instant now;
   std::unique_ptr<Xoshiro> random;
-  std::unique_ptr<Core> core;  // null: not running
+  std::unique_ptr<Core> core;  // null while the node is down
   CoreDisk disk;
-  uint64_t truncations = 0;          // counts the truncations of the disk's log
+  uint64_t truncations = 0;          // how often the disk's log was truncated or reset
   std::map<NodeId, Endpoint> peers;  // the peers that the core wants connections to
   std::optional<absl::Status> halt;
 };

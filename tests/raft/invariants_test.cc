@@ -1,5 +1,5 @@
-// The core's parts check their preconditions at every call, in every build. These tests trigger each check. A node with
-// such a bug halts instead of continuing.
+// The classes of the Raft core check their preconditions at every call, in every build. A failed check halts the node.
+// These tests trigger each check.
 #include "raft/disk_wait.h"
 #include "raft/leader_watch.h"
 #include "raft/one_core.h"
@@ -42,7 +42,7 @@ TEST_CASE("invariants of the log") {
   CHECK(Breaks("generation <= generation_", [] { (void)LogFromTen().Durable(Offset(10), 2); }));
 }
 
-TEST_CASE("invariants of epochs, voters and the tail") {
+TEST_CASE("invariants of the epoch index, the voter history and the cache of recent batches") {
   CHECK(Breaks("wrong == entries_.end()", [] { (void)EpochIndex({{Epoch(2), Offset(1)}, {Epoch(2), Offset(3)}}); }));
   CHECK(Breaks("epoch >= LastEpoch()", [] { EpochIndex({}, kTen).Assign(Epoch(1), Offset(10)); }));
   CHECK(Breaks("end >= start_.end", [] { EpochIndex({}, kTen).TruncateTo(Offset(9)); }));

@@ -1,4 +1,4 @@
-// Faults that don't end. The quorum must make progress while they last.
+// Tests faults that don't go away. The quorum must make progress in spite of them.
 #include "base/xoshiro.h"
 #include "raft/one_core.h"
 #include "raft/running_cluster.h"
@@ -10,7 +10,7 @@ namespace {
 using absl::Milliseconds;
 using absl::Seconds;
 
-// Counts the elections in ten minutes during which the current leader is repeatedly paused.
+// Pauses the current leader every few seconds, for up to `longest_ms`. Returns the number of elections in ten minutes.
 int ElectionsWithPauses(uint64_t seed, uint64_t longest_ms) {
   RunningCluster c({.seed = seed});
   Xoshiro lots(seed);
@@ -76,7 +76,7 @@ int CommitsInAMinute(uint64_t seed, absl::Duration disk) {
   return commits;
 }
 
-TEST_CASE("F-D12: slow disks everywhere give slow commits, and a leader all the same") {
+TEST_CASE("F-D12: when all disks are slow, commits are slow but the quorum keeps a leader") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     INFO("seed " << seed);
     CHECK(CommitsInAMinute(seed, Milliseconds(500)) >= 80);

@@ -1,4 +1,5 @@
-// R-05: a replica that may have lost acknowledged records must not vote for a candidate that may lack them too.
+// Tests rule R-05. A replica may have lost records that it had acknowledged. It must then not vote for a candidate that
+// may lack those records too.
 #include "raft/one_core.h"
 #include "support/catch.h"
 
@@ -7,7 +8,7 @@ namespace {
 
 LogPosition EndAt(int epoch, int64_t end) { return LogPosition{Epoch(epoch), Offset(end)}; }
 
-// Whether the core grants node 2 its vote in the core's next epoch.
+// Returns whether the core votes for node 2, whose log ends at `log_end`. The vote is for the core's next epoch.
 bool VotesFor(OneCore& one, const LogPosition& log_end) {
   const Epoch epoch = one.core->epoch() + 1;
   one.Request(2, VoteRequest{.epoch = epoch, .log_end = log_end, .pre_vote = false});
@@ -51,7 +52,7 @@ TEST_CASE("R-05: a voter with an empty log votes only for candidates with empty 
   }
 }
 
-TEST_CASE("R-05: a voter that voted while all logs were empty may vote for records from that epoch on", "[raft]") {
+TEST_CASE("R-05: a voter that voted while all logs were empty accepts logs that end in that epoch or later", "[raft]") {
   OneCore one;
   REQUIRE(VotesFor(one, EndAt(0, 0)));
   const int epoch = one.core->epoch().value();
@@ -62,13 +63,13 @@ TEST_CASE("R-05: a voter that voted while all logs were empty may vote for recor
   }
 }
 
-TEST_CASE("R-05: an empty log that may have forgotten its first vote votes only for the best of the other logs",
+TEST_CASE("R-05: a voter with an empty log that may have forgotten a vote supports only the most up-to-date log",
           "[raft]") {
   const bool ran_before = GENERATE(true, false);
   OneCore::Setup setup;
   if (ran_before) setup.election = ElectionState{Epoch(2), {}, kNoNode};
   OneCore one(setup);
-  CHECK_FALSE(GrantsPreVote(one, EndAt(1, 3)));  // node 3 may have more
+  CHECK_FALSE(GrantsPreVote(one, EndAt(1, 3)));  // node 3 may have a longer log
   one.Request(3, VoteRequest{.epoch = Epoch(2), .log_end = EndAt(1, 4), .pre_vote = true});
   CHECK_FALSE(VotesFor(one, EndAt(1, 3)));
   CHECK(VotesFor(one, EndAt(1, 4)) == ran_before);
@@ -102,7 +103,7 @@ TEST_CASE("R-05: a voter whose log lost its end becomes a candidate only when no
   }
 }
 
-TEST_CASE("R-05: a lone voter whose log lost its end says so, and stops", "[raft]") {
+TEST_CASE("R-05: a sole voter whose log lost its end halts and reports the loss", "[raft]") {
   OneCore one({.voters = {1},
                .log = OneCore::Log(0, 4, 2),
                .election = ElectionState{Epoch(2), {}, kNoNode},

@@ -184,7 +184,7 @@ void Referee::CheckLeader(const DrivenCore& node) {
   std::map<Offset, Record> held;
   for (const Batch& batch : node.disk.log) held[batch.base_offset()] = {batch.epoch(), batch.crc()};
   for (const auto& [offset, record] : committed_) {
-    if (offset < node.disk.start.end) continue;  // in its snapshot
+    if (offset < node.disk.start.end) continue;  // the leader's snapshot covers this offset
     const auto at = held.find(offset);
     if (at != held.end() && at->second == record) continue;
     Blame("I-06", absl::StrCat("the new leader ", node.id, " lacks committed offset ", offset.value()));
@@ -285,7 +285,7 @@ void Referee::CheckDecidingMajorities() {
     for (const auto& [b, second] : winners) {
       size_t common = 0;
       for (const Voter& voter : first.voters()) common += second.Contains(voter.key) ? 1 : 0;
-      const auto needed = [common](const VoterSet& set) {  // the fewest common voters in a majority
+      const auto needed = [common](const VoterSet& set) {  // how many shared voters a majority must include
         const size_t majority = MajorityOf(set.size());
         return majority - std::min(majority, set.size() - common);
       };

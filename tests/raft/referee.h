@@ -1,5 +1,5 @@
-// The invariant checker of the core's tests. It sees every event of every core, with knowledge that no node has, and
-// checks the protocol's invariants. docs/internals/rules.md defines them.
+// The invariant checker for the tests of the Raft core. It sees every event on every node, so it can check invariants
+// that no single node could. docs/internals/rules.md defines these invariants:
 //
 //   I-01 one leader in an epoch            I-10 high watermarks don't fall, nor pass the log's end
 //   I-02 one vote in an epoch              I-11 log and snapshot fit together
@@ -12,8 +12,8 @@
 //   I-09 ... and its last record is of the leader's epoch
 //   M-01 votes are on disk when spoken     I-24 one answer for each question
 //
-// The simulator has its own checker (lib/testing/simulator), which sees whole nodes and their files, and keeps hashes
-// instead of whole logs.
+// The simulator has a separate checker (lib/testing/simulator). That checker sees whole nodes and their files, and
+// keeps hashes instead of whole logs.
 //
 // Single-threaded.
 #ifndef QUORATE_TESTS_RAFT_REFEREE_H_
@@ -43,15 +43,15 @@ class Referee {
 
   // Register every core before the first one starts.
   void Watch(const DrivenCore* node) { nodes_.push_back(node); }
-  // `stamp` returns the prefix of each violation, such as the time and the run.
+  // `stamp` returns a prefix for each violation's message, such as the current time.
   void SetStamp(std::function<std::string()> stamp) { stamp_ = std::move(stamp); }
 
   // ---- Events. --------------------------------------------------------------------------------------------
   void OnGivenLog(const DrivenCore& node);  // the test has set the node's log
   void OnStart(const DrivenCore& node);
   void OnStore(const DrivenCore& node, const ElectionState& state);
-  void OnLogOperation(const DrivenCore& node, const LogOperation& operation);  // before the disk has it
-  void OnAppended(const DrivenCore& node, const Batch& batch);                 // after the disk has it
+  void OnLogOperation(const DrivenCore& node, const LogOperation& operation);  // call before the disk changes
+  void OnAppended(const DrivenCore& node, const Batch& batch);                 // call after the disk changes
   void OnInstall(const DrivenCore& node, const SnapshotInfo& info);
   void OnSend(const DrivenCore& node, const Message& message);
   // Call this after the effects of an event are carried out.
@@ -63,8 +63,8 @@ class Referee {
 
   // ---- Queries. -------------------------------------------------------------------------------------------
   [[nodiscard]] Offset committed_end() const { return committed_end_; }
-  [[nodiscard]] const std::map<Offset, Record>& committed() const { return committed_; }  // by base offset
-  // The voter sets that the log of `node`, or the snapshot before it, has seen, each with the offset of its record.
+  [[nodiscard]] const std::map<Offset, Record>& committed() const { return committed_; }  // keyed by base offset
+  // Returns the voter sets in the node's newest snapshot and in its log. Each comes with the offset of its record.
   [[nodiscard]] static std::vector<std::pair<Offset, VoterSet>> SetsOf(const DrivenCore& node);
 
   [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
@@ -99,7 +99,7 @@ class Referee {
   std::map<Offset, Record> committed_;
   Offset committed_end_;
   std::map<ReplicaKey, Offset> high_watermarks_;
-  std::map<uint64_t, Offset> reads_;  // the committed end at the time of each read request
+  std::map<uint64_t, Offset> reads_;  // read id -> committed_end_ when the read was requested
   std::set<uint64_t> answered_;
 };
 

@@ -1,6 +1,6 @@
 #!/bin/bash
-# build_release.sh COMMIT FOLDER TARGET…: builds programs of a released version from this repository's history, in a
-# separate clone in FOLDER. An existing build there is reused.
+# build_release.sh COMMIT FOLDER TARGET…: builds the given targets of an earlier release. It clones this repository into
+# FOLDER and checks out COMMIT there. If FOLDER already has a build, that build is reused.
 set -eu
 commit=$1 folder=$2
 shift 2

@@ -1,5 +1,5 @@
-// Data directories from release 0.1 must open with every record intact. make_keepsake.sh made them by killing running
-// processes of that release.
+// Data directories from release 0.1 must open with every record intact. make_keepsake.sh produced the archived
+// directories by running that release and killing its processes.
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -84,7 +84,7 @@ class Words : public StateMachine {
   bool leads = false;
 };
 
-TEST_CASE("The log and the snapshots of a quorum that release 0.1 left behind: every record is there") {
+TEST_CASE("A quorum recovers every record from the log and snapshots of release 0.1") {
   Keepsake keepsake("words.tar.gz");
   const std::unique_ptr<DataDirectory> directory = keepsake.Open("words");
   const DirectoryIdentity& identity = directory->identity();
@@ -115,7 +115,7 @@ TEST_CASE("The log and the snapshots of a quorum that release 0.1 left behind: e
 
 constexpr int kNodes = 4;
 
-TEST_CASE("Each metadata record in the logs of release 0.1 is read, and would be written the same") {
+TEST_CASE("Each metadata record of release 0.1 decodes, and encodes to the same bytes again") {
   Keepsake keepsake("cluster.tar.gz");
   for (int id = 1; id <= kNodes; ++id) {
     const std::unique_ptr<DataDirectory> directory = keepsake.Open(absl::StrCat("node-", id));
@@ -142,7 +142,8 @@ TEST_CASE("Each metadata record in the logs of release 0.1 is read, and would be
   }
 }
 
-// Returns the topics as release 0.1's own tool listed them. Maps each name to "id replicas;replicas;…".
+// Returns the topics as release 0.1's own tool listed them. Each topic name maps to the topic id, followed by the
+// replica list of each partition.
 std::map<std::string, std::string> ExpectedTopics() {
   std::map<std::string, std::string> topics;
   std::ifstream in(QUORATE_RELEASE_DIR "/topics.txt");
@@ -196,7 +197,7 @@ std::unique_ptr<Node> StartNode(Keepsake& keepsake, int id) {
   return *std::move(node);
 }
 
-TEST_CASE("A cluster that release 0.1 left behind goes on with its topics and voters, and rises to the next level") {
+TEST_CASE("A cluster from release 0.1 keeps its topics and voters, and raises quorate.version") {
   Keepsake keepsake("cluster.tar.gz");
   std::vector<std::unique_ptr<Node>> nodes;
   for (int id = 1; id <= kNodes; ++id) nodes.push_back(StartNode(keepsake, id));

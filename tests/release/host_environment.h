@@ -1,6 +1,7 @@
-// A clock, executors, files and a log sink, written as an application of release 0.1 would write them. Each class
-// implements exactly the methods that were pure virtual in that release. Never adapt the host_*.h files to a later
-// release: they prove that old application code still compiles and runs.
+// A clock, executors, files and a log sink, written as an application of release 0.1 would write them. ("Host" means
+// the application that links quorate.) Each class implements exactly the methods that were pure virtual in that
+// release. Never adapt the host_*.h files to a later release. They prove that old application code still compiles and
+// runs.
 //
 // Each class delegates to the library's own implementation.
 #ifndef QUORATE_TESTS_RELEASE_HOST_ENVIRONMENT_H_

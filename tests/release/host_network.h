@@ -1,5 +1,5 @@
-// Implements the network interfaces as an application of release 0.1 would. It must keep compiling unchanged (see
-// host_environment.h).
+// Implements the network interfaces the way an application written for release 0.1 would. This file must keep compiling
+// without changes, which proves that the API is still compatible (see host_environment.h).
 #ifndef QUORATE_TESTS_RELEASE_HOST_NETWORK_H_
 #define QUORATE_TESTS_RELEASE_HOST_NETWORK_H_
 
@@ -28,7 +28,7 @@ class HostTransport : public Transport {
   explicit HostTransport(std::unique_ptr<Transport> inner) : inner_(std::move(inner)) {}
   absl::Status Start(const TransportIdentity& identity, PeerHandler* handler) override {
     handler_ = std::make_unique<HostPeerHandler>(handler);
-    // Copy the identity field by field, as an application that knows only release 0.1's fields would.
+    // Copy only the fields that release 0.1 had. An old application would drop any newer field in the same way.
     return inner_->Start(TransportIdentity{identity.cluster_id, identity.self, identity.incarnation}, handler_.get());
   }
   void SetPeer(NodeId peer, const Endpoint& endpoint) override { inner_->SetPeer(peer, endpoint); }

@@ -1,5 +1,5 @@
-// Implements the storage interfaces as an application of release 0.1 would. It must keep compiling unchanged (see
-// host_environment.h).
+// Implements the storage interfaces the way an application written for release 0.1 would. This file must keep compiling
+// without changes, which proves that the API is still compatible (see host_environment.h).
 #ifndef QUORATE_TESTS_RELEASE_HOST_STORAGE_H_
 #define QUORATE_TESTS_RELEASE_HOST_STORAGE_H_
 

@@ -19,7 +19,7 @@
 namespace quorate::release {
 namespace {
 
-// A state machine that keeps all applied words. Its snapshot has one record for each word.
+// A state machine that stores each applied record as a word in a list. Its snapshot has one record for each word.
 class HostWords : public StateMachine {
  public:
   absl::Status Apply(absl::Span<const CommittedRecord> records) override {
@@ -68,7 +68,7 @@ class HostPublisher : public MetadataPublisher {
   int everything = 0;
 };
 
-// The directory and the virtual time that both test cases need.
+// The environment of both test cases: a temporary directory, a virtual clock and an in-process network.
 struct HostMachine {
   HostMachine() {
     std::string name = (std::filesystem::temp_directory_path() / "quorate-release-XXXXXX").string();

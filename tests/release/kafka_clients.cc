@@ -53,7 +53,7 @@ bool HaveKafkaClients() {
 
 void CreateFirstTopics(Cluster& cluster) {
   Create(cluster, "old", 3);
-  // The topic has one replica per partition, so each node leads one partition even while the other nodes restart.
+  // With one replica per partition, leadership can't move. So node 1 always leads one partition, as CheckRefusal needs.
   Create(cluster, "old-alone", 1);
 }
 

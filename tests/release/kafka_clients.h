@@ -1,5 +1,5 @@
-// Checks a rolling update with Kafka's clients. The clients must get an error message as long as a node may still run
-// the previous release, and must be served afterwards.
+// Checks a rolling update with Kafka's clients. While any node may still run the previous release, the clients must get
+// an error message. After the update, they must be served.
 #ifndef QUORATE_TESTS_RELEASE_KAFKA_CLIENTS_H_
 #define QUORATE_TESTS_RELEASE_KAFKA_CLIENTS_H_
 
@@ -7,18 +7,18 @@
 
 namespace quorate::testing {
 
-// Whether the clients can run on this machine; see Have in tests/clients/clients.h.
+// Returns whether the clients can run on this machine. The function Have in tests/clients/clients.h does the check.
 bool HaveKafkaClients();
 
 // Creates the topics that predate the update. Call it while all nodes still run the last release.
 void CreateFirstTopics(Cluster& cluster);
 
-// Checks that node 1 refuses records. Call it when node 1 speaks Kafka's protocol, but quorate.version hasn't risen
-// yet.
+// Checks that node 1 refuses records. Call it after node 1 has been updated to speak Kafka's protocol, and before the
+// feature level quorate.version rises.
 void CheckRefusal(Cluster& cluster);
 
-// Checks that old and new topics accept records and admin changes, and lose nothing while each node is restarted. Call
-// it after quorate.version has risen.
+// Checks that topics from before and after the update accept records and admin changes. Then restarts each node, and
+// checks that no record is lost. Call it after quorate.version has risen.
 void CheckService(Cluster& cluster);
 
 }  // namespace quorate::testing

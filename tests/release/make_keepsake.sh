@@ -1,5 +1,5 @@
 #!/bin/bash
-# make_keepsake.sh COMMIT FOLDER OUT: records the data that a released version writes, for data_test.cc. It builds the
+# make_keepsake.sh COMMIT FOLDER OUT: runs an earlier release and archives its data for data_test.cc. It builds the
 # release in FOLDER (build_release.sh), and writes OUT/words.tar.gz, OUT/cluster.tar.gz and OUT/topics.txt.
 #
 # Nodes 1 to 3 start the cluster, and topics are created and deleted. Node 4 joins the voters, and node 1 is removed
@@ -11,7 +11,7 @@ commit=$1 folder=$2 out=$3
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
 "$here/build_release.sh" "$commit" "$folder" quorate
-# write_words.cc isn't part of the release, so build it in the place of an example.
+# write_words.cc isn't part of the release. Copy it over an example's source, so that the release's build compiles it.
 cp "$here/write_words.cc" "$folder/examples/hello_quorum/hello_quorum.cc"
 nice ninja -C "$folder/build/release" -j2 hello_quorum >&2
 git -C "$folder" checkout -q -- examples

@@ -1,5 +1,5 @@
-// At level 0 of quorate.version, a node must send and write only what release 0.1 understands. The folder 0.1/proto has
-// unchanged copies of that release's schemas.
+// While the feature level quorate.version is 0, a node must send and write only what release 0.1 understands. The
+// folder 0.1/proto has unchanged copies of that release's protobuf schemas.
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/dynamic_message.h>
 
@@ -22,7 +22,7 @@ namespace {
 
 namespace pb = google::protobuf;
 
-// Parses messages with the schemas of release 0.1, and collects the parts that those schemas don't know.
+// Parses messages with the schemas of release 0.1. Anything that those schemas don't define is added to `complaints`.
 class ReleasedSchemas {
  public:
   ReleasedSchemas() {
@@ -32,7 +32,7 @@ class ReleasedSchemas {
     for (const pb::FileDescriptorProto& file : files.file()) REQUIRE(pool_.BuildFile(file) != nullptr);
   }
 
-  const pb::MethodDescriptor* Method(const std::string& path) {  // "/quorate.v1.Admin/CreateTopics"
+  const pb::MethodDescriptor* Method(const std::string& path) {  // `path` is like "/quorate.v1.Admin/CreateTopics"
     std::string name = path.substr(1);
     name[name.find('/')] = '.';
     return pool_.FindMethodByName(name);
@@ -76,7 +76,7 @@ ObserverPtr CheckEverything(ReleasedSchemas& schemas) {
     for (const Batch& batch : frame.batches) {
       if (batch.kind() != BatchKind::kData) continue;
       for (const absl::string_view record : batch.Records()) {
-        REQUIRE(record.front() == 1);  // the frame version of metadata records
+        REQUIRE(record.front() == 1);  // a metadata record begins with its frame version
         schemas.Check(schemas.Type("quorate.v1.Record"), record.substr(1));
       }
     }
@@ -111,7 +111,7 @@ void Live(node::NodeCluster& cluster) {
   CHECK(cluster.ControlledShutdown(other, absl::Seconds(20)).ok());
 }
 
-TEST_CASE("At level 0 of quorate.version nodes say and write only what release 0.1 understands") {
+TEST_CASE("At level 0 of quorate.version, nodes send and write only what release 0.1 understands") {
   ReleasedSchemas schemas;
   node::NodeCluster cluster(3);
   cluster.Configure([](NodeOptions& options) { options.quorate_version_max = 0; });

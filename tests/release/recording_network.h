@@ -1,5 +1,5 @@
-// A network that shows every message to an observer. Requests and responses are shown as bytes, with their method's
-// name.
+// Wraps a network, and passes every message to an observer. For an RPC request or response, the observer gets the
+// method's name and the encoded bytes.
 #ifndef QUORATE_TESTS_RELEASE_RECORDING_NETWORK_H_
 #define QUORATE_TESTS_RELEASE_RECORDING_NETWORK_H_
 
@@ -16,7 +16,7 @@ namespace quorate::release {
 struct MessageObserver {
   std::function<void(const std::string& method, const std::string& bytes)> on_request;
   std::function<void(const std::string& method, const std::string& bytes)> on_answer;
-  // Gets each message between peers, with its sender's identity.
+  // Called for each Raft message that a node sends to a peer. `from` identifies the sender.
   std::function<void(const Message& message, const TransportIdentity& from)> on_peer_message;
 };
 using ObserverPtr = std::shared_ptr<const MessageObserver>;

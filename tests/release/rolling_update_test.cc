@@ -1,7 +1,9 @@
-// A cluster of real processes is updated node by node, under load. QUORATE_LAST_RELEASE names the last release's
-// program; rolling_update.sh builds that program and runs this test. If the variable isn't set, as in CI, the current
-// program acts as the last release, with quorate.version held at that release's level. At that level it sends and
-// writes only what that release understands, as protocol_test.cc checks.
+// Updates a cluster of real processes node by node, under load. The variable QUORATE_LAST_RELEASE names the last
+// release's program. rolling_update.sh builds that program and runs this test.
+//
+// In CI the variable isn't set. The current program then stands in for the last release, with the feature level
+// quorate.version capped at that release's level. protocol_test.cc checks that such a node sends and writes only what
+// the last release understands.
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
@@ -22,8 +24,8 @@ namespace {
 
 const std::vector<int> kAll = {1, 2, 3};
 
-// Creates topics continuously, and remembers the acknowledged ones. It collects its errors in trouble(), because
-// Catch's assertions aren't thread-safe.
+// Creates topics continuously on a background thread, and remembers which creations were acknowledged. It reports
+// errors through trouble(), because Catch's assertions aren't thread-safe.
 class Load {
  public:
   explicit Load(Cluster& cluster) : admin_(cluster.Admin(kAll)), thread_([this] { Run(); }) {}
@@ -82,7 +84,7 @@ bool AnySays(const Cluster& cluster, absl::string_view text) {
   return std::any_of(kAll.begin(), kAll.end(), [&](int id) { return Says(cluster, id, text); });
 }
 
-// Checks that each node, queried by itself, has all these topics.
+// Queries each node separately, and checks that it has all these topics.
 void CheckTopics(Cluster& cluster, const std::vector<std::string>& names) {
   for (int id : kAll) {
     const std::unique_ptr<AdminClient> admin = cluster.Admin({id});
@@ -127,7 +129,7 @@ class LastRelease {
   const char* const program_ = std::getenv("QUORATE_LAST_RELEASE");
 };
 
-// Checks that a downgrade is no longer possible: the attempt fails with an error message, and the node then runs
+// Checks that a downgrade is no longer possible. The attempt must fail with an error message. The node must then run
 // normally on the newer release.
 void TryTheWayBack(Cluster& cluster, const LastRelease& last_release) {
   REQUIRE(cluster.Stop(3).has_value());
@@ -141,7 +143,7 @@ void TryTheWayBack(Cluster& cluster, const LastRelease& last_release) {
   REQUIRE(cluster.WaitUntilInService(kAll));
 }
 
-TEST_CASE("A cluster is updated node by node: nothing is lost, nobody halts, quorate.version rises") {
+TEST_CASE("A cluster is updated node by node: nothing is lost, no node halts, and quorate.version rises") {
   const LastRelease last_release;
   Cluster cluster(3, 3, "metadata.log.max.record.bytes.between.snapshots=20000\n", last_release.program());
   for (int id : kAll) {
@@ -151,8 +153,8 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, nobody halts, quo
   REQUIRE(cluster.WaitUntilInService(kAll));
   const bool has_clients = HaveKafkaClients();
   CreateFirstTopics(cluster);
-  // The real last release doesn't speak Kafka's protocol. With that release, the loop below calls CheckRefusal instead,
-  // after it has updated two nodes.
+  // CheckRefusal needs a node that speaks Kafka's protocol, and the real last release doesn't. With that release, the
+  // loop below makes the check after it has updated two nodes.
   if (has_clients && !last_release.is_real()) CheckRefusal(cluster);
   Load load(cluster);
   for (int id : kAll) {
@@ -160,7 +162,7 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, nobody halts, quo
     REQUIRE(load.Await(50));
     if (last_release.is_real()) CHECK_FALSE(AnySays(cluster, "event=quorate_version_raised"));
     if (id == 2) {
-      cluster.Kill(id);  // an update doesn't always shut down gracefully
+      cluster.Kill(id);  // an update must also work after a crash
     } else {
       REQUIRE(cluster.Stop(id).has_value());
     }

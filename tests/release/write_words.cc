@@ -1,5 +1,6 @@
-// Writes a data directory for data_test.cc. The program runs a single-voter quorum, commits 2,000 records, takes two
-// snapshots on the way, and exits without a shutdown. make_keepsake.sh compiles it against release 0.1.
+// Writes a data directory for data_test.cc. The program runs a single-voter quorum, commits 2,000 records, and takes
+// two snapshots. Then it exits without a shutdown, as if it had crashed. make_keepsake.sh compiles this file against
+// release 0.1.
 #include <unistd.h>
 
 #include <cstdio>

@@ -31,7 +31,7 @@ MetadataImagePtr ImageWith(const std::vector<metadata::ConfigRecord>& configs) {
   return std::move(builder).Build({Offset(1), Epoch(1)}).image;
 }
 
-// Returns the only key of a response that has a single resource.
+// Returns the single config entry of a response. The response must describe exactly one resource and one key.
 ConfigState Only(const DescribeConfigsResponse& response) {
   REQUIRE(response.resources.size() == 1);
   REQUIRE(response.resources[0].status.ok());
@@ -72,7 +72,8 @@ TEST_CASE("Described values take precedence in this order: topic, broker, cluste
   REQUIRE(state.synonyms.size() == 4);
   CHECK(state.synonyms[3].name == "log.retention.hours");
 
-  // With `as_if`, the request describes a topic that doesn't exist yet, as if it were created with these configs.
+  // A missing topic is an error. With `as_if`, the response instead describes the topic as if it had been created with
+  // these configs.
   DescribeConfigsRequest would{{{Topic("coming"), {key}}}};
   CHECK(KafkaErrorOf(DescribeConfigs(would, *ImageWith(set), kSelf, file).resources[0].status) == 3);
   would.resources[0].as_if = {{key, "7"}};
@@ -105,14 +106,14 @@ TEST_CASE("A broker key lists its synonyms, and doesn't take the value of a syno
   const ConfigState& finest = answer.resources[0].configs.at(0);
   CHECK_FALSE(finest.value.has_value());
   CHECK(finest.source == config::Source::kDefault);
-  REQUIRE(finest.synonyms.size() == 2);  // the second is the default of log.retention.hours
+  REQUIRE(finest.synonyms.size() == 2);  // the second synonym holds the default of log.retention.hours
   CHECK(finest.synonyms[0].name == "log.retention.hours");
   const ConfigState& hours = answer.resources[1].configs.at(0);
   CHECK(hours.value == "2");
   CHECK(hours.source == config::Source::kFile);
 }
 
-TEST_CASE("A node describes neither another broker's configuration nor a resource that is no broker or topic") {
+TEST_CASE("A node refuses to describe another broker's configuration, or an unknown type of resource") {
   const auto answer =
       DescribeConfigs({{{Broker("2")}, {Broker("one")}, {{ConfigResourceType{99}, "x"}}}}, *ImageWith({}), kSelf, {});
   for (const auto& resource : answer.resources) CHECK(KafkaErrorOf(resource.status) == 42);

@@ -1,5 +1,6 @@
-// The active controller builds a metadata image when it decides on a change. Once the records commit, its node may
-// reuse that image instead of replaying them. Both ways must give the same image.
+// The active controller builds a metadata image (an immutable view of the metadata) when it decides on a change. Once
+// the change's records commit, the controller's node may reuse that image instead of replaying the records. The reused
+// image must equal the replayed one.
 #include "requests/decided_images.h"
 
 #include "support/catch.h"
@@ -36,7 +37,7 @@ struct Decisions {
   DecidedImages decided;
 };
 
-TEST_CASE("Decisions that are committed together give the image and the delta of their replay") {
+TEST_CASE("Decisions that commit together give the same image and delta as a replay") {
   Decisions d;
   const std::optional<metadata::BuiltImage> taken = d.decided.Take(d.base, {Offset(5), Epoch(3)});
   REQUIRE(taken.has_value());
@@ -48,11 +49,11 @@ TEST_CASE("Decisions that are committed together give the image and the delta of
   CHECK(taken->delta.topics_created[0].name == replayed.delta.topics_created[0].name);
 }
 
-TEST_CASE("A commit that isn't made of kept decisions alone is left to the replay") {
+TEST_CASE("A commit is replayed unless it consists only of whole cached decisions") {
   Decisions d;
   SECTION("another leader wrote these offsets") { CHECK_FALSE(d.decided.Take(d.base, {Offset(5), Epoch(4)})); }
-  SECTION("it ends inside a decision") { CHECK_FALSE(d.decided.Take(d.base, {Offset(3), Epoch(3)})); }
-  SECTION("it has a record of another kind, and the next one hasn't") {
+  SECTION("the commit ends inside a decision") { CHECK_FALSE(d.decided.Take(d.base, {Offset(3), Epoch(3)})); }
+  SECTION("a commit with a no-op record is replayed, but the next commit isn't") {
     d.Decide({metadata::NoOpRecord{}});
     d.Decide({d.change});
     const MetadataImagePtr replayed = d.Replayed().image;

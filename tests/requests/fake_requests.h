@@ -1,5 +1,5 @@
-// A fake of the Requests interface, for tests of protocol handlers. The test registers a function for each request
-// type, and that function supplies the response.
+// A fake of the Requests interface, through which protocol handlers send their requests. A test registers one function
+// for each request type. That function returns the response.
 //
 //   FakeRequests requests;
 //   requests.On<controller::CreateTopicsRequest>([&](const auto& request, const CallContext&) {

@@ -1,4 +1,5 @@
-// Tests a quorum inside an application: QuorumMember::Open, the blocking calls, and operator commands to QuorumAdmin.
+// Tests a quorum that is embedded in an application. The test covers QuorumMember::Open, the blocking calls such as
+// ProposeAndWait, and the operator commands that QuorumAdmin serves.
 #include "quorate/quorum_admin.h"
 
 #include <atomic>
@@ -133,7 +134,7 @@ TEST_CASE("An application opens each member with one call, and an operator descr
     CHECK(moved.ok());
     CHECK(KafkaErrorOf(client->RemoveController(disks.voters[2].key, {})) == kafka_errors::kClusterAuthorizationFailed);
     CHECK(client->ListTopics().status().code() == absl::StatusCode::kUnimplemented);
-    for (Host& host : hosts) host.Stop().IgnoreError();  // the last member's handover fails
+    for (Host& host : hosts) host.Stop().IgnoreError();  // the last member has no successor to hand over to
   }
   // After a restart, the members read their identities from their directories.
   std::vector<Host> again(2);
@@ -141,7 +142,8 @@ TEST_CASE("An application opens each member with one call, and an operator descr
   REQUIRE(ReadBarrierAndWait(*again[1].member->node(), absl::Seconds(30)).ok());
   CHECK(again[1].sum.total == 11);
 
-  // The third member starts on a new disk, with the original list of initial voters. It joins as an observer.
+  // The third member starts on a new disk, with a new directory id. The voter list still names the old id, so the
+  // member joins as an observer.
   Host replaced;
   disks.voters[2].key.directory = DirectoryId(Uuid(9, 2000));
   std::filesystem::remove_all(disks.root / "2");

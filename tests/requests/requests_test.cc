@@ -1,4 +1,5 @@
-// Tests the typed Requests::Call with FakeRequests.
+// Tests that Requests::Call returns the response type that belongs to each request type. FakeRequests supplies the
+// responses.
 #include "requests/requests.h"
 
 #include <optional>
@@ -11,7 +12,7 @@
 namespace quorate::requests {
 namespace {
 
-TEST_CASE("A request is answered by its struct, an error by its status") {
+TEST_CASE("A call returns the request's response struct, or an error status") {
   FakeRequests requests;
   requests.On<controller::DeleteTopicsRequest>(
       [](const controller::DeleteTopicsRequest& request, const CallContext& c) {

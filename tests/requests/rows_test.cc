@@ -12,7 +12,7 @@
 namespace quorate::requests {
 namespace {
 
-TEST_CASE("Each method that the protocol declares has one row, and each row is found by its request") {
+TEST_CASE("Each declared RPC method has one table row, which is found by method name and request type") {
   std::set<std::string> served;
   for (const Row& row : Rows()) {
     CAPTURE(row.method);

@@ -1,4 +1,5 @@
-// The commands ("verbs") of the scenario language that act on nodes and their disks.
+// Scenarios are scripts that drive Raft nodes step by step. This file has the script commands ("verbs") that act on
+// nodes and their disks.
 #include <cstdint>
 #include <utility>
 
@@ -39,7 +40,8 @@ absl::Status Start(World& world, Arguments words) {
       if (peer.get() != node && peer->running()) world.Connect(*node, *peer);
     }
   }
-  // Drop the nodes' first discovery messages, as if the nodes had started in turn. They would clutter the transcript.
+  // Drop the messages that the nodes send at startup to find a leader. Those messages would only clutter the
+  // transcript.
   for (const auto& packet : world.network().All()) world.network().Take(packet);
   std::vector<std::string> lines = world.transcript().TakeLines();
   for (std::string& line : lines) {

@@ -1,4 +1,5 @@
-// The commands ("verbs") of the scenario language that send the requests of clients, operators and applications.
+// Scenarios are scripts that drive Raft nodes step by step. This file has the script commands ("verbs") that send the
+// requests of clients, operators and applications.
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
@@ -8,7 +9,7 @@
 namespace quorate::scenarios {
 namespace {
 
-// The timeout of a request if the script gives none.
+// A request gets this timeout unless the script says "within TIME".
 constexpr absl::Duration kPatience = absl::Seconds(30);
 
 // Takes "within TIME" off the end of `words`.
@@ -73,7 +74,8 @@ absl::Status RemoveVoter(World& world, Arguments words) {
   const auto leader = RunningNode(world, words[1]);
   if (!node.ok()) return node.status();
   if (!leader.ok()) return leader.status();
-  // Use the key from the leader's voter set. After a disk wipe, the node with this id has a different key.
+  // Take the key (node id and directory id) from the leader's voter set. If the node's disk was wiped, the node's own
+  // key has a new directory id that the leader doesn't know.
   ReplicaKey key = (*node)->config.self;
   for (const Voter& voter : (*leader)->core->voters()) {
     if (voter.key.id == key.id) key = voter.key;

@@ -1,4 +1,5 @@
-// The lines that a scenario prints. The consequences of an event are printed below it, indented by two spaces.
+// Collects the output of a scenario, which is a script that drives Raft nodes. The consequences of each event are
+// printed below that event, indented by two spaces.
 #ifndef QUORATE_TESTS_SCENARIOS_TRANSCRIPT_H_
 #define QUORATE_TESTS_SCENARIOS_TRANSCRIPT_H_
 
@@ -12,7 +13,7 @@
 
 namespace quorate::scenarios {
 
-std::string RoleText(ReplicaRole role);  // "Prospective"
+std::string RoleText(ReplicaRole role);  // returns a name such as "Prospective"
 std::string StateText(const Node& node);
 std::string TaskText(const raft::DiskTask& task);
 
@@ -24,7 +25,7 @@ class Transcript {
   // The Tell methods print the consequences of an event, so they indent their lines.
   void Tell(const std::string& line) { Say("  " + line); }
   void TellMessage(const Message& message, const char* fate) { Tell(words_.Of(message) + fate); }
-  // Prints only if the role, the epoch or the leader has changed since the last call.
+  // Prints the node's role, but only if its role, epoch or leader has changed since the last call.
   void TellRole(Node& node);
   void TellStore(const Node& node, const ElectionState& state);
   void TellLogOperation(const raft::DrivenCore& node, const raft::LogOperation& operation);

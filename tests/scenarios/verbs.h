@@ -1,5 +1,5 @@
-// The commands ("verbs") of the scenario language. Each is a function that takes the world and the words after the
-// verb. A table at the end of each *_verbs.cc file lists them.
+// Scenarios are scripts that drive Raft nodes step by step. Each script command ("verb") is a function that takes the
+// simulated cluster (World) and the command's arguments. A table at the end of each *_verbs.cc file lists the verbs.
 #ifndef QUORATE_TESTS_SCENARIOS_VERBS_H_
 #define QUORATE_TESTS_SCENARIOS_VERBS_H_
 
@@ -34,8 +34,8 @@ absl::StatusOr<Node*> RunningNode(World& world, absl::string_view word);
 // Returns the nodes that `words` name, or all nodes if there are no words.
 absl::StatusOr<std::vector<Node*>> NodesOf(World& world, Arguments words);
 
-// Evaluates a predicate of `expect`. Returns nullopt if it holds, otherwise the actual state. Fails for an unknown
-// predicate.
+// Evaluates the predicate of an `expect` command. Returns nullopt if the predicate holds, and a description of the
+// actual state if it doesn't. Returns an error for an unknown predicate.
 absl::StatusOr<std::optional<std::string>> CheckPredicate(World& world, Arguments words);
 
 }  // namespace quorate::scenarios

@@ -6,7 +6,7 @@
 namespace quorate::service {
 namespace {
 
-TEST_CASE("a caller leaves a gate once, and a closed gate lets nobody in", "[service][invariant]") {
+TEST_CASE("a Gate allows one Leave for each Enter, and refuses Enter once it is closed", "[service][invariant]") {
   Gate gate;
   REQUIRE(gate.Enter());
   gate.Leave();

@@ -1,4 +1,5 @@
-// Tests members that use TLS. The application authorizes peers and proposers by their principals.
+// Tests quorum members that use TLS. The application authorizes peers and proposing clients by the principals in their
+// certificates.
 #include <array>
 #include <filesystem>
 #include <functional>
@@ -22,7 +23,8 @@
 namespace quorate::service_test {
 namespace {
 
-// Three members, named member-0 to member-2. A member that starts through Open() uses gRPC, and also serves proposals.
+// Three members with certificates for member-0 to member-2. Open() starts a member that uses gRPC and serves proposals.
+// OpenTcp() starts a member without gRPC.
 class SecuredMembers {
  public:
   using Authorize = std::function<bool(int member, const ProposalAccess&)>;
@@ -98,7 +100,7 @@ class SecuredMembers {
 
 constexpr ProposeOptions kPatientProposal{.timeout = absl::Seconds(50), .idempotent = true};
 
-TEST_CASE("Members with and without gRPC form a quorum, which one with another's certificate can't join") {
+TEST_CASE("Members with and without gRPC form a quorum, and a member with the wrong certificate can't join") {
   SecuredMembers members;
   members.Open(0, members.OptionsOf(0), [](int, const ProposalAccess&) { return true; });
   members.OpenTcp(1, members.OptionsOf(1));
@@ -146,7 +148,7 @@ TEST_CASE("W5: a proposer's principal survives forwarding") {
   }
   CHECK(members.tallies[0].TimesApplied("bob's") == 0);
 
-  // A proposer can't claim to forward for another principal.
+  // Only members may forward, so bob can't pass his proposal off as one that he forwards for alice.
   const auto executor = ThreadExecutorFactory()->MakeSerial("test");
   service::LinkCounters counters;
   const auto streams = transport::NewGrpcByteStreamClient(executor.get(), members.TlsOf("bob"));

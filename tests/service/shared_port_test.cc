@@ -1,4 +1,5 @@
-// Several Raft groups share one port. Each group elects its own leader and serves its own proposals and reads.
+// Tests several Raft groups that share one port on each node. Each group elects its own leader, and serves its own
+// proposals and reads.
 #include <memory>
 #include <string>
 #include <utility>
@@ -23,7 +24,7 @@ struct GroupMember {
   std::unique_ptr<ProposalService> service;
 };
 
-TEST_CASE("Many groups share the ports of their members") {
+TEST_CASE("Several Raft groups share one port on each node") {
   const auto storage = ThreadExecutorFactory()->MakeSerial("storage");
   std::vector<std::unique_ptr<GrpcListener>> listeners;
   std::vector<Endpoint> endpoints;

@@ -1,4 +1,6 @@
-// Recovery distinguishes a corrupt last batch from a batch that a power failure cut short (R-04, R-05).
+// Recovery must tell two kinds of damaged last batch apart. A batch that a power failure cut short was never
+// acknowledged, and is simply dropped (R-04). A corrupt batch may have been acknowledged, so the log must remember the
+// loss (R-05).
 #include "storage/lost_tail.h"
 
 #include "base/xoshiro.h"
@@ -12,11 +14,12 @@ using testing::SimDisk;
 
 constexpr LogPosition kWhole{Epoch(1), Offset(6)};
 
-// Writes three batches. `ends_with_sector` decides whether the last one ends at a sector boundary or inside a sector.
+// Writes three batches. If `ends_with_sector` is set, the last batch ends exactly at a sector boundary.
 Written TwoAndALast(bool ends_with_sector) {
   const Written probe(Groups{{100}, {300}, {700}});
   if (!ends_with_sector) return probe;
-  // Pad the last batch up to the sector boundary. It has two records of equal size, so each gets half of the padding.
+  // Pad the last batch up to the sector boundary. The batch has two records of equal size, so each record gets half of
+  // the padding.
   const uint64_t end = probe.PositionOf(2) + FrameBytes(probe.batches[2].size());
   const uint64_t missing = (SimDisk::kSectorBytes - end % SimDisk::kSectorBytes) % SimDisk::kSectorBytes;
   Written aligned(Groups{{100}, {300}, {700 + missing / 2}});
@@ -47,7 +50,7 @@ TEST_CASE("R-05: any flipped bit in the last batch is remembered as a loss, unti
   }
 }
 
-TEST_CASE("R-04: a write that a power loss tore isn't recorded as a loss", "[storage]") {
+TEST_CASE("R-04: a write torn by a power failure isn't recorded as a loss", "[storage]") {
   const Written written = TwoAndALast(GENERATE(false, true));
   const uint64_t begin = written.PositionOf(2);
   const uint64_t end = begin + FrameBytes(written.batches[2].size());

@@ -1,5 +1,5 @@
-// Tests data directories on a real file system. They must keep working when the application changes its working
-// directory, or destroys the stores in any order.
+// Tests data directories on a real file system. A data directory must keep working when the application changes its
+// working directory. The application may also destroy the log, election and snapshot stores in any order.
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,7 +14,7 @@
 namespace quorate::storage {
 namespace {
 
-// Switches to a private working directory, and restores the old one at the end.
+// Switches to a temporary working directory. The destructor restores the previous working directory.
 class Place {
  public:
   Place() : before_(std::filesystem::current_path()) {
@@ -125,7 +125,7 @@ TEST_CASE("a relative path keeps its meaning when the working directory changes"
   CHECK(CountBatches(*again) == 100);
 }
 
-TEST_CASE("the lock lasts as long as any store, whatever is destroyed first (F-P10)", "[process]") {
+TEST_CASE("the directory stays locked until its last store is destroyed (F-P10)", "[process]") {
   const Place place;
   REQUIRE(FormatDirectory(PosixFileSystem(), "data", Member(1)).ok());
   const auto is_locked = [] { return ReasonOf(DataDirectory::Open({.path = "data"}).status()) == Reason::kInUse; };

@@ -1,5 +1,5 @@
-// Virtual time for tests of the I/O-free state machines, which have no executor. Events run in time order. Events of
-// the same instant run in the order in which they were added.
+// An event queue with a virtual clock. It drives tests of state machines that do no I/O and have no executor. Events
+// run in time order. Events with the same time run in the order in which they were added.
 #ifndef QUORATE_TESTS_SUPPORT_AGENDA_H_
 #define QUORATE_TESTS_SUPPORT_AGENDA_H_
 
@@ -25,7 +25,7 @@ class Agenda {
   void RunFor(absl::Duration time) {
     RunUntil([] { return false; }, time);
   }
-  // Evaluates `done` after each event. Returns false if it doesn't hold within `time`.
+  // Runs events until `done` returns true. Returns false if that doesn't happen within `time`.
   bool RunUntil(const std::function<bool()>& done, absl::Duration time) {
     const Instant end = now_ + time;
     while (!done()) {

@@ -15,8 +15,8 @@
 
 namespace quorate {
 
-// Runs `task`, and returns the text of the first invariant that broke on any thread, or "" if none broke. Only one test
-// may call this function at a time.
+// Runs `task`, and watches all threads for broken invariants. Returns the text of the first one, or "" if none broke.
+// Only one test may call this function at a time.
 inline std::string BrokenInvariant(absl::FunctionRef<void()> task) {
   static std::mutex mutex;
   static std::string first;  // guarded by mutex
@@ -31,7 +31,7 @@ inline std::string BrokenInvariant(absl::FunctionRef<void()> task) {
   return first;
 }
 
-// Whether the message of the first invariant that `task` breaks contains `condition`.
+// Runs `task`. Returns true if it breaks an invariant, and the first such invariant's text contains `condition`.
 inline bool Breaks(absl::string_view condition, absl::FunctionRef<void()> task) {
   const std::string broken = BrokenInvariant(task);
   UNSCOPED_INFO("broken: " << broken);

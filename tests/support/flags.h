@@ -4,8 +4,8 @@
 //   parser.Add("--trials", &trials, "how often").Range(1, 1000);
 //   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
 //
-// This wraps CLI11, which is header-only and adds 15 seconds of compile time to each file that includes it. So only
-// flags.cc includes it.
+// These classes wrap CLI11, so that only flags.cc includes that library. CLI11 is header-only, and adds 15 seconds of
+// compile time to each file that includes it.
 #ifndef QUORATE_TESTS_SUPPORT_FLAGS_H_
 #define QUORATE_TESTS_SUPPORT_FLAGS_H_
 
@@ -28,7 +28,7 @@ class Flag {
  public:
   explicit Flag(CLI::Option* option) : option_(option) {}
   Flag Required();
-  Flag WithCommas();  // commas separate several values
+  Flag WithCommas();  // accepts a comma-separated list of values
   Flag Range(int least, int most);
   Flag Range(double least, double most);
   Flag Positive();
@@ -52,7 +52,7 @@ class FlagParser {
   ~FlagParser();
 
   Flag Add(const std::string& name, Variable variable, const std::string& help = "");
-  // Returns an exit code if the program must end because help or an error was printed. Otherwise returns nullopt.
+  // Returns nullopt if the program should go on. After printing help or an error, returns the program's exit code.
   std::optional<int> Parse(int argc, const char* const* argv);
 
  private:

@@ -1,5 +1,5 @@
-// Enables one deliberately inserted bug on this thread for the lifetime of the object. The bugs are patches in
-// tests/mutants, so the test must link the patched copy of its module.
+// Enables one deliberately inserted bug (a mutant) on this thread, for as long as the object lives. The bugs exist only
+// as patches in tests/mutants. So the test must link a patched copy of the module that it tests.
 #ifndef QUORATE_TESTS_SUPPORT_ONE_MUTANT_H_
 #define QUORATE_TESTS_SUPPORT_ONE_MUTANT_H_
 

@@ -1,8 +1,8 @@
 // A plugin for clang-tidy 14 that keeps the checks out of system headers.
 //
-// clang-tidy runs every check on the standard library, Abseil, Protobuf and Catch2, and then discards those findings.
-// That takes most of its time. With this plugin it still checks all of our own code, including the instantiations of
-// our templates.
+// Without this plugin, clang-tidy runs every check on the standard library, Abseil, Protobuf and Catch2. It spends most
+// of its time there, and then discards the findings. With this plugin, clang-tidy still checks all of our own code,
+// including the instantiations of our templates.
 #include <vector>
 
 #include "clang-tidy/ClangTidyCheck.h"
@@ -14,7 +14,8 @@ namespace {
 
 using clang::ast_matchers::MatchFinder;
 
-// The translation unit is matched before any of its declarations, so this check can narrow the scope for all checks.
+// clang-tidy matches the translation unit before any declaration in it. This check therefore runs first, and can hide
+// the system headers from all other checks.
 class SkipSystemHeaders final : public clang::tidy::ClangTidyCheck {
  public:
   using ClangTidyCheck::ClangTidyCheck;

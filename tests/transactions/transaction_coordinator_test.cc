@@ -74,7 +74,7 @@ class Shard {
   std::vector<Record> log;
   std::vector<Markers> markers;
   std::map<uint64_t, Response> responses;
-  int64_t next_producer_id = 100;  // -1: the controller allocates no id
+  int64_t next_producer_id = 100;  // -1 makes the allocation of an id fail
 
  private:
   void CarryOut() {
@@ -129,7 +129,7 @@ TEST_CASE("Records of __transaction_state have Kafka's layout", "[transactions]"
   CHECK_FALSE(DecodeKey(absl::HexStringToBytes("0001000174")).ok());
 }
 
-TEST_CASE("InitProducerId bumps the epoch, repeats itself for a retry, and fences older producers", "[transactions]") {
+TEST_CASE("InitProducerId bumps the epoch, is idempotent on a retry, and fences older producers", "[transactions]") {
   Shard shard;
   CHECK(ErrorOf(shard.Init(kNoProducer, "")) == wire::kInvalidRequest);
   for (const int32_t timeout_ms : {0, 900'001}) {
@@ -164,7 +164,8 @@ TEST_CASE("A new producer aborts its predecessor's transaction", "[transactions]
   CHECK(ProducerOf(shard.Init()) == Producer{100, 2});
 }
 
-TEST_CASE("The old protocol adds, verifies and ends within one epoch", "[transactions]") {
+TEST_CASE("The old protocol adds and verifies partitions, and ends a transaction, without an epoch bump",
+          "[transactions]") {
   Shard shard;
   const Producer producer = ProducerOf(shard.Init());
   CHECK(ErrorOf(shard.End(producer, true, kOldEnd)) == wire::kInvalidTxnState);
@@ -217,12 +218,12 @@ TEST_CASE("The next transaction waits briefly for the markers", "[transactions]"
   shard.End(producer, true, kOldEnd);
   const uint64_t waits = shard.Send(Shard::Adding(producer), 3);
   CHECK_FALSE(shard.responses.contains(waits));
-  SECTION("they are written") {
+  SECTION("the markers are written") {
     shard.WriteMarkers();
     CHECK(ErrorOf(shard.responses.at(waits)) == wire::kNone);
     CHECK(shard.StateOf() == "Ongoing");
   }
-  SECTION("they take too long") {
+  SECTION("the markers take too long") {
     shard.Pass(Options().markers_wait);
     CHECK(ErrorOf(shard.responses.at(waits)) == wire::kConcurrentTransactions);
     CHECK(shard.Add(producer) == wire::kConcurrentTransactions);
@@ -247,7 +248,7 @@ TEST_CASE("A transaction is aborted at its timeout, also by the next coordinator
   }
 }
 
-TEST_CASE("An exhausted epoch brings a new producer id", "[transactions]") {
+TEST_CASE("A producer whose epoch is exhausted gets a new producer id", "[transactions]") {
   Shard shard;
   const Producer last{7, INT16_MAX - 1};
   const Producer next{100, 0};
@@ -275,7 +276,8 @@ TEST_CASE("An exhausted epoch brings a new producer id", "[transactions]") {
   CHECK(shard.Add(next, 4) == wire::kNone);
 }
 
-TEST_CASE("Idle ids expire, early at the limit, and never with an open transaction", "[transactions]") {
+TEST_CASE("Idle transactional ids expire, sooner when ids_max is reached, but never in a transaction",
+          "[transactions]") {
   Shard shard({.id_expiration = absl::Milliseconds(500), .ids_max = 2});
   REQUIRE(shard.Add(ProducerOf(shard.Init())) == wire::kNone);
   shard.Init(kNoProducer, "first");

@@ -45,7 +45,7 @@ class Trap {
   std::vector<int> sockets_;
 };
 
-// A peer that only makes outgoing connections, and uses the test's resolver.
+// A peer that only makes outgoing connections. It resolves host names through `names`, which the test controls.
 struct Caller {
   Caller(int32_t id, net::Names* names, absl::Duration connect_timeout) {
     GrpcTransportOptions options;
@@ -111,7 +111,7 @@ TEST_CASE("a peer is reached even if resolving its name takes longer than the co
   Node b(2);
   Caller a(1, &names, absl::Milliseconds(50));
   a.hub->SetPeer(NodeId(2), {"CONTROLLER", "two.example", b.listener->port()});
-  // The peer is reported as unreachable, while the name lookup stays pending.
+  // The transport reports the peer as unreachable, but the name lookup keeps running.
   REQUIRE(WaitFor([&] { return a.sink.disconnects == 1; }, kLong));
   CHECK(WaitFor([&] { return a.log->Count("resolved yet") == 1; }, kLong));
   {
@@ -122,8 +122,7 @@ TEST_CASE("a peer is reached even if resolving its name takes longer than the co
   CHECK(WaitFor([&] { return a.sink.connects >= 1; }, kLong));
 }
 
-TEST_CASE("a connection that identified itself as a peer carries messages to that peer, whichever address was dialled",
-          "[transport][grpc]") {
+TEST_CASE("messages to a peer use any connection on which that peer identified itself", "[transport][grpc]") {
   const uint16_t nobody = MakeListener(0)->port();
   Node a(1);
   auto b = std::make_unique<Node>(2);
@@ -147,7 +146,7 @@ TEST_CASE("a connection that identified itself as a peer carries messages to tha
   // Setting the peer's new address causes one disconnect and one connect.
   a.transport->SetPeer(NodeId(2), b->endpoint());
   CHECK(WaitFor([&] { return a.sink.disconnects == 4 && a.sink.connects == 5; }, kLong));
-  // A forgotten peer gets no messages, although a connection to its address exists.
+  // After ForgetPeer, messages to node 2 are dropped, although the bootstrap connection to its address is still open.
   a.transport->ForgetPeer(NodeId(2));
   a.transport->Send(Request(a.identity, two, 3));
   CHECK(a.transport->counters().dropped_no_path >= 1);

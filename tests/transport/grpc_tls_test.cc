@@ -1,4 +1,5 @@
-// Tests gRPC over TLS: principals, refusals with their cause, and the limit on the size of HTTP/2 headers.
+// Tests gRPC over TLS. Each call must carry the caller's principal, and a refusal must name its cause. The file also
+// tests the limit on the size of HTTP/2 headers.
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/security/credentials.h>
@@ -102,7 +103,7 @@ TEST_CASE("A gRPC client with gRPC's own credentials is served", "[transport]") 
   CHECK_THAT(transport::TakeString(&response), StartsWith("User:CN=bob "));
 }
 
-TEST_CASE("A gRPC call that TLS refuses names the cause, and never goes plain", "[transport]") {
+TEST_CASE("A gRPC call whose TLS handshake fails names the cause, and never falls back to plaintext", "[transport]") {
   const TestAuthority authority;
   const auto secured = StartWhoListener(authority.Server(TlsClientAuth::kRequired));
   const auto plain = StartWhoListener(std::nullopt);
@@ -124,7 +125,8 @@ TEST_CASE("A gRPC call that TLS refuses names the cause, and never goes plain", 
 TEST_CASE("A gRPC client over TLS connects again after its connection has closed", "[transport]") {
   const TestAuthority authority;
   const auto listener = StartWhoListener(authority.Server());
-  // The client keeps only one channel, so each call to one listener closes the connection to the other.
+  // The client keeps only one channel. So a call to either listener closes the client's connection to the other
+  // listener.
   const auto other = StartWhoListener(authority.Server());
   const auto client =
       NewGrpcRpcClient({.connect_timeout = absl::Minutes(1), .channels_max = 1, .tls = authority.Client()});
@@ -138,7 +140,7 @@ TEST_CASE("A gRPC client over TLS connects again after its connection has closed
   CHECK(CallWho(*client, listener->port()).status() == absl::OkStatus());
 }
 
-TEST_CASE("The limit counts one header block, however its bytes arrive", "[transport]") {
+TEST_CASE("The header limit applies to each header block, however its bytes are split", "[transport]") {
   const std::string fine = absl::StrCat(kHttp2PrefaceText, Http2Frame(1, 0, 40), Http2Frame(9, 4, 42),
                                         Http2Frame(0, 0, 500), Http2Frame(1, 4, 91), Http2Frame(1, 0, 0));
   for (const size_t step : {size_t{1}, size_t{7}, fine.size()}) {

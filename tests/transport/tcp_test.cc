@@ -61,7 +61,7 @@ std::string WayOfThisThread() {
   return name == std::string("quorate-peer") || name == std::string("quorate-rpc") ? "tcp" : "grpc";
 }
 
-// Returns a port that no other socket will get, for tests that close a port and then bind or dial it again.
+// Returns a port that no other test will take. A test can close this port, and safely bind or connect to it again.
 uint16_t ReservedPort() { return static_cast<uint16_t>(testing::FreePorts(1).at(0)); }
 
 enum class Speaks { kTcp, kGrpc, kBoth };
@@ -74,7 +74,7 @@ struct PortSettings {
   absl::Duration session_lifetime = {};
 };
 
-// A listener with a few methods, not yet started. With SASL, its only user is alice.
+// A listener that serves a few test methods once Start is called. With SASL, its only user is alice.
 struct Port {
   explicit Port(const PortSettings& settings = {}) {
     TcpListenerOptions options;
@@ -246,7 +246,7 @@ struct TcpHarness final : testing::TransportHarness {
   std::optional<TlsOptions> tls;
 };
 
-TEST_CASE("the TCP transport conforms", "[transport][tcp]") {
+TEST_CASE("the TCP transport passes the conformance checks", "[transport][tcp]") {
   for (const bool tls : {false, true}) {
     for (const testing::TransportCheck& check : testing::TransportConformanceChecks()) {
       TcpHarness harness;
@@ -274,7 +274,8 @@ TEST_CASE("a frame holds the codec's bytes, whether its batches are copied or sh
   }
 }
 
-TEST_CASE("a peer without TCP is reached over gRPC, and over TCP once it has it", "[transport][tcp]") {
+TEST_CASE("a gRPC-only peer is reached over gRPC, and over TCP after it restarts with TCP support",
+          "[transport][tcp]") {
   const std::optional<TlsOptions> tls = GENERATE(false, true) ? std::make_optional(TlsOf("node")) : std::nullopt;
   Peer a(1, {.speaks = Speaks::kBoth, .tls = tls});
   const auto client = ClientOf({.tls = net::TlsContext::Of(tls)}, /*falls_back=*/true);
@@ -326,7 +327,7 @@ TEST_CASE("F-N13: a TCP peer that doesn't read is cut off", "[transport][tcp]") 
   CHECK(WaitFor([&] { return a.sink.connects >= 2; }));
 }
 
-TEST_CASE("W4: a peer without rights learns nothing, and one that loses them is cut off", "[transport][tcp]") {
+TEST_CASE("W4: an unauthorized peer learns nothing, and losing authorization disconnects a peer", "[transport][tcp]") {
   const Speaks speaks = GENERATE(Speaks::kTcp, Speaks::kGrpc);
   std::atomic<bool> allowed{true};
   Peer guarded(2, {.speaks = speaks, .tls = TlsOf("node-2")}, {}, [&](const PeerIntroduction& peer) {
@@ -389,14 +390,14 @@ TEST_CASE("calls over TCP", "[transport][tcp]") {
   CHECK(call("/t/Echo", "x") == Result("x"));
 }
 
-TEST_CASE("a TCP call ends once when either side goes away", "[transport][tcp]") {
+TEST_CASE("a TCP call completes exactly once when either side goes away", "[transport][tcp]") {
   auto port = std::make_unique<Port>(PortSettings{.port = ReservedPort()});
   port->Start();
   const Endpoint to = port->endpoint();
   auto client = ClientOf();
   std::future<Result> result = Begin(*client, to, "/t/Park");
   RpcReply reply = port->AwaitParked();
-  SECTION("the server") {
+  SECTION("the server stops") {
     port.reset();
     const absl::Status lost = result.get().status();
     CHECK(ReasonOf(lost) == Reason::kUnreachable);
@@ -406,14 +407,14 @@ TEST_CASE("a TCP call ends once when either side goes away", "[transport][tcp]")
     CHECK(OutcomeOf(refused) == Outcome::kNotApplied);
     CHECK(refused.message() == absl::StrCat("can't connect to ", to.Address(), ": Connection refused"));
   }
-  SECTION("the server, with a grace") {
+  SECTION("the server stops with a grace period") {
     std::thread stopper([&] { port->listener->Stop(absl::Seconds(60)); });
     CHECK(WaitFor([&] { return ReasonOf(Begin(*client, to, "/t/Echo").get().status()) == Reason::kShuttingDown; }));
     std::exchange(reply, nullptr)("in time");
     stopper.join();
     CHECK(result.get() == Result("in time"));
   }
-  SECTION("the client") {
+  SECTION("the client is destroyed") {
     client.reset();
     CHECK(result.wait_for(std::chrono::seconds(0)) == std::future_status::ready);
     CHECK(OutcomeOf(result.get().status()) == Outcome::kUnknown);
@@ -499,7 +500,7 @@ TEST_CASE("a secured port serves only callers that prove who they are", "[transp
   }
 }
 
-TEST_CASE("a TCP server that falls silent is given up", "[transport][tcp]") {
+TEST_CASE("a client gives up on a TCP server that falls silent", "[transport][tcp]") {
   const int listening = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};
   address.sin_family = AF_INET;
