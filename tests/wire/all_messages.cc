@@ -22,7 +22,8 @@
 namespace quorate::wire {
 namespace {
 
-// Does the work of Decode, Encode and ToText without their templates, which would be compiled again for each message.
+// Decodes `body` into `message`, then encodes and prints the message. This function avoids the templates Decode, Encode
+// and ToText, because they would be compiled again for each message type.
 absl::StatusOr<Again> ReadAndWrite(Value message, ApiKey key, absl::string_view body, int16_t version) {
   if (absl::Status read = DecodeInto(message, key, body, version, nullptr); !read.ok()) return read;
   Writer out;

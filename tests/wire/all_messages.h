@@ -1,5 +1,5 @@
-// Maps each Kafka API's name to round-trip functions for its request and its response. Tests use this table to loop
-// over all messages in lib/wire/messages/.
+// Maps each Kafka API's name to two functions, one for requests and one for responses. Each function decodes a message
+// and encodes it again. Tests use this table to loop over all messages in lib/wire/messages/.
 #ifndef QUORATE_TESTS_WIRE_ALL_MESSAGES_H_
 #define QUORATE_TESTS_WIRE_ALL_MESSAGES_H_
 
@@ -12,7 +12,7 @@
 
 namespace quorate::wire {
 
-// The result of decoding a message body: its new encoding, and its text form.
+// A message body after it has been decoded and then written again, both in the wire format and as text.
 struct Again {
   std::string bytes;
   std::string text;

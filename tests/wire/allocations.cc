@@ -8,8 +8,8 @@ namespace {
 std::atomic<size_t> allocated_bytes{0};
 }  // namespace
 
-// Replace the nothrow form too. Otherwise AddressSanitizer would supply it, and would report a mismatch when the
-// operator delete below calls free().
+// The nothrow form of operator new must be replaced too. Otherwise AddressSanitizer would supply its own version, and
+// would report a mismatch when our operator delete passes that memory to free().
 void* operator new(size_t size, const std::nothrow_t& /*tag*/) noexcept {
   allocated_bytes += size;
   return std::malloc(size);

@@ -6,7 +6,7 @@
 
 namespace quorate::wire {
 
-// The bytes allocated since the start, including those that were freed.
+// Returns the total bytes that operator new has allocated in this process. Freeing memory doesn't lower the total.
 size_t AllocatedBytes();
 
 }  // namespace quorate::wire

@@ -1,5 +1,5 @@
-// Validation of produced batches. The cases and their errors were recorded from Kafka 4.4. Unlike Kafka, which stores
-// some malformed batches, quorate rejects them (K-L12).
+// Tests the validation of produced batches. The cases and their errors were recorded from Kafka 4.4. There is one
+// difference: quorate rejects some malformed batches that Kafka stores (K-L12).
 #include "wire/batch_check.h"
 
 #include <functional>
@@ -18,7 +18,8 @@ namespace {
 constexpr int64_t kNow = 1'797'532'429'002;
 constexpr int64_t kHour = 3'600'000;
 
-// Builds a batch of these records. `change` may falsify the header; the CRC is computed afterwards, so it is valid.
+// Builds a batch that holds `records`. `change` may put wrong values into the header. The CRC is computed after that
+// change, so the CRC is always valid.
 std::string MakeBatch(const std::vector<NewRecord>& records, const std::function<void(BatchHeader*)>& change = {},
                       const BatchBuilder::Options& options = {}) {
   BatchBuilder builder(options);
@@ -151,8 +152,8 @@ TEST_CASE("keys and timestamps are validated for each record (K-L8, K-L9)", "[wi
   CHECK(early.error.records[0].index == 1);
   CHECK(CodeOf(MakeBatch({Simple(kNow - 11)}), {.timestamp_before_max_ms = 10}) == kInvalidTimestamp);
   CHECK(CodeOf(MakeBatch({Simple(kNow + 2 * kHour)}), {.log_append_time = true}) == kNone);
-  // If a record has no key, its timestamp isn't checked. A bad timestamp in another record still decides the error
-  // code.
+  // The timestamp of a record without a key isn't checked. But if a second record has a bad timestamp, the batch fails
+  // with INVALID_TIMESTAMP instead of INVALID_RECORD.
   CHECK(CodeOf(MakeBatch({Simple(kNow + 2 * kHour)}), compacted) == kInvalidRecord);
   keyed.timestamp = kNow + 2 * kHour;
   CHECK(CodeOf(MakeBatch({Simple(), keyed}), compacted) == kInvalidTimestamp);
@@ -190,7 +191,7 @@ TEST_CASE("a batch is stored as it was sent, or corrected with a new CRC (K-L13)
   check_stored(appended.accepted);
 }
 
-TEST_CASE("a topic's own codec replaces the producer's (K-L14)", "[wire][batch_check]") {
+TEST_CASE("a batch is recompressed if the topic specifies a different codec (K-L14)", "[wire][batch_check]") {
   const std::string value(1000, 'x');
   const std::vector<NewRecord> records = {{.timestamp = kNow, .key = "k", .value = value}};
   for (const Compression from : {Compression::kNone, Compression::kSnappy}) {

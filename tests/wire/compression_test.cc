@@ -31,7 +31,7 @@ TEST_CASE("every codec decompresses to exactly its input", "[wire][compression]"
   }
 }
 
-TEST_CASE("a small block that holds gigabytes is given up at the limit", "[wire][compression]") {
+TEST_CASE("decompression stops at the size limit if a small block expands enormously", "[wire][compression]") {
   const std::string zeros(size_t{64} << 20, '\0');
   for (const Compression codec : {Compression::kGzip, Compression::kZstd}) {
     const std::string packed = Compress(codec, zeros);
@@ -42,7 +42,7 @@ TEST_CASE("a small block that holds gigabytes is given up at the limit", "[wire]
   CHECK(DecompressedBytesMax(100, 50) == 50);
 }
 
-TEST_CASE("a snappy block with a false length is refused", "[wire][compression]") {
+TEST_CASE("a snappy block that declares a wrong length is rejected", "[wire][compression]") {
   const std::string lying("\xff\xff\xff\x7f\x00", 5);
   CHECK(Decompress(Compression::kSnappy, lying, size_t{1} << 30).status().code() == absl::StatusCode::kInvalidArgument);
 }

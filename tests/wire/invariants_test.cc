@@ -1,4 +1,5 @@
-// This module's classes check their preconditions at every call. These tests violate them.
+// The classes in lib/wire check their preconditions at every call. These tests violate the preconditions on purpose,
+// and expect those checks to fail.
 #include <string>
 
 #include "support/broken_invariant.h"

@@ -13,7 +13,8 @@
 namespace quorate::wire {
 namespace {
 
-// Returns random bytes, mostly 0 or 1. These values are usually valid lengths and counts, so many bodies decode.
+// Returns random bytes, most of which are 0 or 1. Both values are usually valid as a length or a count, so many of the
+// random bodies can be decoded.
 std::string RandomBody(bool flexible, Xoshiro* random) {
   std::string body;
   const uint64_t zeros = (flexible ? 40 : 80) + random->Below(flexible ? 30 : 15);
@@ -41,7 +42,7 @@ int RoundTrips(Codecs::Codec codec, const Api& api, int16_t version, Xoshiro* ra
 
 TEST_CASE("every message in every version is read as it was written", "[wire]") {
   Xoshiro random(1);
-  constexpr size_t kApisBetweenNodes = 12;  // these APIs have a name, but no codecs
+  constexpr size_t kApisBetweenNodes = 12;  // node-to-node APIs, which are in Apis() but not in AllCodecs()
   CHECK(AllCodecs().size() + kApisBetweenNodes == Apis().size());
   for (const Api& api : Apis()) {
     if (!AllCodecs().contains(std::string(api.name))) continue;
@@ -55,7 +56,7 @@ TEST_CASE("every message in every version is read as it was written", "[wire]") 
   }
 }
 
-// Checks the total memory that decoding a frame allocates. A false length must not cause a large allocation.
+// Checks that decoding `body` allocates memory only in proportion to its size, even if a length field is wrong.
 void CheckCost(Codecs::Codec codec, absl::string_view body, int16_t version) {
   const size_t before = AllocatedBytes();
   (void)codec(body, version);

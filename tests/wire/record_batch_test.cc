@@ -45,7 +45,7 @@ std::string Shown(const BatchHeader& header) {
       " ");
 }
 
-TEST_CASE("batches of Kafka's logs are read and their headers written back", "[wire][batch]") {
+TEST_CASE("batches from Kafka's logs decode, and their headers encode to the same bytes", "[wire][batch]") {
   const std::vector<RecordedBatch> batches = ReadBatches();
   REQUIRE(batches.size() == 16);
   for (const RecordedBatch& recorded : batches) {
@@ -77,7 +77,7 @@ TEST_CASE("batches of Kafka's logs are read and their headers written back", "[w
   }
 }
 
-TEST_CASE("a marker of a transaction is Kafka's, byte for byte", "[wire][batch]") {
+TEST_CASE("a transaction marker has the same bytes as the marker that Kafka writes", "[wire][batch]") {
   int markers = 0;
   for (const RecordedBatch& recorded : ReadBatches()) {
     if (recorded.name.find("control batch") == std::string::npos) continue;

@@ -19,8 +19,8 @@ struct RecordedFrame {
   std::string api;
   int16_t version = 0;
   bool request = false;
-  std::string bytes;  // without the four-byte length prefix
-  std::string text;   // the body's fields; "-" if they weren't recorded
+  std::string bytes;  // the frame, without its four-byte length prefix
+  std::string text;   // the body's fields as text, or "-" if no text was recorded
 
   [[nodiscard]] const Api& ApiOfFrame() const {
     return *std::find_if(Apis().begin(), Apis().end(), [&](const Api& known) { return known.name == api; });

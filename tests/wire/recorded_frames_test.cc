@@ -1,4 +1,5 @@
-// Decodes frames recorded from a real Kafka broker. Checks their text form, and that they encode to the same bytes.
+// Decodes frames that were recorded from a real Kafka broker. Each decoded message must print as the recorded text, and
+// must encode to the original bytes.
 #include "wire/recorded_frames.h"
 
 #include "support/catch.h"
@@ -23,7 +24,7 @@ TEST_CASE("recorded frames are read, shown and written as Kafka does", "[wire]")
   }
 }
 
-TEST_CASE("headers of requests and answers are written as Kafka does", "[wire]") {
+TEST_CASE("request and response headers encode to the same bytes as in Kafka", "[wire]") {
   for (const RecordedFrame& frame : ReadFrames()) {
     INFO("recorded_frames.txt:" << frame.line << " " << frame.api << " version " << frame.version);
     Writer header;
@@ -43,7 +44,7 @@ TEST_CASE("headers of requests and answers are written as Kafka does", "[wire]")
   }
 }
 
-TEST_CASE("a header that ends early, or of an unknown API, is refused", "[wire]") {
+TEST_CASE("a header is rejected if it is truncated or names an unknown API", "[wire]") {
   const std::string whole = absl::HexStringToBytes(
       "001200030000000100026162"
       "0101"
