@@ -24,7 +24,7 @@
 namespace quorate::bench {
 namespace {
 
-constexpr absl::Duration kStartPatience = absl::Minutes(4);  // three nodes of Kafka on two busy cores need minutes
+constexpr absl::Duration kStartPatience = absl::Minutes(4);  // three Kafka nodes on two busy cores start slowly
 constexpr int16_t kTopicMetadataVersion = 9;
 constexpr int16_t kCreateTopicsVersion = 5;
 constexpr int16_t kDeleteTopicsVersion = 5;
@@ -34,10 +34,10 @@ std::vector<std::string> With(std::vector<std::string> command, const std::vecto
   return command;
 }
 
-// Generates the id here, because Kafka's own command would start a JVM each time.
+// Generates a UUID in Kafka's base64 format. Kafka's own tool for this would start a JVM for each UUID.
 std::string NewUuid() {
   std::random_device random;
-  std::string bytes(16, 'q');  // the first byte stays 'q', because a UUID must not begin with a dash
+  std::string bytes(16, 'q');  // the first byte stays 'q', so that the base64 text never begins with a dash
   for (size_t i = 1; i < bytes.size(); ++i) bytes[i] = static_cast<char>(random());
   return absl::WebSafeBase64Escape(bytes);
 }
@@ -60,8 +60,8 @@ BrokerOptions Kafka(const std::string& libraries, const std::string& folder, int
   if (durable) absl::StrAppend(&more, "log.flush.interval.messages=1\n");
   return {.name = "kafka",
           .storage = With(java, {"-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool"}),
-          // The JVM options come from kafka-server-start.sh. We add the last option to keep the JIT compiler's threads
-          // alive, so that their CPU time can be read.
+          // The JVM options come from kafka-server-start.sh, except for the last -XX option. That option keeps the JIT
+          // compiler's threads alive, so that their CPU time can be read.
           .server = With(java, {"-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
                                 "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
                                 "-XX:-UseDynamicNumberOfCompilerThreads", "kafka.Kafka"}),
@@ -221,7 +221,8 @@ double Brokers::CpuSeconds(int id) const {
   std::ifstream in(absl::StrCat("/proc/", processes_[static_cast<size_t>(id) - 1]->pid(), "/stat"));
   std::string line;
   std::getline(in, line);
-  // The process name in parentheses may hold spaces. After it, utime and stime are the 12th and 13th fields.
+  // The process name, which is in parentheses, may contain spaces, so the fields are counted from the closing
+  // parenthesis. From there, utime and stime are the 12th and 13th fields.
   const std::vector<std::string> fields = absl::StrSplit(line.substr(line.rfind(')') + 2), ' ');
   double user = 0, system = 0;
   if (fields.size() < 13 || !absl::SimpleAtod(fields[11], &user) || !absl::SimpleAtod(fields[12], &system)) return 0;

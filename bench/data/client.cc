@@ -21,7 +21,8 @@ namespace quorate::bench {
 namespace {
 
 constexpr int kPatienceSeconds = 60;
-// Larger than a TLS record, so that OpenSSL never buffers bytes that poll can't see.
+// Each read has room for more than a whole TLS record. Otherwise OpenSSL would keep the rest of the record in its own
+// buffer, where poll() can't see it.
 constexpr size_t kSpareInputBytes = 64 << 10;
 
 absl::Status SocketError(absl::string_view what) {
@@ -85,7 +86,8 @@ absl::Status KafkaClient::WaitFor(int16_t events) {
 
 absl::Status KafkaClient::SendSome(absl::string_view* bytes) {
   if (tls_ != nullptr) {
-    // SSL_write succeeds only once all bytes are sent. It tracks partial progress itself.
+    // SSL_write reports success only after it has sent all bytes. It remembers its own progress between calls, so
+    // `bytes` stays unchanged until then.
     const int sent = SSL_write(tls_, bytes->data(), static_cast<int>(bytes->size()));
     if (sent <= 0) return TlsStatus(sent);
     *bytes = {};

@@ -20,12 +20,13 @@ struct ssl_st;
 
 namespace quorate::bench {
 
-// The client offers only this suite of TLS 1.3, so that all systems do the same work.
+// The client offers only this TLS 1.3 cipher suite, so that all measured brokers do the same encryption work.
 inline constexpr char kCipherSuite[] = "TLS_AES_256_GCM_SHA384";
 
 class KafkaClient {
  public:
-  // Connects over loopback. With TLS, the certificate isn't checked, and the process must ignore SIGPIPE.
+  // Connects over loopback. With TLS, the client doesn't verify the broker's certificate. A process that uses TLS must
+  // ignore SIGPIPE.
   static absl::StatusOr<std::unique_ptr<KafkaClient>> Connect(int port, bool tls = false);
   ~KafkaClient();
   KafkaClient(const KafkaClient&) = delete;
@@ -60,9 +61,10 @@ class KafkaClient {
     return wire::Decode<Response>(response->body, version);
   }
 
-  // These calls never block. They serve a caller that polls several sockets.
+  // The following methods never block, so that one thread can poll the sockets of several clients.
   [[nodiscard]] int socket() const { return socket_; }
-  // Sends as much as the socket takes, and advances `bytes` past it. The caller must pass the rest to the next call.
+  // Sends as much as the socket accepts, and removes the sent part from `bytes`. The caller must pass the remaining
+  // bytes to the next call.
   absl::Status SendSome(absl::string_view* bytes);
   absl::Status ReceiveSome();
   // Returns the next complete response without its length prefix. The view is valid until the next ReceiveSome.
@@ -79,7 +81,7 @@ class KafkaClient {
   ssl_st* tls_ = nullptr;
   std::string input_;
   size_t taken_ = 0;     // bytes of `input_` that TakeResponse has consumed
-  size_t received_ = 0;  // bytes of `input_` that are filled
+  size_t received_ = 0;  // bytes of `input_` that hold received data
 };
 
 }  // namespace quorate::bench

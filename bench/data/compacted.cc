@@ -1,4 +1,4 @@
-// compacted: keeps a compacted topic under load for a long time, and prints a row of figures for each period.
+// compacted: keeps a compacted topic under load. It splits the run into equal periods and prints a table row for each.
 //
 //   compacted                                   writes 500 records of 1 KB a second, for an hour
 //   compacted --seconds 30 --rate 5000          a shorter run at a higher rate

@@ -23,7 +23,7 @@ namespace quorate::bench {
 namespace {
 
 constexpr char kTopic[] = "table";
-constexpr int kTickMs = 10;  // the interval at which due records are sent
+constexpr int kTickMs = 10;  // the writer wakes this often to send the records that are due
 constexpr int kDeletesOneIn = 50;
 constexpr int kPatienceMs = 60'000;
 constexpr absl::Duration kDiskInterval = absl::Seconds(1);
@@ -45,7 +45,7 @@ absl::StatusOr<std::unique_ptr<Client>> Make(const std::map<std::string, std::st
   return client;
 }
 
-// Keeps the first error of any thread.
+// Stores the first error that any thread reports.
 class Trouble {
  public:
   void Note(const std::string& what) {
@@ -62,8 +62,8 @@ class Trouble {
   absl::Status status_;  // guarded by mutex_
 };
 
-// The writer numbers its records, in one sequence across all keys. This class tracks the number of each key's last
-// acknowledged record and of its last tombstone. -1 means none.
+// The writer numbers its records in one sequence across all keys. For each key, this class stores two such numbers: the
+// last acknowledged record and the last tombstone sent. -1 means that there is no such record.
 class Keys {
  public:
   explicit Keys(int count) : acknowledged_(static_cast<size_t>(count)), deletions_(static_cast<size_t>(count)) {
@@ -71,7 +71,7 @@ class Keys {
     for (std::atomic<int64_t>& number : deletions_) number = -1;
   }
   [[nodiscard]] size_t size() const { return acknowledged_.size(); }
-  void Delete(size_t key, int64_t number) { deletions_[key] = number; }  // call before sending
+  void Delete(size_t key, int64_t number) { deletions_[key] = number; }  // call before sending the tombstone
   void Acknowledge(size_t key, int64_t number) { acknowledged_[key] = number; }
   [[nodiscard]] std::vector<int64_t> Acknowledged() const { return {acknowledged_.begin(), acknowledged_.end()}; }
   [[nodiscard]] int64_t deletion(size_t key) const { return deletions_[key]; }
@@ -107,7 +107,7 @@ class Writer : public RdKafka::DeliveryReportCb {
     RdKafka::ErrorCode error = produce();
     for (; error == RdKafka::ERR__QUEUE_FULL; error = produce()) producer_->poll(kTickMs);
     if (error != RdKafka::ERR_NO_ERROR) return trouble_->Note("a record was refused: " + RdKafka::err2str(error));
-    static_cast<void>(sent.release());  // dr_cb owns it now
+    static_cast<void>(sent.release());  // the delivery callback, dr_cb, frees it
     if (!deletes) bytes_ += value.size();
   }
   void Poll(int ms) { producer_->poll(ms); }
@@ -166,7 +166,7 @@ bool Parse(const RdKafka::Message& message, int64_t* number, int64_t* at) {
   return words.size() == 3 && absl::SimpleAtoi(words[0], number) && absl::SimpleAtoi(words[1], at);
 }
 
-// Reads the topic up to its current end, and compares the records with `keys`.
+// Reads the topic up to its current end. Fails if a key's value is older than the key's last acknowledged record.
 absl::Status ReadWhole(const std::string& servers, const CompactedLoad& load, const Keys& keys) {
   const std::vector<int64_t> before = keys.Acknowledged();
   const auto consumer = ReadFromBeginning(servers, load.partitions);

@@ -1,10 +1,10 @@
 // A compacted topic with few keys, used as a table. A producer writes to it continuously, and one consumer tails it.
 // Another consumer periodically reads all of it, as a service does at startup.
 //
-// All three clients use librdkafka, and their results are checked. For each key, a full read must return the value that
-// was last acknowledged when the read began, or a newer one. A consumer must see each partition in order.
+// All three clients use librdkafka, and their results are checked. For each key, a full read must return at least the
+// newest value that was acknowledged before the read began. A consumer must see each partition in order.
 //
-// Blocking; one run at a time.
+// RunCompacted blocks. Only one call may run at a time.
 #ifndef QUORATE_BENCH_DATA_COMPACTED_TOPIC_H_
 #define QUORATE_BENCH_DATA_COMPACTED_TOPIC_H_
 
@@ -28,7 +28,7 @@ struct CompactedLoad {
   int periods = 6;
 };
 
-// The figures of one period. Resource usage is the first node's.
+// The measurements from one period of the run. Disk, CPU and memory usage are measured on node 1.
 struct CompactedPeriod {
   double written_mb = 0;   // counts record values only
   double topic_mb = 0;     // peak size of the topic's files
@@ -40,7 +40,7 @@ struct CompactedPeriod {
   Histogram whole;         // time to read the whole topic
 };
 
-// Fails if a value is missing, stale or misplaced. Calls `on_period` at the end of each period.
+// Runs the load, and calls `on_period` at the end of each period. Fails if a value is missing, stale or out of order.
 absl::Status RunCompacted(Brokers& brokers, const CompactedLoad& load,
                           absl::FunctionRef<void(const CompactedPeriod&)> on_period);
 

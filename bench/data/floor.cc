@@ -45,7 +45,7 @@ class SyncedFile {
   SyncedFile& operator=(const SyncedFile&) = delete;
 
   absl::Status Write(const Chunk& chunk, size_t bytes, uint64_t position) const {
-    errno = ENOSPC;  // a short write sets no errno, and means that the disk is full
+    errno = ENOSPC;  // a short write means a full disk, but pwrite doesn't set errno for it
     if (::pwrite(file_, chunk.bytes, bytes, static_cast<off_t>(position)) == static_cast<ssize_t>(bytes) &&
         ::fdatasync(file_) == 0) {
       return absl::OkStatus();
@@ -57,7 +57,8 @@ class SyncedFile {
   int file_ = -1;
 };
 
-// Receives one or more whole requests. Returns an empty view once the connection has closed.
+// Receives one or more whole requests into `chunk`, and stores their number in `count`. Returns their bytes, or an
+// empty view if the connection has closed.
 absl::string_view ReceiveRequests(int socket, Chunk& chunk, int* count) {
   const ssize_t got = ::recv(socket, chunk.bytes, kChunkBytes / 2, 0);
   if (got <= 0) return {};
@@ -140,7 +141,7 @@ absl::Status ServeFloor(const std::string& folder, const std::vector<int>& ports
   const int listener = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const int on = 1;
   ::setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  ::setsockopt(listener, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);  // connections inherit it
+  ::setsockopt(listener, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);  // accepted sockets inherit this option
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_port = htons(static_cast<uint16_t>(ports[0]));

@@ -1,5 +1,5 @@
-// Measures the limits of this machine. One is the disk's own write rate. The other is the rate of the "floor", a
-// minimal server that does only the work that a durable write needs.
+// Measures two limits of this machine. The first is the disk's own write rate. The second is the write rate of the
+// "floor", a minimal server that does only the work that a durable write needs.
 #ifndef QUORATE_BENCH_DATA_FLOOR_H_
 #define QUORATE_BENCH_DATA_FLOOR_H_
 
@@ -16,9 +16,9 @@ namespace quorate::bench {
 absl::StatusOr<double> SyncedSequentialMbPerSecond(const std::string& folder, absl::Duration time, uint64_t bytes_max);
 
 // Runs the floor server on ports[0], and returns only on an error. Each connection has its own thread. The thread takes
-// all requests that have arrived, forwards them to the floor servers at the other ports, and writes them with one sync.
-// It then sends a Produce response for each. The server validates nothing, and uses one zero-filled file as a ring
-// buffer.
+// all requests that have arrived and forwards them to the floor servers at the other ports. It then writes the requests
+// to disk with one sync, and sends a Produce response for each request. The server validates nothing, and uses one
+// zero-filled file as a ring buffer.
 absl::Status ServeFloor(const std::string& folder, const std::vector<int>& ports);
 
 }  // namespace quorate::bench

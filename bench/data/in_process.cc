@@ -1,9 +1,9 @@
 // in_process: compares quorate's Producer and Consumer with librdkafka, on a node in this process.
 //
-// The clients take turns, and the table shows the median of each client's rounds. CPU time is the whole process's, so
-// it includes the broker's share. Memory is the growth of the resident set while a client's buffer fills. A producer
-// fills its buffer by writing to a partition that has no leader. A consumer fills its buffer by prefetching without
-// being polled.
+// The benchmark runs several rounds, in which the clients run one after another. The table shows each client's median.
+// CPU time is measured for the whole process, so it includes the broker's work. Memory is the growth of the resident
+// set while a client's buffer fills. A producer fills its buffer by writing to a partition that has no leader. A
+// consumer fills its buffer by prefetching without being polled.
 #include <librdkafka/rdkafkacpp.h>
 #include <malloc.h>
 #include <unistd.h>
@@ -41,8 +41,8 @@ struct Load {
   int records = 0;
 };
 
-// Runs one client, and returns the number of records that it handled. With `fills`, the client only fills its buffer,
-// and the result is the growth of the resident set in bytes.
+// Runs one client, and returns the number of records that it handled. If `fills` is true, the client only fills its
+// buffer. The result is then the growth of the resident set in bytes.
 using ClientRun = int64_t (*)(const Load& load, bool fills);
 
 int64_t ResidentBytes() {
@@ -127,7 +127,8 @@ int64_t ProduceWithLibrdkafka(const Load& load, bool fills) {
 int64_t ConsumeWithLibrdkafka(const Load& load, bool fills) {
   const int64_t resident = ResidentBytes();
   std::string error;
-  // quorate's Producer and Consumer always verify checksums, so librdkafka gets check.crcs too.
+  // quorate's Producer and Consumer always verify checksums. For a fair comparison, check.crcs makes librdkafka verify
+  // them too.
   const auto conf = Configure(load, {{"group.id", "bench"},
                                      {"enable.auto.commit", "false"},
                                      {"check.crcs", "true"},

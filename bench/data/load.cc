@@ -60,7 +60,7 @@ class Producers {
   };
   struct Link {
     std::unique_ptr<KafkaClient> client;
-    const std::vector<Request>* requests = nullptr;  // sent in turn
+    const std::vector<Request>* requests = nullptr;  // the link cycles through these requests
     size_t next = 0;
     absl::string_view unsent = {};
     std::deque<Sent> in_flight = {};
@@ -158,7 +158,7 @@ class Producers {
     if (now < next_check_) return absl::OkStatus();
     next_check_ = now + kIntervalNanos;
     if (now - acknowledged_at_ > kSilenceMaxNanos) return absl::DeadlineExceededError("the brokers don't respond");
-    std::error_code ignored;  // on an error, space() reports the maximum
+    std::error_code ignored;  // after an error, space() reports the largest possible value, so the check passes
     if (std::filesystem::space(to_.folder, ignored).available >= kFreeBytesMin) return absl::OkStatus();
     return absl::ResourceExhaustedError(absl::StrCat(to_.folder, " is nearly full; lower --gigabytes"));
   }
@@ -192,15 +192,15 @@ class Producers {
   const Destination& to_;
   const Load& load_;
   const std::string batch_;
-  std::map<int, std::vector<Request>> requests_;  // by leader
+  std::map<int, std::vector<Request>> requests_;  // the key is the leader's node id
   std::vector<Link> links_;
   Traffic traffic_;
-  size_t turn_ = 0;  // the index of the link for the next scheduled request
+  size_t turn_ = 0;  // modulo links_.size(), the link that sends the next scheduled request
   int64_t due_ = 0;  // when the next scheduled request is due
   int64_t began_ = 0;
   int64_t acknowledged_at_ = 0;
   int64_t next_check_ = 0;
-  int64_t failed_since_ = INT64_MAX;  // the start of the oldest request that an error has dropped
+  int64_t failed_since_ = INT64_MAX;  // start time of the oldest request that was lost to an error
 };
 
 }  // namespace

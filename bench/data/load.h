@@ -1,5 +1,5 @@
-// Producers and a consumer that cost as little as possible, because they share the cores with the brokers. One thread
-// drives all connections of a load, with frames that are encoded once.
+// Producers and a consumer that use as little CPU as possible, because they share the cores with the brokers. One
+// thread drives all producer connections. Each request is encoded once and sent many times.
 #ifndef QUORATE_BENCH_DATA_LOAD_H_
 #define QUORATE_BENCH_DATA_LOAD_H_
 
@@ -27,22 +27,22 @@ struct Destination {
   std::string folder = {};   // a load fails when this folder's file system is nearly full
 };
 
-// Reports a batch by its partition and base offset, with a time in MonotonicNanos.
+// A callback that receives a batch's partition and base offset, and a time from MonotonicNanos().
 using OnBatch = std::function<void(int partition, int64_t offset, int64_t nanos)>;
 
 struct Load {
   size_t batch_bytes = 64 << 10;
   size_t batches_per_request = 1;
-  int producers = 4;     // each has a connection to each leader
+  int producers = 4;     // each producer has one connection to each leader
   size_t in_flight = 5;  // requests per connection
-  // With 0, the producers send as fast as the brokers respond. Otherwise requests follow a schedule, and a request's
-  // latency counts from its scheduled time.
+  // The target write rate. With 0, the producers send as fast as the brokers respond. Otherwise requests follow a
+  // schedule, and a request's latency is measured from its scheduled time.
   double bytes_per_second = 0;
   absl::Duration time = absl::Minutes(5);
-  uint64_t bytes_min = 0;                   // the load runs for up to 4 * `time` to write this much
-  uint64_t bytes_max = UINT64_MAX;          // ends the load early
+  uint64_t bytes_min = 0;                   // until this much is written, the load goes on, for at most 4 * `time`
+  uint64_t bytes_max = UINT64_MAX;          // the load ends early once this much is written
   const std::atomic<bool>* stop = nullptr;  // ends the load early when set
-  OnBatch on_acknowledged = nullptr;        // gets the time at which the request began
+  OnBatch on_acknowledged = nullptr;        // its `nanos` is the time at which the request began
 };
 
 struct Interval {
@@ -56,7 +56,7 @@ struct Traffic {
   double seconds = 0;
   Histogram latency = {};
   std::vector<Interval> timeline = {};
-  int reconnects = 0;  // the producers reconnect after each error; the outage counts as a request's latency
+  int reconnects = 0;  // one for each error; the outage is added to the next acknowledged request's latency
 
   void Record(int64_t at_nanos, uint64_t more_bytes, int64_t latency_nanos);
 };
@@ -64,8 +64,8 @@ struct Traffic {
 // Writes with acks=-1.
 absl::StatusOr<Traffic> Produce(const Destination& to, const Load& load);
 
-// Reads all partitions from their start at node 1, with the fetch sizes of Kafka's consumer. Stops once `is_complete`
-// is set and every partition has been read to its end. Returns the number of bytes read.
+// Reads all partitions from node 1, beginning at offset 0, with the fetch sizes of Kafka's consumer. Stops once
+// `is_complete` is set and every partition has been read to its end. Returns the number of bytes read.
 absl::StatusOr<uint64_t> Consume(const Destination& from, const std::atomic<bool>& is_complete,
                                  const OnBatch& on_batch = nullptr);
 

@@ -1,5 +1,5 @@
-// data: measures the throughput and latency of quorate and Apache Kafka. A row of the result table is one workload.
-// Each row runs on every system before the next row begins.
+// data: measures the throughput and latency of quorate and Apache Kafka. Each row of the result table is one workload,
+// and each column is one system under test. A workload runs on every system before the next workload begins.
 //
 //   data --kafka FOLDER_WITH_JARS                           all rows and systems
 //   data --rows write.64k --systems quorate --seconds 10    one figure
@@ -84,7 +84,8 @@ class Testbed {
 
   absl::StatusOr<System> Get(const std::string& name, int nodes) {
     if (name == kKafkaSynced) {
-      // Both Kafka columns use the same warmed-up brokers. The synced column differs only in a topic setting.
+      // The two Kafka columns share the same brokers, so the JVM warms up only once. The "kafka-synced" column just
+      // sets flush.messages=1 on its topics.
       const absl::StatusOr<System> kafka = Get(kKafka, nodes);
       return kafka.ok() ? kafka->WithTopicConfig("flush.messages", "1") : kafka;
     }
@@ -123,7 +124,7 @@ class Testbed {
 struct Row {
   std::string name;
   std::string title;
-  int nodes = 0;  // the node count of the testbed's systems; 0 means that the row starts its own brokers
+  int nodes = 0;  // size of the shared Testbed cluster that the row uses; 0 if the row uses none
   Names systems;
   std::function<absl::StatusOr<Measurement>(Testbed&, const std::string& system)> measure;
 };
@@ -141,7 +142,7 @@ Row LoadRow(const std::string& name, const std::string& title, int nodes, const 
           }};
 }
 
-// A row that times one event on new brokers, with syncing enabled.
+// Returns a row that times a single event, such as a restart. The row starts its own brokers, which sync each write.
 Row EventRow(const std::string& name, const std::string& title, int nodes,
              const std::function<absl::StatusOr<double>(Brokers&)>& measure) {
   return {name,
@@ -276,7 +277,7 @@ class Report {
     for (size_t i = 0; i < measurement.timeline.size(); ++i) {
       const Interval& interval = measurement.timeline[i];
       const double second = static_cast<double>(i + 1) * kIntervalNanos / 1e9;
-      // The last interval is incomplete.
+      // The last interval is incomplete, so its rate would be too low.
       if (i + 1 < measurement.timeline.size())
         rate.points.emplace_back(second, static_cast<double>(interval.bytes) * 1e3 / kIntervalNanos);
       if (interval.bytes > 0) wait.points.emplace_back(second, static_cast<double>(interval.longest_nanos) / 1e6);
@@ -299,8 +300,8 @@ class Report {
   }
 
  private:
-  // Adds a column with the system's figures, or with their ratios to the figures of the system `divisor`. A column
-  // without any figure is left out.
+  // Adds a column with the figures of `system`. If `divisor` names another system, each figure is divided by that
+  // system's figure. An empty column is left out.
   void AddColumn(Table& table, const std::string& system, const std::string& divisor) const {
     std::vector<TableCell> cells(lines_.size());
     bool is_empty = true;

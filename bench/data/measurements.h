@@ -17,7 +17,7 @@ namespace quorate::bench {
 inline constexpr int kBusyPartitions = 8;
 
 struct Figure {
-  std::string key;    // the name in the JSON; ends with the unit
+  std::string key;    // the name in the JSON output, ending with the unit
   std::string label;  // the name in the table
   double value = 0;
 };
@@ -30,22 +30,24 @@ struct Measurement {
 
 struct Extent {
   absl::Duration time;
-  uint64_t bytes_min = 0;   // the least that a sustained write must produce
-  uint64_t disk_bytes = 0;  // the most that a topic may take
+  uint64_t bytes_min = 0;   // a sustained load runs past `time` to write at least this much
+  uint64_t disk_bytes = 0;  // the most disk space that a topic may use
 };
 
 // ---- sustained.cc
 
-// Returns the figures of a load that has just ended. The first figure is its MB/s.
+// Returns the figures for a write load that has just ended. `before` is the resource usage at the load's start. The
+// first figure is the throughput in MB/s.
 Measurement DescribeWrites(const System& system, const Traffic& traffic, const Resources& before);
 
-// Repeats a round of workloads until the JVM has compiled their code. No round begins after `time_max`.
+// Repeats a round of workloads until the JIT compiler of Kafka's JVM is nearly idle. No round begins after `time_max`.
 absl::Status WarmUp(System& system, absl::Duration time_max, bool tls);
 
 absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,
                                             bool tls);
 absl::StatusOr<Measurement> OneRecordAtATime(System& system, const Extent& extent, bool tls);
-// A consumer reads one backlog on an idle system, and a second backlog while a producer writes at a steady rate.
+// Measures a consumer that reads a backlog on an idle system. Then measures a steady producer's latency while the
+// consumer reads a second backlog. With `cold`, the backlogs are first evicted from the page cache.
 absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool cold);
 // Measures the time from when a 64 KiB batch is due to be sent until a consumer has received it.
 absl::StatusOr<Measurement> EndToEnd(System& system, const Extent& extent, double bytes_per_second);
@@ -57,7 +59,8 @@ absl::StatusOr<Measurement> LibrdkafkaWrites(System& system, const Extent& exten
 absl::StatusOr<Measurement> PerfTestWrites(System& system, const Extent& extent, const std::string& codec,
                                            const std::string& libraries);
 
-// ---- overhead.cc. Each function starts a broker for each variant of `plain`, and compares CPU time per request.
+// ---- overhead.cc. Each function compares the CPU time per request of several brokers. Their configurations are
+// `plain` with and without the measured feature.
 
 absl::StatusOr<Measurement> CostOfAcls(const BrokerOptions& plain, absl::Duration time);
 absl::StatusOr<Measurement> CostOfMetrics(const BrokerOptions& plain, absl::Duration time);

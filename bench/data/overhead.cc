@@ -1,9 +1,9 @@
-// Compares the CPU cost of several configurations ("variants") of one broker. They differ by only a percent or two.
+// Compares the CPU cost of several configurations ("variants") of one broker. The costs differ by only 1 or 2 %.
 //
-// Three kinds of noise are larger than such a difference. The machine's speed drifts, so all variants stay running and
-// get short slices of load in turn, in the order ABBA. The cost of a wake-up depends on the cores involved, so all
-// processes share one core. Two processes of the same program differ in their memory layout, so each round starts new
-// processes and yields one ratio.
+// Three kinds of noise are larger than that difference. First, the machine's speed drifts. All variants therefore stay
+// running and take turns at short bursts of load, in the order A, B, B, A. Second, the cost of waking a thread depends
+// on the cores involved, so all processes share one core. Third, two processes of the same program differ in their
+// memory layout. Each round therefore starts new processes, and yields one sample of the cost ratio.
 #include <sched.h>
 
 #include <algorithm>
@@ -29,7 +29,7 @@ namespace {
 constexpr char kAllowedTopic[] = "payments.orders.eu-west.created";
 constexpr char kDeniedTopic[] = "payments.salaries";
 constexpr int16_t kCreateAclsVersion = 2;
-constexpr int kBurstRequests = 5;  // as many as a producer has in flight
+constexpr int kBurstRequests = 5;  // a producer's default limit of requests in flight
 constexpr int kSliceBursts = 100;
 constexpr int64_t kRoundNanos = 1'000'000'000;
 
@@ -83,7 +83,8 @@ absl::Status RunRound(const BrokerOptions& plain, const std::vector<Variant>& va
     if (!started.ok()) return started.status();
     running[i] = *std::move(started);
   }
-  // The time between a broker's slices counts too, because its background threads work then.
+  // CPU time is measured over the whole round, because a broker's background threads also work while the other variants
+  // get the load.
   std::vector<double> before;
   for (const Running& one : running) before.push_back(ProcessCpuSeconds(one.brokers->pid(1)));
   for (const Variant& variant : variants) {
@@ -104,8 +105,8 @@ absl::Status RunRound(const BrokerOptions& plain, const std::vector<Variant>& va
   return absl::OkStatus();
 }
 
-// Returns the index i for which samples i and `count` - 1 - i, in sorted order, bound the median's 95 % confidence
-// interval (sign test). With fewer than six samples, even the full range gives less than 95 %.
+// Returns the index i at which the median's 95 % confidence interval begins in the sorted samples (sign test). The
+// interval ends at index `count` - 1 - i. With fewer than six samples, even the full range gives less than 95 %.
 size_t ConfidenceIndex(size_t count) {
   double exactly = std::pow(0.5, count), at_most = exactly;
   for (size_t index = 0;; ++index) {
@@ -164,8 +165,8 @@ wire::CreateAclsRequest::AclCreation WriteAcl(const std::string& principal, cons
           .permission_type = static_cast<int8_t>(permission)};
 }
 
-// Half of the ACLs are prefix patterns, with 30 different prefix lengths. One ACL in a hundred gives another user
-// access to the producer's topic.
+// Creates `count` ACLs. Half of them are prefix patterns, with 30 different prefix lengths. One ACL in a hundred gives
+// another user access to the producer's topic.
 absl::Status CreateAcls(KafkaClient& client, size_t count) {
   std::vector<wire::CreateAclsRequest::AclCreation> acls;
   for (size_t i = 0; i + 2 < count; ++i) {
@@ -186,7 +187,8 @@ absl::Status CreateAcls(KafkaClient& client, size_t count) {
         return absl::InternalError("an ACL was refused: " + result.error_message.value_or(""));
     }
   }
-  // Wait until the last ACL denies a write. That proves that all ACLs are effective and the producer is no super user.
+  // Wait until the last ACL denies a write. The denial proves that all ACLs are effective, and that the producer isn't
+  // a super user.
   const std::string frame = ProduceFrame(kDeniedTopic, {0}, Batch(180));
   const auto is_denied = [&] {
     if (!client.Send(frame).ok()) return false;
@@ -201,7 +203,8 @@ absl::Status CreateAcls(KafkaClient& client, size_t count) {
 }  // namespace
 
 absl::StatusOr<Measurement> CostOfAcls(const BrokerOptions& plain, absl::Duration time) {
-  // The cluster resource never gets an ACL, so the client may create the topics' ACLs without being a super user.
+  // No ACL covers the cluster resource, so allow.everyone.if.no.acl.found lets the client create ACLs. The client
+  // therefore doesn't have to be a super user.
   const std::string authorizer =
       "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found="
       "true\n";

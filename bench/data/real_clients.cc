@@ -22,7 +22,8 @@ constexpr size_t kJsonRecordBytes = 500;
 const std::vector<std::pair<std::string, std::string>> kProducerSettings = {
     {"acks", "all"}, {"enable.idempotence", "true"}, {"linger.ms", "5"}, {"batch.size", "262144"}};
 
-// Generates JSON events with the same fields and random values. There are enough that no batch holds an event twice.
+// Generates JSON records that all have the same fields, with random values. There are so many records that no batch
+// holds the same record twice, which would inflate the compression ratio.
 std::vector<std::string> JsonRecords() {
   std::mt19937 random(1);
   std::vector<std::string> records(20'000);
@@ -53,7 +54,8 @@ void OnDelivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
                             rd_kafka_message_latency(message) * 1000);
 }
 
-// Like DescribeWrites, but omits the write amplification, which would show only the codec's compression ratio.
+// Like DescribeWrites, but omits the figures for disk bytes per produced byte. With compression, they would only show
+// the codec's compression ratio.
 Measurement DescribeCompressedWrites(const System& system, const Traffic& traffic, const Resources& before) {
   Measurement result = DescribeWrites(system, traffic, before);
   std::erase_if(result.figures, [](const Figure& figure) { return figure.key == "written" || figure.key == "device"; });
@@ -123,7 +125,7 @@ absl::StatusOr<Measurement> PerfTestWrites(System& system, const Extent& extent,
   if (!topic.ok()) return topic.status();
   const std::string payloads = absl::StrCat(topic->folder, "/quorate-payloads-", ::getpid());
   std::ofstream(payloads) << absl::StrJoin(JsonRecords(), "\n");
-  // The tool has no time limit, so the duration is converted to a record count.
+  // producer-perf-test has no time limit, so convert the duration to a record count at 400,000 records a second.
   const auto count = static_cast<uint64_t>(absl::ToDoubleSeconds(extent.time) * 400'000);
   std::vector<std::string> command = {"/usr/bin/env",
                                       "java",

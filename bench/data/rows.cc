@@ -28,7 +28,8 @@ absl::StatusOr<int> LeaderOf(KafkaClient& client, const std::string& topic) {
   return answer->topics[0].partitions[0].leader_id;
 }
 
-// Sends `frame` once. If `*connection` is null, first looks up the leader at a node other than `dead`, as clients do.
+// Sends `frame` once, without retrying. If `*connection` is null, first looks up the partition's leader and connects to
+// it. The lookup skips node `dead`, which has been killed.
 absl::Status WriteOnce(const Brokers& brokers, int nodes, int dead, const std::string& topic, const std::string& frame,
                        std::unique_ptr<KafkaClient>* connection) {
   if (*connection == nullptr) {

@@ -26,7 +26,7 @@ absl::Status ReceiveProduced(KafkaClient& client);
 // Returns the topic's partitions, grouped by the node id of their leader.
 absl::StatusOr<std::map<int, std::vector<int>>> PartitionsByLeader(KafkaClient& client, const std::string& topic);
 
-// Measures the time from process start to the first acknowledged record. The topic must exist.
+// Measures the time from process start to the first acknowledged record. Call PrepareFirstRecord first.
 absl::StatusOr<double> StartToFirstRecordMs(Brokers& brokers);
 // Creates the topic for StartToFirstRecordMs.
 absl::Status PrepareFirstRecord(Brokers& brokers);
@@ -34,11 +34,12 @@ absl::Status PrepareFirstRecord(Brokers& brokers);
 // Measures the time to create a topic and write one record to each of its partitions.
 absl::StatusOr<double> CreateAndFillMs(Brokers& brokers, int partitions);
 
-// Writes one record with acks=-1 to each partition, without retries. The Metadata request goes to node `asked`.
+// Writes one record with acks=-1 to each partition, without retries. `asked` is the id of the node that receives the
+// Metadata request for the partitions' leaders.
 absl::Status WriteToEachPartition(const Brokers& brokers, int asked, const std::string& topic);
 
-// Kills a partition's leader in a cluster of three nodes. Returns the longest time between two acknowledgements for a
-// client that retries immediately.
+// Kills a partition's leader in a cluster of three nodes, while a client writes continuously and retries without
+// backoff. Returns the longest time between two acknowledgements.
 absl::StatusOr<double> GapOfKilledLeaderMs(Brokers& brokers);
 
 }  // namespace quorate::bench

@@ -15,7 +15,8 @@ namespace quorate::bench {
 namespace {
 
 constexpr size_t kRecordBatchBytes = 180;  // one record of about 100 bytes
-// The JVM counts as warm when its JIT compilers use less than this fraction of the CPU time of its other threads.
+// The JVM is considered warm once its JIT compiler threads use little CPU time. This is the limit, as a fraction of the
+// CPU time of all other threads.
 constexpr double kWarmCompilerShare = 0.2;
 
 double Megabytes(uint64_t bytes) { return static_cast<double>(bytes) / 1e6; }
@@ -23,7 +24,7 @@ double PercentileMs(const Traffic& traffic, double p) {
   return static_cast<double>(traffic.latency.Percentile(p)) / 1e6;
 }
 
-// Runs the load while a consumer follows it.
+// Runs the load while a consumer reads the records as they arrive.
 absl::StatusOr<Traffic> ProduceAndConsume(const Destination& topic, const Load& load,
                                           const OnBatch& on_consumed = nullptr) {
   std::atomic<bool> is_complete = false;
@@ -35,8 +36,8 @@ absl::StatusOr<Traffic> ProduceAndConsume(const Destination& topic, const Load& 
   return consumed.ok() ? std::move(traffic) : consumed;
 }
 
-// The JVM discards compiled code when a branch is taken for the first time. Each round therefore also creates topics,
-// rolls segments and deletes topics, as the measurements do.
+// The JVM discards compiled code when a branch is taken for the first time, so the warm-up must take the same branches
+// as the measurements. Each round therefore also creates topics, rolls segments and deletes topics.
 absl::Status WarmUpRound(System& system, absl::Duration step, bool tls) {
   struct Phase {
     bool synced;
@@ -140,7 +141,8 @@ absl::StatusOr<Measurement> OneRecordAtATime(System& system, const Extent& exten
 }
 
 absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool cold) {
-  // Each read has its own topic, because a broker may remember that it has verified a range.
+  // Each of the two reads gets its own topic. A broker may remember which data it has already verified, so a second
+  // read of the same topic could be cheaper.
   const auto bytes = std::min(static_cast<uint64_t>(absl::ToDoubleSeconds(extent.time) * 100e6), extent.disk_bytes / 4);
   Destination backlogs[2];
   for (Destination& backlog : backlogs) {
@@ -188,7 +190,7 @@ absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool c
 absl::StatusOr<Measurement> EndToEnd(System& system, const Extent& extent, double bytes_per_second) {
   const auto topic = system.CreateTopic(kBusyPartitions);
   if (!topic.ok()) return topic.status();
-  std::map<std::pair<int, int64_t>, int64_t> scheduled, consumed;  // times by partition and offset
+  std::map<std::pair<int, int64_t>, int64_t> scheduled, consumed;  // the keys are (partition, base offset)
   const Load load{.bytes_per_second = bytes_per_second,
                   .time = extent.time,
                   .bytes_max = extent.disk_bytes,

@@ -24,12 +24,13 @@ namespace {
 
 constexpr absl::Duration kWaitMax = absl::Seconds(60);
 
-// A node is idle when it stays below these limits for a whole window.
+// A node is considered idle if its CPU time and written bytes during one kIdleWindow stay below these limits.
 constexpr absl::Duration kIdleWindow = absl::Milliseconds(400);
 constexpr double kIdleCpuSeconds = 0.02;
 constexpr double kIdleWrittenBytes = 1e6;
 
-// Finds `label` in a kernel statistics file, skips `skipped` numbers, and returns the next. Returns 0 on failure.
+// Finds `label` in a kernel statistics file, and returns a number that follows it. The first `skipped` numbers after
+// the label are ignored. Returns 0 on failure.
 double KernelNumber(const std::string& path, const std::string& label, int skipped = 0) {
   std::string text = testing::ReadText(path);
   const size_t found = text.find(label);
@@ -92,7 +93,8 @@ absl::Status CreateOpenTopic(Brokers& brokers, const std::string& name, int part
                              const std::map<std::string, std::string>& configs) {
   absl::Status status = brokers.CreateTopic(name, partitions, brokers.nodes(), configs);
   if (!status.ok()) return status;
-  // Kafka's metadata names a leader before that broker knows that it leads, so retry.
+  // Kafka's metadata can name a partition's leader before that broker has learned of its leadership. The first writes
+  // may therefore fail, and are retried.
   const absl::Time deadline = absl::Now() + kWaitMax;
   while (!(status = WriteToEachPartition(brokers, 1, name)).ok() && absl::Now() < deadline) {
     absl::SleepFor(absl::Milliseconds(50));
@@ -104,7 +106,8 @@ absl::StatusOr<System> System::Start(BrokerOptions options) {
   System system;
   system.folder_ = options.folder;
   options.more += "log.retention.check.interval.ms=500\n";
-  // By default, Kafka first applies retention after 30 s, and keeps deleted files for a minute. Shorten both.
+  // By default, Kafka first applies retention after 30 s, and keeps deleted files for a minute. Shorten both delays, so
+  // that the disk doesn't fill up.
   if (options.name == "kafka") options.more += "log.initial.task.delay.ms=0\nlog.segment.delete.delay.ms=200\n";
   absl::StatusOr<std::unique_ptr<Brokers>> brokers = StartBrokers(std::move(options));
   if (!brokers.ok()) return brokers.status();
@@ -175,7 +178,7 @@ absl::Status System::DeleteTopics(bool wait) {
     if (absl::Now() > deadline) return absl::DeadlineExceededError("a deleted topic keeps its files");
     absl::SleepFor(absl::Milliseconds(100));
   }
-  // Sync, so that the file system frees the deleted files' blocks now and not during the next row.
+  // Sync, so that the file system frees the deleted files' blocks now and not during the next measurement.
   const int folder = ::open(folder_.c_str(), O_RDONLY | O_CLOEXEC);
   ::syncfs(folder);
   ::close(folder);

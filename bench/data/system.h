@@ -1,7 +1,8 @@
 // A running system under test, with its topics and its resource usage. The system is quorate, Kafka or the "floor", a
 // minimal server that only writes and syncs what it receives.
 //
-// Not thread-safe. Destroying the last copy kills the processes and removes their files.
+// Not thread-safe. Copies of a System share its processes. Destroying the last copy kills the processes and removes
+// their files.
 #ifndef QUORATE_BENCH_DATA_SYSTEM_H_
 #define QUORATE_BENCH_DATA_SYSTEM_H_
 
@@ -18,20 +19,20 @@
 
 namespace quorate::bench {
 
-// Totals since the processes started.
+// The resources that a system's processes have used since they started.
 struct Resources {
   double cpu_seconds = 0;       // excludes compiler_seconds
   double compiler_seconds = 0;  // CPU time of the compiler threads of a Java virtual machine
   double written_bytes = 0;     // write_bytes in /proc/PID/io
-  double read_bytes = 0;        // from the disk
-  // Bytes that the device has written for the whole machine, plus the dirty pages that it will write. 0 if the device
-  // is unknown.
+  double read_bytes = 0;        // read_bytes in /proc/PID/io: reads that missed the page cache
+  // Bytes that the block device has written for the whole machine, plus the dirty pages that it has yet to write. The
+  // value is 0 if the device is unknown.
   double device_bytes = 0;
 
   Resources operator-(const Resources& before) const;
 };
 
-// The result has nanosecond resolution.
+// Returns the CPU time that the process has used, with nanosecond resolution.
 double ProcessCpuSeconds(pid_t pid);
 
 absl::StatusOr<std::unique_ptr<Brokers>> StartBrokers(BrokerOptions options);
@@ -50,7 +51,8 @@ class System {
   [[nodiscard]] int nodes() const { return static_cast<int>(pids_.size()); }
   [[nodiscard]] bool is_floor() const { return brokers_ == nullptr; }
 
-  // Creates a topic with a replica on each node. Retention keeps its total size below `disk_bytes`; 0 sets no limit.
+  // Creates a topic with a replica on each node. Retention keeps the total size of all replicas below `disk_bytes`. If
+  // `disk_bytes` is 0, there is no limit.
   absl::StatusOr<Destination> CreateTopic(int partitions, bool tls = false, uint64_t disk_bytes = 0);
   // Deletes the topics that CreateTopic made. With `wait`, returns when their files are gone and the system is idle.
   absl::Status DeleteTopics(bool wait = true);

@@ -3,7 +3,7 @@
 //   transactions --kafka FOLDER_WITH_JARS       quorate, synced and not, beside Apache Kafka
 //   transactions --bootstrap-server HOST:PORT   a running cluster; each run leaves a topic there
 //
-// Each producer commits one transaction after the other. The latency is the duration of the commit call, which includes
+// Each producer commits one transaction after another. The latency is the duration of the commit call, which includes
 // flushing the records.
 #include <librdkafka/rdkafka.h>
 
@@ -75,7 +75,7 @@ absl::Status CreateTopic(const std::string& servers, const std::string& name, in
   if (topic == nullptr) return absl::InvalidArgumentError(error.data());
   rd_kafka_queue_t* queue = rd_kafka_queue_new(client->get());
   rd_kafka_CreateTopics(client->get(), &topic, 1, nullptr, queue);
-  rd_kafka_event_t* event = rd_kafka_queue_poll(queue, -1);  // the request has a timeout of its own
+  rd_kafka_event_t* event = rd_kafka_queue_poll(queue, -1);  // can't block forever, because CreateTopics times out
   const char* problem = rd_kafka_event_error(event) != 0 ? rd_kafka_event_error_string(event) : nullptr;
   if (problem == nullptr) {
     size_t count = 0;
@@ -91,7 +91,8 @@ absl::Status CreateTopic(const std::string& servers, const std::string& name, in
   return status;
 }
 
-// Returns the latencies of the commits that end between `begin` and `end`, in milliseconds.
+// Commits transactions in a loop until `end`. Returns the latencies, in milliseconds, of the commits that finish
+// between `begin` and `end`.
 absl::StatusOr<std::vector<double>> Commit(const Flags& flags, rd_kafka_t* producer, const std::string& topic,
                                            int partition, Instant begin, Instant end) {
   std::vector<double> latencies;
@@ -121,7 +122,8 @@ absl::StatusOr<std::vector<double>> RunProducers(const Flags& flags, const std::
                                                  const std::string& topic, int count) {
   std::vector<Client> producers;
   for (int i = 0; i < count; ++i) {
-    // The backoff is 1 ms. With the default of 100 ms, retries after CONCURRENT_TRANSACTIONS would dominate the rate.
+    // The retry backoff is 1 ms. With the default of 100 ms, the benchmark would mostly measure the wait after each
+    // CONCURRENT_TRANSACTIONS error.
     absl::StatusOr<Client> producer = NewClient({{"bootstrap.servers", servers},
                                                  {"transactional.id", absl::StrCat(topic, "-", i)},
                                                  {"linger.ms", "0"},

@@ -12,7 +12,8 @@ absl::Duration Between(Random& random, absl::Duration least, absl::Duration most
   return least + Uniform(random) * (most - least);
 }
 
-// The leader dies permanently with records in flight. One of the two remaining voters has kPriorityNever.
+// Crashes the leader while records are in flight, and returns whether a new leader is elected within 30 s. One of the
+// two remaining voters has kPriorityNever, so it leads only as a last resort.
 absl::StatusOr<bool> LeaderAfterACrash(uint64_t seed) {
   SimOptions options;
   options.seed = seed;
@@ -68,7 +69,7 @@ absl::StatusOr<Commits> CommitsWithSlowDisks(absl::Duration disk, absl::Duration
   return commits;
 }
 
-// The current leader pauses briefly every few seconds.
+// Pauses the current leader briefly every few seconds, and returns the number of elections that result.
 absl::StatusOr<int64_t> ElectionsWithPauses(absl::Duration span, uint64_t seed) {
   SimOptions options;
   options.seed = seed;

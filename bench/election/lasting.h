@@ -1,6 +1,6 @@
-// Measures a quorum under lasting faults: a voter that leads only as a last resort, slow disks on all nodes, a leader
-// that pauses repeatedly, and callers that wait through an outage. The first three run under virtual time. The last
-// uses real threads, because the waiting callers cost CPU time, which virtual time doesn't show.
+// Measures a quorum under four lasting faults. They are a voter that leads only as a last resort, slow disks on all
+// nodes, a leader that pauses repeatedly, and an outage during which reads pile up. The first three run in simulated
+// time. The last uses real threads, because the waiting reads cost CPU time, which simulated time doesn't show.
 #ifndef QUORATE_BENCH_ELECTION_LASTING_H_
 #define QUORATE_BENCH_ELECTION_LASTING_H_
 
@@ -16,7 +16,7 @@ namespace quorate::bench {
 
 struct LastingOptions {
   int crashes = 200;
-  absl::Duration span = absl::Minutes(10);  // length of the pause test; each disk speed gets a tenth
+  absl::Duration span = absl::Minutes(10);  // length of the pause test; each slow-disk test runs a tenth as long
   absl::Duration outage = absl::Seconds(8);
   uint64_t seed = 1;
   const std::atomic<bool>* cancelled = nullptr;

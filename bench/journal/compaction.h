@@ -1,6 +1,6 @@
 // Measures the disk usage and append latency of a compacted partition while its few keys are overwritten continuously.
 //
-// Blocking; one thread at a time.
+// RunCompacted blocks. Only one thread may call it at a time.
 #ifndef QUORATE_BENCH_JOURNAL_COMPACTION_H_
 #define QUORATE_BENCH_JOURNAL_COMPACTION_H_
 
@@ -24,11 +24,11 @@ struct CompactedCell {
 struct CompactedFigures {
   double written_mb = 0;
   double largest_mb = 0;  // the partition's peak size on disk
-  double final_mb = 0;    // its size after the final compaction
+  double final_mb = 0;    // the partition's size after the final compaction
   Histogram latency;      // append latency
 };
 
-// Fails if a key's newest value isn't the one that was written last.
+// Runs the load on a new journal in `directory`. Fails if the log doesn't end up with each key's last written value.
 absl::StatusOr<CompactedFigures> RunCompacted(const std::string& directory, const CompactedCell& cell);
 
 }  // namespace quorate::bench

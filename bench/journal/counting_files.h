@@ -17,7 +17,8 @@ namespace quorate::bench {
 class CountingFiles final : public FileSystem {
  public:
   explicit CountingFiles(FileSystem* files) : files_(files) {}
-  // `syncs` counts the calls of File::Sync. `common_syncs` counts the calls of SyncAll, which syncs all files at once.
+  // syncs() returns the number of File::Sync calls. common_syncs() returns the number of SyncAll calls, each of which
+  // syncs all files at once.
   [[nodiscard]] uint64_t syncs() const { return syncs_; }
   [[nodiscard]] uint64_t common_syncs() const { return common_syncs_; }
 

@@ -105,7 +105,7 @@ class Appender {
   absl::Status error_;  // guarded by mutex_
 };
 
-// Gives each batch its own memory, as a socket would.
+// Copies each batch into a new buffer before appending it, as if the batch had been read from a socket.
 class Batches {
  public:
   Batches(size_t bytes, int partitions) : batch_(MakeBatch(bytes)), ends_(static_cast<size_t>(partitions)) {}
@@ -152,7 +152,7 @@ class Batches {
     while (!(*journal)->HasQueueSpace()) usleep(1000);
     batches.AppendNext(&appender);
   }
-  _exit(appender.Finish().ok() ? 0 : 1);  // no destructor runs
+  _exit(appender.Finish().ok() ? 0 : 1);  // skips the journal's destructor, as a crash would
 }
 
 absl::Status ForgetCached(const std::string& directory) {

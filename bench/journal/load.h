@@ -1,6 +1,6 @@
-// Measures appends to one journal, and its startup time.
+// Measures the append rate and the startup time of a journal, the write-ahead log that a directory's partitions share.
 //
-// Blocking; one thread at a time.
+// Both functions block. Only one thread may call them at a time.
 #ifndef QUORATE_BENCH_JOURNAL_LOAD_H_
 #define QUORATE_BENCH_JOURNAL_LOAD_H_
 
@@ -18,7 +18,7 @@ namespace quorate::bench {
 struct AppendCell {
   size_t batch_bytes = 16u << 10;
   int partitions = 100;
-  int in_flight = 64;  // appends that haven't completed yet
+  int in_flight = 64;  // the most appends that may be pending at once
   journal::FlushMode flush = journal::FlushMode::kJournal;
   absl::Duration time = absl::Seconds(3);
 };
@@ -37,8 +37,8 @@ struct AppendFigures {
 // `directory` must be an empty directory, or hold the files of an earlier run.
 absl::StatusOr<AppendFigures> RunAppends(const std::string& directory, const AppendCell& cell);
 
-// A child process appends `bytes` as fast as it can, and dies. Returns the time that Journal::Open takes afterwards.
-// With `cold`, the files are first evicted from the page cache.
+// Forks a child process that appends `bytes` as fast as it can and exits without closing the journal. Returns the time
+// that Journal::Open takes afterwards. With `cold`, the files are first evicted from the page cache.
 absl::StatusOr<absl::Duration> StartAfterKill(const std::string& directory, uint64_t bytes, bool cold);
 
 }  // namespace quorate::bench

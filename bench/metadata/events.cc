@@ -18,8 +18,8 @@ class Brokers {
  public:
   Brokers(Model& model, int count) : model_(model), count_(count) {}
 
-  // Registers a new incarnation of broker `id`. With `proves`, the broker claims to still have every record that its
-  // previous incarnation acknowledged.
+  // Registers a new incarnation of broker `id`. If `proves` is true, the broker claims to still have every record that
+  // it acknowledged before the restart.
   absl::Status Register(int id, bool proves) {
     controller::BrokerRegistrationRequest request;
     request.broker = NodeId(id);
@@ -59,7 +59,7 @@ class Brokers {
     return absl::InternalError(absl::StrCat("broker ", id, " stays fenced"));
   }
 
-  // All other brokers send heartbeats until the session of `dead` expires.
+  // Simulates the death of broker `dead`. Only the other brokers send heartbeats, until its session has expired.
   absl::Status Kill(int dead) {
     model_.WatchLeaderships(NodeId(dead));
     for (int second = 0; second < 10; ++second) {
@@ -86,7 +86,7 @@ class Brokers {
     return absl::InternalError(absl::StrCat("broker ", leaves, " may not stop"));
   }
 
-  // The leaders add their followers back to the ISRs.
+  // Each leader sends AlterPartition requests that add all missing replicas back to the ISRs.
   absl::Status RejoinIsrs() {
     for (int id = 1; id <= count_; ++id) {
       controller::AlterPartitionRequest request{NodeId(id), model_.image()->FindBroker(NodeId(id))->epoch, {}};

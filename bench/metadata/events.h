@@ -1,5 +1,5 @@
-// Runs a series of events on a large cluster: topics are created, a broker dies and returns, a broker shuts down, a
-// broker loses its disk, all brokers lose power, and topics are deleted.
+// Runs a series of events on a simulated large cluster. First, topics are created. Then one broker dies and returns,
+// another shuts down, and a third loses its disk. Finally, all brokers lose power, and topics are deleted.
 #ifndef QUORATE_BENCH_METADATA_EVENTS_H_
 #define QUORATE_BENCH_METADATA_EVENTS_H_
 
@@ -13,7 +13,7 @@
 namespace quorate::bench {
 
 struct ClusterSize {
-  int partitions = 200'000;  // with three replicas each
+  int partitions = 200'000;  // each partition has three replicas
   int brokers = 3;
   int partitions_per_topic = 100;
 };
@@ -23,7 +23,7 @@ struct Event {
   EventCost cost;
 };
 
-// Calls `note` after each event.
+// Runs all events. After each event, passes its name and cost to the callback `note`.
 absl::Status RunEvents(const ClusterSize& size, absl::FunctionRef<void(const Event&)> note);
 
 }  // namespace quorate::bench

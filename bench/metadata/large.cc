@@ -5,7 +5,7 @@
 //   large --partitions 2000000
 //   large --used                          each partition has a record, and so is open on all brokers
 //
-// docs/internals/benchmark-method.md says what the figures mean and what bounds them.
+// docs/internals/benchmark-method.md explains the figures and the factors that limit them.
 
 #include <algorithm>
 #include <cstdio>
@@ -33,17 +33,19 @@ namespace {
 
 constexpr int kNodes = 3;
 constexpr int kPartitionsPerTopic = 100;
-constexpr int kTopicsPerRequest = 99;  // 9,999 metadata records, the most that one operation may write
+constexpr int kTopicsPerRequest = 99;  // makes 9,999 metadata records, just within the limit for one operation
 constexpr absl::Duration kPatience = absl::Minutes(10);
 
-// Wall time and the CPU time of all nodes. On a shared machine, wall time mostly reflects the other users.
+// The elapsed time of an event, and the CPU time that all nodes used for it. On a shared machine, the elapsed time
+// depends mostly on the load from other users.
 struct Took {
   absl::Duration wall;
   double cpu_seconds = 0;
 };
 
-// Polls `is_done`. Each poll is a quorum read, which takes CPU time from the nodes that are being measured. The
-// interval therefore grows with the elapsed time, so a measured time may be up to 5 % too long.
+// Polls `is_done` until it returns true. Each poll is a quorum read, which takes CPU time from the nodes that are being
+// measured. To keep polls rare, the interval is 5 % of the elapsed time. A measured time may therefore be up to 5 % too
+// long.
 bool AskUntil(absl::FunctionRef<bool()> is_done) {
   const Instant began = SystemClock()->Now();
   Instant next = began;
@@ -96,8 +98,8 @@ class LargeCluster {
     });
   }
 
-  // Kills a broker, and waits until all its partitions have new leaders. The active controller is spared, because its
-  // death would add an election.
+  // Kills a broker, and waits until all its partitions have new leaders. The killed node is never the active
+  // controller, because a controller election would add to the measured time.
   absl::StatusOr<Took> LoseBroker() {
     const auto admin = Admin({1, 2, 3});
     if (!admin.ok()) return admin.status();
@@ -132,15 +134,15 @@ class LargeCluster {
     return took;
   }
 
-  // Starts the lost broker, and waits until it is back in the ISRs of the topic that the controller handles last.
+  // Restarts the broker that LoseBroker killed, and waits until it has rejoined the ISRs.
   absl::StatusOr<Took> Rejoin() {
     return Measured([&]() -> absl::Status {
       if (absl::Status started = Start(victim_); !started.ok()) return started;
       if (absl::Status served = WaitUntilServing(); !served.ok()) return served;
       const auto admin = Admin({1, 2, 3});
       if (!admin.ok()) return admin.status();
-      // Watch the second-newest topic. The newest topic has records by now, so it gets back in sync earlier than the
-      // dormant topics, which no broker has opened yet.
+      // Poll the second-newest topic, which is the last to get back in sync. The newest topic has records by now, so it
+      // gets back in sync earlier than the topics that no broker has opened yet.
       const std::vector<std::string> last = {Name(std::max(topics_ - 2, 0))};
       const auto is_whole = [](const PartitionDescription& partition) { return partition.isr.size() == kNodes; };
       const bool done = AskUntil([&] {
@@ -218,7 +220,7 @@ class LargeCluster {
     brokers_->Kill(id);
   }
 
-  // Times `event`. CPU time counts only for the nodes that are running when it ends.
+  // Times `event`. The CPU time includes only the nodes that are still running when the event ends.
   template <typename F>
   absl::StatusOr<Took> Measured(F event) {
     std::vector<double> before(kNodes + 1);

@@ -1,9 +1,9 @@
-// metadata: how long does an event that touches many partitions block the serial executor that runs Raft?
+// metadata: measures how long the serial executor that runs Raft is blocked by events that affect many partitions.
 //
 //   metadata                              200,000 partitions on 3 brokers
 //   metadata --partitions 2000000         ten times as many
 //
-// docs/internals/benchmark-method.md says what the figures mean and what bounds them.
+// docs/internals/benchmark-method.md explains the figures and the factors that limit them.
 
 #include <cstdio>
 

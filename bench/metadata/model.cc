@@ -10,7 +10,7 @@ namespace quorate::bench {
 namespace {
 
 constexpr Epoch kEpoch{1};
-constexpr size_t kChunkBytes = 1u << 20;  // bytes that a node's state machine gets at once
+constexpr size_t kChunkBytes = 1u << 20;  // the log bytes that a node's state machine applies in one call
 constexpr size_t kRecordBytesMax = 1024;  // the largest record in this benchmark
 
 absl::Duration CpuTime() {
@@ -66,7 +66,7 @@ absl::Status Model::Tick() {
 
 absl::Status Model::Follow() {
   for (; !log_.empty(); log_.pop_front()) {
-    // Build one image per chunk, as node::MetadataApplier does.
+    // Build one metadata image (an immutable view of the metadata) per chunk, as node::MetadataApplier does.
     const Turn turn(cost_.follower);
     metadata::ImageBuilder builder(follower_);
     absl::string_view rest = log_.front().bytes;

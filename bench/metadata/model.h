@@ -1,6 +1,6 @@
-// Runs a controller and a follower that replays its log, without Raft between them. A turn is one task on a node's
-// strand (a serial executor). Turns are measured in this thread's CPU time, so that other load on the machine doesn't
-// count.
+// Runs a controller and a follower that replays the controller's log, without Raft between them. A "turn" is the work
+// that a real node would do in one task on its serial executor. Turns are measured in this thread's CPU time, so that
+// other load on the machine doesn't affect the result.
 #ifndef QUORATE_BENCH_METADATA_MODEL_H_
 #define QUORATE_BENCH_METADATA_MODEL_H_
 
@@ -30,7 +30,8 @@ struct EventCost {
   size_t records = 0;
   Cost controller;
   Cost follower;
-  absl::Duration led;  // controller time to replace a dead broker as leader everywhere; zero if no broker died
+  // The controller's CPU time until all of a dead broker's partitions have new leaders. Zero if no broker died.
+  absl::Duration led;
 };
 
 // Adds the CPU time between its construction and its destruction to a Cost.
@@ -46,7 +47,7 @@ class Turn {
   const absl::Duration begin_;
 };
 
-// A contiguous part of the log. It is never reallocated, so that the benchmark's own copying doesn't show in turns.
+// A contiguous part of the log. Its buffers are reserved in advance, so that no reallocation adds to a measured turn.
 struct Chunk {
   std::string bytes;
   std::vector<size_t> sizes;  // the size of each record
@@ -77,7 +78,7 @@ class Model {
   void WatchLeaderships(NodeId broker) { watched_ = broker; }
   // Runs the controller's work that is due, one turn at a time.
   absl::Status Tick();
-  // The follower applies the records that were logged since the last call.
+  // Makes the follower apply the records that were logged since the last call.
   absl::Status Follow();
 
   void Pass(absl::Duration time) { now_ = now_ + time; }

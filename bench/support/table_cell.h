@@ -1,6 +1,8 @@
-// One cell of a benchmark's table: a text, a count, a measured number, or nothing for "not measured".
+// One cell of a benchmark's result table. It holds a string, an integer or a floating-point number. An empty cell means
+// "not measured".
 //
-// This isn't a JSON value, because the JSON templates would dominate the compile time of each file that fills a table.
+// The class doesn't use nlohmann::json as its storage, because those templates would dominate the compile time of each
+// file that fills a table.
 #ifndef QUORATE_BENCH_SUPPORT_TABLE_CELL_H_
 #define QUORATE_BENCH_SUPPORT_TABLE_CELL_H_
 
