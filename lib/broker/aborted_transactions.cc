@@ -13,7 +13,8 @@
 namespace quorate::broker {
 namespace {
 
-// Replays a response's batches, and then the later batches of the transactions that are still open at its end.
+// Finds the markers that end a Fetch response's transactions. It replays the response's batches into a new producer
+// state. For transactions that are still open after that, it also replays later batches from the log.
 struct MarkerSearch {
   void Observe(const partition::BatchInfo& batch) {
     producers.Observe(batch, 0);
@@ -42,8 +43,8 @@ std::map<Offset, BufferSlice> MarkersByOffset(const partition::Replica& replica,
   return markers;
 }
 
-// A hole is a damaged range that the producer state skipped. A transaction that ends in a hole is only presumed to be
-// aborted.
+// A hole is a damaged range of the log that was skipped when the producer state was built. If a transaction ends in a
+// hole, its real outcome is unknown, and it is only presumed to be aborted.
 bool IsInHole(const partition::Replica& replica, Offset offset) {
   return std::ranges::any_of(replica.producers().holes(), [offset](const partition::Producers::Hole& hole) {
     return hole.begin <= offset && offset < hole.end;
@@ -67,7 +68,8 @@ AbortedInResponse::AbortedInResponse(const std::vector<BufferSlice>& slices) {
     end_ = Offset(header.next_offset());
     if (!header.is_transactional()) continue;
     batches_.push_back(ToInfo(header, walk));
-    // ToInfo reports an unreadable marker as kEmptied. If the batch still has its record, the read failed.
+    // ToInfo returns kEmptied both for a marker whose record was removed and for a marker that it can't read. If the
+    // header says that the record is still there, the read must have failed.
     if (batches_.back().marker == partition::Marker::kEmptied && header.records_count > 0) is_readable_ = false;
   }
   if (bytes != SizeOf(slices)) is_readable_ = false;
@@ -88,7 +90,8 @@ void AbortedInResponse::AddForgotten(journal::Journal* journal, journal::Partiti
   if (batches_.empty() || begin_ >= forgotten.below) return std::move(done)(absl::OkStatus());
   const auto search = std::make_shared<MarkerSearch>();
   for (const partition::BatchInfo& batch : batches_) search->Observe(batch);
-  // Read one offset further: a transaction whose marker is lost ends just before the batch that reveals the loss.
+  // The + 1 covers a transaction whose marker is lost. Such a transaction ends just before the producer's next batch,
+  // so the search must read that batch too.
   const Offset to = search->open.empty() ? end_ : std::min(end_ + forgotten.length, forgotten.below) + 1;
   const Offset limit = std::min(to, replica.end());
   if (limit > replica.durable()) return std::move(done)(absl::UnavailableError("the markers aren't on disk yet"));

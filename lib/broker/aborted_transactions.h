@@ -1,8 +1,10 @@
 // File: broker/aborted_transactions.h
 //
-// Lists the aborted transactions of a read_committed response (K-F5), and rebuilds abort markers that a log has lost.
+// Lists the aborted transactions in a read_committed Fetch response (K-F5). Also rebuilds abort markers that a log has
+// lost.
 //
-// Functions that take a Replica run on its partition's strand. The others run on any thread, one at a time.
+// A function that takes a Replica must run on that partition's strand (its serial executor). The other functions may
+// run on any thread, one at a time.
 #ifndef QUORATE_BROKER_ABORTED_TRANSACTIONS_H_
 #define QUORATE_BROKER_ABORTED_TRANSACTIONS_H_
 
@@ -24,14 +26,15 @@ class AbortedInResponse {
 
   // Adds the aborted transactions that the replica remembers. `from` is the offset that the slices were read from.
   void AddKnown(const partition::Replica& replica, Offset from);
-  // Adds the aborted transactions that the replica no longer remembers. It searches for their markers in the response,
-  // and in the part of the log that follows the response. `done` runs once, perhaps inside the call, and must keep this
-  // object alive.
+  // Adds the aborted transactions that the replica no longer remembers. The function searches for their markers in the
+  // response, and in the log after the response's last batch. `done` runs once, possibly before the call returns.
+  // `done` must hold a reference that keeps this object alive.
   void AddForgotten(journal::Journal* journal, journal::PartitionKey key, const partition::Replica& replica,
                     journal::Journal::Done done);
-  // A consumer skips a listed producer's batches until it sees an abort marker. So Finish lists only transactions that
-  // have a batch in the response. If an abort marker is missing, Finish also truncates the response before that
-  // producer's next transaction.
+  // Returns the aborted transactions to list in the response. A consumer skips a listed producer's batches until it
+  // sees an abort marker, so only transactions with a batch in the response are listed. If an abort marker is missing,
+  // the consumer would skip the producer's next transaction too. Finish therefore truncates `slices` before that next
+  // transaction.
   std::vector<wire::FetchResponse::AbortedTransaction> Finish(std::vector<BufferSlice>* slices) const;
 
  private:
@@ -41,18 +44,19 @@ class AbortedInResponse {
   Offset begin_ = kNoOffset;
   Offset end_ = kNoOffset;
   bool is_readable_ = true;
-  std::map<std::pair<Offset, int64_t>, Offset> aborted_;  // last offset and producer → first offset
+  std::map<std::pair<Offset, int64_t>, Offset> aborted_;  // (last offset, producer id) → first offset
 };
 
 [[nodiscard]] int32_t LeaderEpochAt(const partition::Replica& replica, Offset offset);
 
-// Builds the markers of the aborted transactions that end in `range`. The leader sends them in place of a range that
-// all replicas have lost. Without them, a follower would end each of these transactions with its producer's next
-// marker, which may be a commit.
+// Builds the markers of the aborted transactions that end in `range`. If all replicas have lost that range, the leader
+// sends these markers in its place. Without them, a follower would treat the producer's next marker as the end of the
+// aborted transaction, and that marker may be a commit.
 std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range);
-// Adjusts the `batches` that a leader sent for the repair of `range`. Replicas compact independently, so the repaired
-// log could otherwise hold aborted records without their marker. The function adds the abort markers that the leader's
-// compaction has removed. It also drops the aborted records whose marker this replica's compaction may have removed.
+// Adjusts the `batches` that a leader sent to repair this replica's damaged `range`. Replicas compact independently, so
+// the repaired log could otherwise hold aborted records without their marker. The function adds the abort markers that
+// compaction has removed on the leader. It also drops aborted records if compaction may have removed their marker on
+// this replica.
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches);
 

@@ -16,8 +16,8 @@ bool HasReplica(const metadata::PartitionState& partition, NodeId broker) {
   return false;
 }
 
-// Checks the partitions of one metadata image without copying them. Consecutive partitions usually share a topic, so
-// the topic lookup is cached.
+// Decides which partitions of one metadata image concern this node, without copying them. Consecutive partitions
+// usually share a topic, so the last topic lookup is cached.
 class PartitionSieve {
  public:
   PartitionSieve(const MetadataImage& image, NodeId self, const AffectedPartitions::IsUsed& is_used)
@@ -72,8 +72,8 @@ void AffectedPartitions::Add(const MetadataImagePtr& before, const MetadataImage
   const MutexLock lock(mutex_);
   newest_ = now;
   if (delta.everything) {
-    // Restart the sweep over this node's partitions. Its position is an index into the previous image, and is invalid
-    // in the new image.
+    // Restart the sweep, which is the scan of all partitions that this node replicates. The sweep's position is an
+    // index into the previous image, so it is invalid in the new image.
     sweep_ = {.everything = true};
     again_ = {};
     ++round_;
@@ -92,8 +92,8 @@ bool AffectedPartitions::empty() const {
 }
 
 void AffectedPartitions::Take(size_t checks, std::vector<PartitionId>* found) {
-  // Pop the entry and scan it without the lock, so that other threads can append meanwhile. An unfinished entry returns
-  // to the front.
+  // Pop the first queue entry and scan it without the lock, so that other threads can call Add meanwhile. If the checks
+  // run out before the entry is finished, put it back at the front.
   const auto go_on = [&](auto member) {
     RelockableLock lock(mutex_);
     auto& list = this->*member;
@@ -156,7 +156,8 @@ size_t AffectedPartitions::ContinueSweep(size_t checks, std::vector<PartitionId>
   PartitionSieve sieve(*image, self_, is_used_);
   const auto is_concerned = [&](const metadata::PartitionState& partition) {
     if (!sieve.Matters(partition)) return false;
-    // A healthy partition with a single replica stays dormant until a request arrives for it.
+    // A healthy partition with a single replica has nothing to replicate, so it stays unopened until a request arrives
+    // for it.
     if (sweep.everything)
       return partition.replica_count() > 1 || partition.recovery() != LeaderRecoveryState::kRecovered;
     return std::any_of(sweep.brokers.begin(), sweep.brokers.end(),

@@ -1,18 +1,18 @@
 // File: broker/affected_partitions.h
 //
-// Finds the local partitions that a metadata change affects. Each call checks only a few thousand partitions, because
-// the whole scan can be long: a change may list thousands of partitions, and a deleted topic may have had a hundred
-// thousand. A broker that comes or goes affects every partition that it shares with this node. So the thread that
-// applies metadata only queues the old and the new image here, and the thread that acts on the change does the
-// scanning.
+// Finds the local partitions that a metadata change affects. The whole scan can be long. A change may list thousands of
+// partitions, and a deleted topic may have had a hundred thousand. A broker that joins or leaves affects every
+// partition that it shares with this node. The thread that applies metadata therefore only queues the old and the new
+// metadata image, by calling Add. The thread that acts on the change scans them by calling Take, a few thousand
+// partitions at a time.
 //
 // Changed partitions are scanned first, because clients may be waiting for their new leaders. The partitions of deleted
-// topics come next. Last come the partitions with another replica on a broker that came or went. A partition may be
+// topics come next. Partitions that are shared with a broker that joined or left are scanned last. A partition may be
 // found more than once.
 //
-// If this node has opened no partition of a topic, the scan skips the topic's partitions, at a cost of nanoseconds
-// each. There are two exceptions: partitions that can't stay dormant (unopened), and partitions whose ISR this node
-// must expand as the leader.
+// If this node has opened no partition of a topic, the scan doesn't report that topic's partitions. Skipping a
+// partition takes only nanoseconds. There are two exceptions: partitions that must be opened (see MayBeDormant), and
+// partitions whose ISR this node must expand as the leader.
 //
 // Any thread may call Add and empty(). Only one thread at a time may call Take.
 #ifndef QUORATE_BROKER_AFFECTED_PARTITIONS_H_
@@ -32,7 +32,8 @@
 
 namespace quorate::broker {
 
-// The first level of quorate.version at which a leader tells its followers to open a dormant partition.
+// A partition is dormant while no broker has opened it. From this level of the feature quorate.version on, a leader
+// tells its followers when to open a dormant partition.
 inline constexpr int16_t kDormancyLevel = 2;
 
 // Whether a replica that has no log on this node can stay closed until a request arrives for it.
@@ -42,13 +43,14 @@ inline bool MayBeDormant(int16_t level, size_t replicas, LeaderRecoveryState rec
 
 class AffectedPartitions {
  public:
-  // Whether this node has a Partition or a log for any partition of the topic. Called inside Take, without a lock
-  // held.
+  // Returns whether any partition of the topic has a Partition object or a log on this node. Take calls this function
+  // without holding a lock.
   using IsUsed = std::function<bool(const TopicId&)>;
 
   AffectedPartitions(NodeId self, IsUsed is_used) : self_(self), is_used_(std::move(is_used)) {}
 
-  // Queues the change from `before` to `now` for scanning. Only copies the lists in `delta`.
+  // Queues the change from `before` to `now` for scanning. The call is cheap, because it only copies the lists in
+  // `delta`.
   void Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta);
   // Checks about `checks` partitions, and appends the affected ones to `found`.
   void Take(size_t checks, std::vector<PartitionId>* found);
@@ -70,13 +72,14 @@ class AffectedPartitions {
   // A scan of all partitions that this node replicates.
   struct Sweep {
     bool everything = false;
-    absl::btree_set<NodeId> brokers = {};  // unless `everything`, only partitions shared with these brokers
+    // Unless `everything` is set, the sweep reports only partitions that have a replica on one of these brokers.
+    absl::btree_set<NodeId> brokers = {};
     bool has_begun = false;
     metadata::Slot next = 0;
     [[nodiscard]] bool is_due() const { return everything || !brokers.empty(); }
   };
 
-  // Each returns how many checks it made.
+  // These functions return the number of partitions that they checked.
   size_t Scan(Changed& changed, size_t checks, std::vector<PartitionId>* found) const;
   size_t Scan(Gone& gone, size_t checks, std::vector<PartitionId>* found) const;
   size_t ContinueSweep(size_t checks, std::vector<PartitionId>* found);
@@ -88,8 +91,8 @@ class AffectedPartitions {
   std::deque<Gone> gone_ QUORATE_GUARDED_BY(mutex_);
   MetadataImagePtr newest_ QUORATE_GUARDED_BY(mutex_);
   Sweep sweep_ QUORATE_GUARDED_BY(mutex_);
-  Sweep again_ QUORATE_GUARDED_BY(mutex_);         // changes that arrived during the current sweep
-  uint64_t round_ QUORATE_GUARDED_BY(mutex_) = 0;  // counts the images that restarted the sweep
+  Sweep again_ QUORATE_GUARDED_BY(mutex_);         // the next sweep, for changes that arrive during sweep_
+  uint64_t round_ QUORATE_GUARDED_BY(mutex_) = 0;  // incremented whenever Add restarts the sweep
 };
 
 }  // namespace quorate::broker

@@ -24,8 +24,8 @@ absl::Status ReadSlice(const BufferSlice& slice, uint64_t at, size_t length, std
   return slice.file->ReadAt(slice.position + at, length, out);
 }
 
-// Replaces the slices with a single in-memory slice whose batches every client can decompress. Leaves them unchanged if
-// they can't be read.
+// Replaces the slices with a single in-memory slice, recompressing any batch that some clients couldn't decompress. If
+// a read fails, the slices stay unchanged.
 void RecompressSlices(std::vector<BufferSlice>* slices) {
   auto all = std::make_shared<std::string>();
   BatchWalk walk(*slices);
@@ -38,7 +38,8 @@ void RecompressSlices(std::vector<BufferSlice>* slices) {
   if (!walk.failed() && !all->empty()) *slices = {BufferSlice{all, *all}};
 }
 
-// WalkLog reads file slices up front, because a visitor can't report a failed read and would treat the batch as empty.
+// Replaces each slice that refers to a file with a copy in memory. WalkLog does this before it calls the visitor. The
+// visitor can't report a failed read, and would treat the batch as empty.
 absl::Status ReadIntoMemory(std::vector<BufferSlice>* slices) {
   for (BufferSlice& slice : *slices) {
     if (slice.file == nullptr) continue;
@@ -50,7 +51,7 @@ absl::Status ReadIntoMemory(std::vector<BufferSlice>* slices) {
   return absl::OkStatus();
 }
 
-// The state of WalkLog between its steps.
+// The state of one WalkLog call, kept between its asynchronous reads.
 struct Walk {
   journal::Journal* journal;
   journal::PartitionKey key;
@@ -70,7 +71,8 @@ void Step(std::shared_ptr<Walk> walk) {
       if (damaged >= walk->to) return std::move(walk->done)(absl::OkStatus());
       if (damaged == kNoOffset || walk->on_skip == nullptr) return std::move(walk->done)(slices.status());
       const std::vector<journal::OffsetRange> ranges = walk->journal->DamagedRanges(walk->key);
-      // The scrubber may have cleared the range since the read.
+      // The range may no longer be listed as damaged, because the scrubber (the background check of the log) can clear
+      // it after the read. In that case the read is simply repeated.
       if (const auto* range = journal::NextRange(ranges, damaged); range != nullptr && range->begin <= damaged) {
         walk->on_skip(*range);
         walk->from = range->end;

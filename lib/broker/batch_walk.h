@@ -3,7 +3,7 @@
 // Iterates over a partition's log, batch by batch. The broker uses this to rebuild the producer state, and to find an
 // offset by timestamp.
 //
-// Thread-safe, except where it says otherwise.
+// Thread-safe, except for the class BatchWalk.
 #ifndef QUORATE_BROKER_BATCH_WALK_H_
 #define QUORATE_BROKER_BATCH_WALK_H_
 
@@ -32,7 +32,7 @@ class BatchWalk {
   absl::Status ReadBatch(std::string* bytes) const;
   // Whether the batch that Next returned last is an LZ4 frame with linked blocks, which Kafka's Java client refuses.
   [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
-  // Truncates the slices before the batch that Next returned last, or failed to read.
+  // Truncates `slices` before the current batch of `at`. That is the batch that Next last returned or failed to read.
   static void TruncateBefore(const BatchWalk& at, std::vector<BufferSlice>* slices);
 
  private:
@@ -47,19 +47,20 @@ class BatchWalk {
 };
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header);
-// Also reads the marker of a control batch. A marker that can't be read from its file counts as kEmptied; WalkLog
-// avoids that by reading its batches into memory first.
+// Like the overload above, but also reads whether a control batch commits or aborts. If the marker can't be read from
+// its file, the result is Marker::kEmptied. That can't happen within WalkLog, which reads its batches into memory
+// first.
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
 
 // Truncates the slices before the first batch that begins at or above `limit`, or whose header can't be read.
 void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);
-// Like TruncateAt, and also recompresses LZ4 frames that Kafka's Java client refuses, so the result may be a little
-// larger or smaller. Logs written by release 0.2.0 may hold such frames.
+// Like TruncateAt, but also recompresses the LZ4 frames that Kafka's Java client rejects. Recompression may change the
+// result's size a little. Logs written by release 0.2.0 may hold such frames.
 void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices);
 
-// Calls `visit` for each batch that ends above `from` and begins below `to`, until `visit` returns false. Then calls
-// `done`. A damaged range ends the walk with kCorruption, unless `on_skip` is set: then the walk calls `on_skip` and
-// continues after the range.
+// WalkLog calls `visit` for each batch that overlaps the offsets [`from`, `to`), until `visit` returns false. Then it
+// calls `done`. By default, a damaged range ends the walk with kCorruption. If `on_skip` is set, the walk instead calls
+// `on_skip` and continues after the range.
 using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const BatchWalk& walk)>;
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
              absl::AnyInvocable<void(absl::Status) &&> done,

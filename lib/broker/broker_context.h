@@ -2,7 +2,7 @@
 //
 // The settings and services that a node's partitions share with the code that serves and replicates them.
 //
-// Thread-safe: the plain fields don't change once the context is shared.
+// Thread-safe. Fields without a lock or an atomic type don't change once other threads can see the context.
 #ifndef QUORATE_BROKER_BROKER_CONTEXT_H_
 #define QUORATE_BROKER_BROKER_CONTEXT_H_
 
@@ -41,7 +41,8 @@ class PeerContact {
   void SetIsolated(bool isolated) { isolated_.store(isolated, std::memory_order_relaxed); }
   [[nodiscard]] bool isolated() const { return isolated_.load(std::memory_order_relaxed); }
 
-  // While this broker's disk hangs, it delays its responses to probes. Returns whether the value changed.
+  // Sets whether this broker's disk hangs, and returns whether the value changed. While the disk hangs, the broker
+  // delays its responses to the failure detector's probes.
   bool SetDiskHangs(bool hangs) { return disk_hangs_.exchange(hangs, std::memory_order_relaxed) != hangs; }
   [[nodiscard]] bool disk_hangs() const { return disk_hangs_.load(std::memory_order_relaxed); }
 
@@ -70,13 +71,13 @@ class Partition;
 // Callbacks from a partition to the broker-wide components, such as the replica fetchers. The hooks are set before the
 // first partition exists; each may be null.
 struct PartitionHooks {
-  // Runs on the partition's strand when a follower's fetch position may have changed.
+  // Runs on the partition's strand (its serial executor) when a follower's fetch position may have changed.
   std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_fetch;
   // Runs on the partition's strand when a leader may have an ISR to propose.
   std::function<void(const std::shared_ptr<Partition>&)> on_isr;
   // Runs on the partition's strand when a leader may have followers to wake.
   std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_followers;
-  // Runs on the executor when dormant (unopened) partitions may have ISRs to propose.
+  // Runs on BrokerContext::executor when partitions that haven't been opened may have ISR changes to propose.
   std::function<void()> on_dormant_isrs;
   // Runs on the executor, with the partition table's lock held, when a reassignment has removed this broker's replica.
   std::function<void(const PartitionId&)> on_removed;
@@ -98,18 +99,20 @@ struct BrokerContext {
   std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
-  // Whether the metadata marks the elections that may have lost records. It does so from kQuorateVersionElr on.
+  // Whether the metadata records which leader elections may have lost data. This is true once quorate.version has
+  // reached kQuorateVersionElr.
   std::atomic<bool> knows_lossy_elections{false};
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
 
-  // The backoff before the next request to another broker, after this many failed attempts (K-R36).
+  // Returns the backoff before the next request to another broker, after `tries` failed attempts (K-R36).
   [[nodiscard]] absl::Duration BackoffAfter(int tries) const {
     constexpr absl::Duration kMin = absl::Milliseconds(2);
     return ExponentialBackoff(kMin, std::max(options.fetch_backoff, kMin), std::min(tries, 16));
   }
 
-  // Whether an invariant broke in this thread's scope. If so, notifies the node and logs `where`.
+  // Returns whether an invariant has broken in this thread's current InvariantScope. If so, also logs `where` and tells
+  // the node to stop.
   bool StopIfBroken(absl::string_view where) {
     absl::Status broken = InvariantScope::Take();
     if (broken.ok()) return false;
@@ -124,7 +127,8 @@ struct BrokerContext {
   }
 };
 
-// Guards code that runs on no strand: the node stops if an invariant breaks in it.
+// A scope guard for code that runs outside any strand. If an invariant breaks while the guard exists, its destructor
+// tells the node to stop.
 class InvariantWatch {
  public:
   InvariantWatch(BrokerContext* context, absl::string_view where) : context_(context), where_(where) {}

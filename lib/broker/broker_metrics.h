@@ -30,14 +30,14 @@ class BrokerMetrics {
   EventCounter rebalances;
   LatencyHistogram journal_flush;
 
-  // Counts a refused batch. Returns the number of batches refused with this error since the error was last logged, or 0
-  // if it is too early to log the error again.
+  // Counts a batch that was rejected with `error`. Returns 0 if this error was logged too recently to log it again.
+  // Otherwise returns the number of batches rejected with this error since it was last logged.
   uint64_t CountRefusal(wire::ErrorCode error, Instant now);
 
   // Call it when a partition's oldest open transaction changes. `before_ms` and `now_ms` are the start times of the
   // oldest transaction before and after the change; nullopt means that none is open.
   void OnOldestTransaction(const PartitionId& id, std::optional<int64_t> before_ms, std::optional<int64_t> now_ms);
-  // The replicas with a transaction that has been open since before `wall_ms`, the oldest first.
+  // Returns the partitions that have a transaction open since before `wall_ms`. The oldest transaction comes first.
   [[nodiscard]] std::vector<PartitionId> OpenSince(int64_t wall_ms) const;
 
   void Collect(int64_t wall_ms, MetricsBuilder* out) const;
@@ -46,10 +46,10 @@ class BrokerMetrics {
   struct Refusals {
     EventCounter count;
     std::atomic<uint64_t> logged{0};
-    std::atomic<int64_t> log_again_at{INT64_MIN};  // in nanoseconds, as Instant::nanos
+    std::atomic<int64_t> log_again_at{INT64_MIN};  // an Instant, in nanoseconds
   };
 
-  std::array<Refusals, 256> refusals_;  // by the low byte of the error code
+  std::array<Refusals, 256> refusals_;  // indexed by the low byte of the error code
 
   mutable Mutex mutex_;
   std::multiset<std::pair<int64_t, PartitionId>> transactions_since_ms_ QUORATE_GUARDED_BY(mutex_);

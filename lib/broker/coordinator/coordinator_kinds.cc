@@ -32,8 +32,8 @@ groups::Request OfGroups::OutlineOf(const groups::Request& request) {
 
 groups::Response OfGroups::Refuse(const groups::Request& request, int16_t version, wire::ErrorCode error) {
   if (error == wire::kCoordinatorLoadInProgress) {
-    // A rebalance in progress doesn't survive a reload, so SyncGroup tells the member to rejoin. Heartbeat succeeds, so
-    // that the member stays in its group.
+    // A rebalance in progress doesn't survive a reload of the coordinator, so the SyncGroup response tells the member
+    // to rejoin. A Heartbeat gets no error, so that the member stays in its group.
     if (std::holds_alternative<wire::SyncGroupRequest>(request)) error = wire::kRebalanceInProgress;
     if (std::holds_alternative<wire::HeartbeatRequest>(request)) error = wire::kNone;
   }

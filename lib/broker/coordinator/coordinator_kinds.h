@@ -1,7 +1,8 @@
 // File: broker/coordinator/coordinator_kinds.h
 //
-// The two kinds of coordinators that a CoordinatorShard runs: their types, their topic, and the responses that a client
-// gets while there is no coordinator.
+// Defines OfGroups and OfTransactions, the two possible template arguments of CoordinatorShard. Each names a
+// coordinator's types and its internal topic. Each also builds the error responses that clients get while the
+// coordinator is unavailable.
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_KINDS_H_
@@ -34,17 +35,18 @@ struct OfGroups {
   static constexpr absl::string_view kLogComponent = "groups";
   static constexpr absl::string_view kLostEvent = "group_records_lost";
   static constexpr absl::string_view kLostEffect = "groups may resume from an earlier commit, or from none";
-  // Whether to load the coordinator without waiting for a request, because it has urgent work of its own.
+  // Whether to load the coordinator before any request arrives. This is needed if the coordinator has urgent timeouts.
   static constexpr bool kAlwaysLoaded = false;
 
   // Copies the parts of a request that Refuse needs. The copy omits subscriptions and assignments, which may be large.
   static Request OutlineOf(const Request& request);
-  // Like groups::Refuse. As in Kafka, SyncGroup and Heartbeat never get COORDINATOR_LOAD_IN_PROGRESS, because some
-  // clients don't expect it there.
+  // Builds an error response, like groups::Refuse. As in Kafka, SyncGroup and Heartbeat never get
+  // COORDINATOR_LOAD_IN_PROGRESS, because some clients don't expect that error for these requests.
   static Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
-  // Whether the request only writes. Such a request is refused at once while too few replicas are in sync.
+  // Whether the request's only purpose is to write to the log. Such a request fails at once while the ISR is too small.
   static bool OnlyWrites(const Request& request);
-  // Whether the response says that another member has the caller's group.instance.id. That is fatal to clients.
+  // Whether the response says that another member has the caller's group.instance.id. Clients treat that error as
+  // fatal.
   static bool FencesInstance(const Response& response);
 };
 

@@ -16,9 +16,10 @@
 
 namespace quorate::broker {
 
-// These types have external linkage, because the lambdas of the exported LoadCoordinator capture them.
+// These types aren't in an anonymous namespace, because lambdas inside the exported template LoadCoordinator capture
+// them.
 
-// A record of a transaction that may still be aborted.
+// A record that is held back, because its transaction is still open and may yet abort.
 struct HeldRecord {
   int64_t offset = 0;
   std::optional<std::string> value;
@@ -44,7 +45,8 @@ struct CoordinatorLoad {
 template <typename Coordinator>
 void CoordinatorLoad<Coordinator>::ReplayRecord(int64_t offset, std::optional<absl::string_view> key,
                                                 std::optional<absl::string_view> value) {
-  // This record supersedes older records of its key in open transactions, even if those transactions commit later.
+  // This record supersedes any older record with the same key in an open transaction. Drop those older records, so that
+  // a later commit doesn't overwrite this record.
   for (auto transaction = open.begin(); key.has_value() && transaction != open.end(); ++transaction) {
     const auto older = transaction->second.find(*key);
     if (older != transaction->second.end() && older->second.offset < offset) transaction->second.erase(older);
@@ -127,7 +129,9 @@ void LoadCoordinator(journal::Journal* journal, journal::PartitionKey key, Offse
   if (skips_damage) {
     on_skip = [load](journal::OffsetRange range) {
       load->loaded.skipped.push_back(range);
-      load->open.clear();  // The range may hold the open transactions' abort markers, so they must never commit.
+      // The skipped range may hold abort markers for the open transactions. Drop those transactions, so that a later
+      // commit marker doesn't apply their records.
+      load->open.clear();
     };
   }
   WalkLog(

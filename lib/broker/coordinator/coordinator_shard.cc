@@ -23,13 +23,15 @@ using partition::ReadLimit;
 using partition::Replica;
 
 constexpr size_t kHeldMax = 10'000;
-constexpr size_t kRequestsMax = 100'000;  // active requests, such as JoinGroups that wait for other members
+constexpr size_t kRequestsMax = 100'000;  // limits active requests, such as JoinGroups that wait for other members
 constexpr size_t kUncommittedBytesMax = 32 << 20;
-constexpr absl::Duration kLoadingWait = absl::Seconds(1);  // a longer wait ends in COORDINATOR_LOAD_IN_PROGRESS
+// A request waits this long for the coordinator to load, and then fails with COORDINATOR_LOAD_IN_PROGRESS.
+constexpr absl::Duration kLoadingWait = absl::Seconds(1);
 constexpr absl::Duration kDropBackoff = absl::Seconds(1);
 constexpr absl::Duration kTimerStep = absl::Milliseconds(1);
 constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
-// The batch size limit never falls below this, whatever max.message.bytes says, so that a group can always be deleted.
+// The lower bound for the group coordinator's batch size limit. Even with a tiny max.message.bytes, the coordinator
+// must be able to write the batch that deletes a group.
 constexpr size_t kGroupBatchBytesMin = 4096;
 
 NewBatch OwnedBatch(std::string built) {
@@ -72,7 +74,7 @@ void CoordinatorBatches::Add(const NewBatch& batch) {
 
 void CoordinatorBatches::Placed(Offset base) {
   if (!QUORATE_INVARIANT(placed_ < open_.size(), "base=", base.value(), " open=", open_.size())) return;
-  // Responses go out in the order of the batches that they depend on.
+  // Batches must get their offsets in the order in which they were added, because responses are sent in that order.
   QUORATE_INVARIANT(placed_ == 0 || base >= open_[placed_ - 1].end, "base=", base.value());
   Open& batch = open_[placed_++];
   batch.end = base + batch.records;
@@ -248,8 +250,8 @@ void CoordinatorShard<OfGroups>::CarryOutEffects(groups::Effects effects, const 
   }
   if (effects.marker.has_value()) Append(MakeMarkerBatch(*effects.marker, context_->broker->WallMs()), std::nullopt);
   for (groups::Reply& reply : effects.responses) {
-    // Confirm the leadership before fencing a static member: a deposed coordinator doesn't know the member id that its
-    // successor assigned.
+    // Before fencing a static member, confirm that this broker is still the leader. A deposed coordinator doesn't know
+    // the member ids that its successor has assigned, so it could fence a valid member.
     const bool needs_leader_check = OfGroups::FencesInstance(reply.response);
     if (reply.after_log) {
       SendAfterLog(reply.token, std::move(reply.response), needs_leader_check);
@@ -336,8 +338,9 @@ void CoordinatorShard<Kind>::BeginLoading() {
   CheckLog();
 }
 
-// Waits until the log can be loaded. The Partition may learn that it leads later than this shard does. Also, records
-// above the high watermark aren't committed yet, so the high watermark must first reach the log end.
+// Waits until the log can be loaded, which takes two conditions. First, the Partition must know that it is the leader,
+// which it may learn later than this shard does. Second, the high watermark must have reached the log end, so that all
+// loaded records are committed.
 template <typename Kind>
 void CoordinatorShard<Kind>::CheckLog() {
   auto again = InThisGeneration([](CoordinatorShard& shard) { shard.CheckLog(); });
@@ -403,7 +406,8 @@ void CoordinatorShard<Kind>::OnLoaded(absl::StatusOr<Loaded<typename Kind::Coord
 
 template <typename Kind>
 void CoordinatorShard<Kind>::Append(NewBatch batch, const Verification& verification) {
-  // With acks=0 the callback gets the base offset at once. Watch then follows the high watermark to see the commit.
+  // With acks=0, the callback gets the base offset without waiting for replication. Watch() then waits for the high
+  // watermark to pass the batch.
   partition::Write write;
   write.acks = 0;
   write.wall_ms = context_->broker->WallMs();

@@ -1,21 +1,21 @@
 // File: broker/coordinator/coordinator_shard.h
 //
 // Runs the coordinator for one partition of __consumer_offsets or __transaction_state that this broker leads. The
-// coordinator runs on a strand (a serial executor). `Kind` is OfGroups or OfTransactions. The coordinator's decisions
-// are appended to the partition. Responses that depend on them go out in order, once the in-sync replicas have the
-// records.
+// coordinator runs on a strand (a serial executor). `Kind` is OfGroups or OfTransactions. The coordinator's state
+// changes are appended to the partition as records. A response that depends on such records is sent once the in-sync
+// replicas have them. These responses are sent in order.
 //
 //   idle → loading: the log is read, from its start to the end that it had when this broker began to lead
 //        → active: requests, time and metadata changes go to the coordinator
-//        → idle, when an append fails: memory was ahead of the log, so the log is loaded again
+//        → idle: an append has failed, so the state in memory is ahead of the log and must be loaded again
 //
-// A coordinator that breaks an invariant (base/invariant.h) is reloaded in the same way. The effects of its last event
-// are dropped, and the log is still authoritative. The node keeps running. If it stopped, the next coordinator would
-// get the same requests, and one bug would take down broker after broker.
+// If a coordinator breaks an invariant (base/invariant.h), it is also reloaded from the log. The records and responses
+// from its last event are dropped, so the log stays correct. The node keeps running. If the node stopped, the
+// coordinator on the next broker would get the same requests, and one bug would take down every broker in turn.
 //
-// Requests that arrive during loading wait briefly. Records are appended even while too few replicas are in sync: they
-// commit once enough replicas are back, and the requests that wait for the commit may time out meanwhile. So the log
-// never lacks the coordinator's state, and a slow follower doesn't force a reload.
+// Requests that arrive during loading wait briefly. The shard appends records even while too few replicas are in sync.
+// Those records commit once enough replicas are back, although the requests that wait for them may time out first. The
+// log therefore always matches the coordinator's state, and a slow follower doesn't force a reload.
 //
 // Thread-safe. Response callbacks run on the strand, and may send further requests.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_
@@ -48,13 +48,14 @@ namespace quorate::broker {
 // Not thread-safe.
 class CoordinatorBatches {
  public:
-  // Records the next batch. It counts as appended from now on.
+  // Adds the next batch, which appended() includes from now on.
   void Add(const NewBatch& batch);
-  // Records `base` as the base offset of the oldest batch that has no offsets yet.
+  // Assigns the base offset `base` to the oldest batch that has no offsets yet.
   void Placed(Offset base);
   void CommitUpTo(Offset watermark);
 
-  // The high watermark that commits the oldest uncommitted batch; nullopt if no such batch has offsets yet.
+  // Returns the high watermark at which the oldest uncommitted batch is committed. Returns nullopt if there is no such
+  // batch, or if its offsets aren't known yet.
   [[nodiscard]] std::optional<Offset> needed() const;
   [[nodiscard]] uint64_t appended() const { return committed_ + open_.size(); }
   [[nodiscard]] uint64_t committed() const { return committed_; }
@@ -67,8 +68,8 @@ class CoordinatorBatches {
     Offset end;  // kNoOffset until Placed
   };
 
-  std::deque<Open> open_;  // not committed yet
-  size_t placed_ = 0;      // how many of open_, from the front, have offsets
+  std::deque<Open> open_;  // the batches that aren't committed yet, oldest first
+  size_t placed_ = 0;      // the number of batches at the front of open_ that have offsets
   size_t bytes_ = 0;
   uint64_t committed_ = 0;
 };
@@ -96,7 +97,8 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
 
   // Reports that this broker leads the partition in `leader_epoch`. Epochs that were already reported are ignored.
   void Lead(int32_t leader_epoch);
-  // Loads the log if it isn't loaded yet, so that the first request needn't wait and old offsets expire.
+  // Loads the log if it isn't loaded yet. Loading early spares the first request a wait, and lets the coordinator
+  // expire old offsets.
   void Load();
   // Reports that this broker no longer leads the partition. Pending and later requests fail with `error`.
   void Resign(wire::ErrorCode error);
@@ -136,8 +138,9 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
     const std::shared_ptr<CoordinatorShard> self = this->shared_from_this();
     strand_.Enter(std::move(task));
   }
-  // Wraps a callback so that it runs on the strand, and only if the coordinator hasn't been dropped since. `run` gets
-  // the shard as an argument and must not capture it, because the callback may outlive the shard.
+  // Wraps `run` in a callback that executes it on the strand. The callback does nothing if the current coordinator has
+  // been dropped by then. `run` gets the shard as an argument and must not capture it, because the callback may outlive
+  // the shard.
   template <typename F>
   auto InThisGeneration(F run) {
     return [weak = this->weak_from_this(), generation = generation_, run = std::move(run)](auto... arguments) mutable {
@@ -205,7 +208,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
   typename Kind::Effects effects_;
   std::vector<HeldRequest> held_;  // requests that wait for the log to load
   uint64_t last_token_ = 0;
-  std::map<uint64_t, ActiveRequest> active_;  // by token
+  std::map<uint64_t, ActiveRequest> active_;  // keyed by the token that identifies a request to the coordinator
   CoordinatorBatches batches_;                // the batches that the current coordinator has appended
   bool watching_ = false;
   std::deque<Due> due_;                              // ordered by batch, and so also by deadline

@@ -16,7 +16,8 @@ constexpr absl::Duration kLoadAllInterval = absl::Minutes(10);
 bool TopicsChanged(const MetadataDelta& delta) {
   if (delta.everything || !delta.topics_created.empty() || !delta.topics_deleted.empty()) return true;
   if (delta.base == nullptr) return false;
-  // A topic grows at its end, so checking its last changed partition is enough.
+  // New partitions have a topic's highest indexes. So for each topic, it is enough to check whether its last changed
+  // partition is new.
   TopicId topic;
   return std::any_of(delta.partitions.rbegin(), delta.partitions.rend(), [&](const PartitionId& id) {
     return std::exchange(topic, id.topic) != id.topic && !delta.base->FindPartition(id.topic, id.partition).has_value();

@@ -1,12 +1,12 @@
 // File: broker/coordinator/coordinator_shards.h
 //
 // Keeps a CoordinatorShard for each partition of an internal topic that this broker leads according to the metadata.
-// The shards run independently of each other. A partition with followers is loaded as soon as this broker leads it,
-// since clients are about to arrive. A partition without followers is loaded when it is first needed. All partitions
-// are loaded eventually, because old offsets must expire even without requests. Transaction coordinators are always
-// loaded at once.
+// The shards run independently of each other. A transaction coordinator is always loaded at once. A group coordinator
+// is loaded at once if its partition has followers, because clients may be about to arrive from the previous leader.
+// Other group coordinators are loaded by their first request or by a periodic timer. The timer is needed because old
+// offsets must expire even without requests.
 //
-// Thread-safe. Each CoordinatorShard is called without the lock held.
+// Thread-safe. The mutex is never held during a call to a CoordinatorShard.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_
 #define QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_
 
@@ -32,16 +32,17 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
   explicit CoordinatorShards(ShardContext<Kind> context)
       : context_(std::make_shared<const ShardContext<Kind>>(std::move(context))) {}
 
-  // Handle passes a request to the shard of `partition`. Led returns the partitions that this broker leads, ascending.
+  // Handle() passes a request to the shard of `partition`. Led() returns the partitions that this broker leads, in
+  // ascending order.
   void Handle(int32_t partition, Caller caller, Request request, ResponseCallback<Response> respond,
               std::optional<partition::Verification> verification = std::nullopt);
   [[nodiscard]] std::vector<int32_t> Led() const;
 
   void Start() { LoadAllLater(); }
-  // Call after the partition table has received the delta.
+  // Call this after the PartitionTable has received the same `delta`.
   void OnMetadata(const MetadataDelta& delta);
-  // Sets the epoch of this broker's registration. No shard starts before the broker is unfenced in that epoch: until
-  // then the metadata image may lack topics for which groups have committed offsets.
+  // Sets the epoch of this broker's registration. No shard starts before the broker is unfenced in that epoch. Until
+  // then, the broker's metadata may be incomplete, and a coordinator would mistake a missing topic for a deleted topic.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Pending and later requests fail with NOT_COORDINATOR.
   void Stop();
@@ -50,7 +51,7 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
   using Shards = std::map<int32_t, std::shared_ptr<CoordinatorShard<Kind>>>;
   struct Change {
     std::shared_ptr<CoordinatorShard<Kind>> shard;
-    int32_t leader_epoch = -1;  // -1 if this broker doesn't lead it any more
+    int32_t leader_epoch = -1;  // -1 if this broker no longer leads the shard's partition
     bool has_followers = false;
   };
 
@@ -65,8 +66,8 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
 
   mutable Mutex mutex_;
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
-  bool complete_ QUORATE_GUARDED_BY(mutex_) = false;  // some image has shown this broker unfenced
-  TopicId topic_ QUORATE_GUARDED_BY(mutex_);          // the default id while the topic doesn't exist
+  bool complete_ QUORATE_GUARDED_BY(mutex_) = false;  // set once the metadata has shown this broker unfenced
+  TopicId topic_ QUORATE_GUARDED_BY(mutex_);          // the internal topic's id, or TopicId() if it doesn't exist
   Shards shards_ QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };

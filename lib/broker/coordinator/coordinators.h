@@ -22,9 +22,9 @@ namespace quorate::broker {
 //   replicas->groups()->Handle(partition, caller, std::move(request), [](groups::Response response) { … });
 //
 // Each request gets exactly one response. A response may be delayed until the group's other members have joined. If
-// this broker isn't the coordinator, or stops being it, the error is COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR.
-// While the groups are loading, the error is COORDINATOR_LOAD_IN_PROGRESS. The error goes into the field where the
-// request's version expects it.
+// this broker isn't the coordinator, or loses that role, the error is COORDINATOR_NOT_AVAILABLE or NOT_COORDINATOR.
+// While the groups are loading, the error is COORDINATOR_LOAD_IN_PROGRESS. Which field of the response holds the error
+// depends on the request's version.
 //
 // Thread-safe. `respond` runs exactly once, on any thread, possibly before the call returns. It must not block.
 
@@ -35,18 +35,18 @@ class GroupCoordinators {
   virtual ~GroupCoordinators() = default;
   virtual void Handle(int32_t partition, groups::Caller caller, groups::Request request,
                       ResponseCallback<groups::Response> respond) = 0;
-  // The partitions that this broker leads, ascending.
+  // Returns the partitions of __consumer_offsets that this broker leads, in ascending order.
   [[nodiscard]] virtual std::vector<int32_t> Led() const = 0;
 };
 
 // ---- Transaction coordinators ---------------------------------------------------------------------------------------
 //
-// A broker's part in transactions (docs/internals/transactions.md). The broker coordinates the transactional ids of the
-// __transaction_state partitions that it leads. It also writes markers and transactional offset commits to the other
-// partitions that it leads.
+// This interface covers all that a broker does for transactions (docs/internals/transactions.md). The broker
+// coordinates the transactional ids of the __transaction_state partitions that it leads. It also writes markers and
+// transactional offset commits to the other partitions that it leads.
 //
-// If this broker can't act as an id's coordinator, the response is NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE or
-// COORDINATOR_LOAD_IN_PROGRESS. Below level 4 of quorate.version it is UNSUPPORTED_VERSION.
+// If this broker can't act as a transactional id's coordinator, the error is NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE
+// or COORDINATOR_LOAD_IN_PROGRESS. If the feature quorate.version is below level 4, the error is UNSUPPORTED_VERSION.
 //
 // Thread-safe. `respond` runs exactly once, on any thread, possibly before the call returns. It must not block.
 

@@ -94,8 +94,8 @@ void NodeTransactions::List(const wire::ListTransactionsRequest& request,
   pending->Done();
 }
 
-// Verifies every commit with the transaction coordinator, which also checks the producer epoch before the group
-// coordinator acts on the commit.
+// Every offset commit is first verified with the transaction coordinator, which also checks the producer epoch. Only
+// then does the commit go to the group coordinator.
 void NodeTransactions::CommitOffsets(groups::Caller caller, wire::TxnOffsetCommitRequest request,
                                      ResponseCallback<wire::TxnOffsetCommitResponse> respond) {
   const std::optional<TopicInfo> topic = table_->image()->FindTopic(kGroupsTopic);
@@ -122,7 +122,8 @@ void NodeTransactions::CommitOffsets(groups::Caller caller, wire::TxnOffsetCommi
                      [partition, claim, commit = std::move(commit)](wire::ErrorCode error,
                                                                     partition::Verification verification) mutable {
                        if (error != wire::kNone) return std::move(commit)(error, verification);
-                       // The coordinator has to load its log again if the partition refuses its batch, so check first.
+                       // If the partition rejected the commit's batch, the group coordinator would have to reload its
+                       // log. So check first that the verification still holds.
                        partition->Do([claim, verification, commit = std::move(commit)](partition::Replica& later,
                                                                                        partition::Effects*) mutable {
                          std::move(commit)(later.CheckVerified(verification, claim.producer_id, claim.producer_epoch),
@@ -173,15 +174,17 @@ void NodeTransactions::DescribeProducers(const wire::DescribeProducersRequest& r
 
 namespace {
 
-// The first round's timeout is about the time it takes to replace a silent leader. Each further round doubles it: every
-// retry appends another marker, so with a fixed timeout a slow disk might never finish in time.
+// Markers are sent in rounds until all are written. The first round's timeout is about the time that it takes to
+// replace an unresponsive leader. Each further round doubles the timeout. Every retry appends another marker, so with a
+// fixed timeout a slow disk might never catch up.
 constexpr absl::Duration kFirstMarkerTimeout = absl::Seconds(2);
 constexpr int kMarkerTimeoutDoublingsMax = 4;
 constexpr absl::Duration kMarkersLateAfter = absl::Minutes(1);
 
 }  // namespace
 
-// The state of one Send. The calls of a round run concurrently, and the last call to finish begins the next round.
+// The state of one Send call. Each round sends concurrent requests to the partitions' leaders. When the last of these
+// requests finishes, the next round is scheduled.
 struct MarkerWriter::Job {
   Mutex mutex;
   transactions::Markers markers QUORATE_GUARDED_BY(mutex);  // lists only the partitions still to write
@@ -220,7 +223,8 @@ void MarkerWriter::SendRound(const std::shared_ptr<Job>& job) {
         markers.commit,         {},
         job->coordinator_epoch, static_cast<int8_t>(markers.bumps_epoch ? transactions::kBumpsEpochs : 0)};
     for (auto& [name, indexes] : markers.partitions) {
-      // The metadata image is at least as new as any earlier coordinator's, so a missing partition was deleted.
+      // This broker's metadata is at least as new as that of any earlier coordinator of the transaction. So a partition
+      // that is missing from the metadata must have been deleted, and needs no marker.
       const std::optional<TopicInfo> topic = image->FindTopic(name);
       indexes.erase(indexes.lower_bound(topic.has_value() ? topic->partition_count : INT32_MIN), indexes.end());
       for (const int32_t index : indexes) {
@@ -267,7 +271,7 @@ void MarkerWriter::EndCall(const std::shared_ptr<Job>& job, const wire::WriteTxn
     if (response != nullptr && !response->markers.empty()) {
       for (const auto& topic : response->markers.front().topics) {
         for (const auto& [index, error] : topic.partitions) {
-          // INVALID_PRODUCER_EPOCH counts as success, because it means that this transaction has already ended there.
+          // INVALID_PRODUCER_EPOCH counts as success, because the transaction has already ended on that partition.
           if (error == wire::kNone || error == wire::kInvalidProducerEpoch) {
             left[topic.name].erase(index);
           } else {
@@ -336,7 +340,8 @@ void MarkerWriter::WriteOne(const std::string& topic, int32_t index, const group
         std::move(batch), write,
         [done = std::move(done)](wire::ErrorCode error, Offset) mutable { std::move(done)(error); });
   }
-  // The group coordinator has to load its log again if the partition refuses one of its batches, so check first.
+  // If the partition rejected the marker, the group coordinator would have to reload its log. So check the leadership
+  // and the epochs first.
   found.partition->Do([groups = groups_, index, marker, info = batch.info, done = std::move(done)](
                           partition::Replica& replica, partition::Effects* /*out*/) mutable {
     wire::ErrorCode error = replica.CheckLeader(-1);

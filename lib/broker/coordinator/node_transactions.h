@@ -1,7 +1,7 @@
 // File: broker/coordinator/node_transactions.h
 //
-// A node's implementation of TransactionCoordinators: it assembles the coordinators, the marker writer and the
-// verifier, and routes requests to them.
+// A node's implementation of TransactionCoordinators. It owns the transaction coordinators, the MarkerWriter and the
+// TransactionVerifier, and routes each request to one of them.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_COORDINATOR_NODE_TRANSACTIONS_H_
@@ -23,15 +23,16 @@ namespace quorate::broker {
 
 // ---- Marker writer --------------------------------------------------------------------------------------------------
 //
-// This class implements both ends of WriteTxnMarkers. On the coordinator's broker, it sends the markers of a decided
-// transaction to the leaders of its partitions. On a leader, it appends them. A marker for __consumer_offsets goes
-// through that partition's group coordinator, which must update its state in log order.
+// This class implements both ends of WriteTxnMarkers. On the coordinator's broker, it sends a transaction's commit or
+// abort markers to the leaders of the transaction's partitions. On a leader, it appends the markers. A marker for
+// __consumer_offsets is appended by that partition's group coordinator, because the coordinator must update its state
+// in log order.
 //
 // Thread-safe.
 
 class MarkerWriter : public std::enable_shared_from_this<MarkerWriter> {
  public:
-  // `groups` and `channel` may be null. The channel must live until every Send is cancelled.
+  // `groups` and `channel` may be null. `channel` must stay valid until every Send call has been cancelled.
   MarkerWriter(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
                std::shared_ptr<CoordinatorShards<OfGroups>> groups, ReplicaChannel* channel)
       : context_(std::move(context)), table_(std::move(table)), groups_(std::move(groups)), channel_(channel) {}
@@ -76,7 +77,7 @@ class NodeTransactions final : public TransactionCoordinators {
   void DescribeProducers(const wire::DescribeProducersRequest& request,
                          ResponseCallback<wire::DescribeProducersResponse> respond) override;
 
-  // The node forwards metadata changes and Stop to the shards.
+  // Exposes the shards, so that the node can pass metadata changes to them and stop them.
   [[nodiscard]] CoordinatorShards<OfTransactions>& shards() const { return *shards_; }
   [[nodiscard]] const std::shared_ptr<TransactionVerifier>& verifier() const { return verifier_; }
 
