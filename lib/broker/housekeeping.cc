@@ -9,7 +9,8 @@ namespace quorate::broker {
 namespace {
 
 constexpr absl::Duration kIntervalMin = absl::Milliseconds(10);  // avoids a busy loop if log.cleaner.backoff.ms=0
-constexpr absl::Duration kCheckMax = absl::Seconds(15);  // a newly shortened interval takes effect within this time
+// The longest sleep between checks for a due compaction. The limit lets a shortened interval take effect soon.
+constexpr absl::Duration kCheckMax = absl::Seconds(15);
 
 }  // namespace
 
@@ -58,8 +59,8 @@ void Housekeeping::Check(const journal::KnownPartition& known, const partition::
   const std::shared_ptr<Partition> partition = table_->FindIfOpen({TopicId(known.key.topic), known.key.partition});
   if (partition != nullptr) ForgetProducers(partition.get(), settings);
   if (settings.delete_old) Retain(known.key, settings);
-  // An unopened partition may hold records from before the restart that are due for compaction by now. It has no
-  // producer state, so compaction finds the open transactions in the segments.
+  // A partition that hasn't been opened since the restart may still have records that are due for compaction. Such a
+  // partition has no producer state in memory, so compaction finds the open transactions by reading the segments.
   if (settings.compact && partition == nullptr) Compact(known.key, settings, known.high_watermark);
 }
 

@@ -2,8 +2,8 @@
 //
 // Housekeeping for a node's partitions: retention by age and size (K-L33), compaction (K-L40), and the expiry of idle
 // producers (K-I6). These tasks delete data, so they run only while the MetadataLease proves that the broker's metadata
-// are current. The tasks read the topics' settings from that same metadata image. A compaction is cancelled when the
-// lease ends or the topic's settings change.
+// are current. The tasks read topic settings from the metadata image that the lease covers. A compaction is cancelled
+// when the lease ends or the topic's settings change.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_HOUSEKEEPING_H_
@@ -31,14 +31,16 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
  private:
   void After(absl::Duration interval, void (Housekeeping::*run)());
 
-  // Runs every retention_check_interval. Checks all of the journal's partitions, even those unused since startup.
+  // Runs every retention_check_interval. Checks every partition that this broker stores, including partitions that
+  // haven't been opened since startup.
   void CheckAll();
   void CheckSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions);
   void Check(const journal::KnownPartition& known, const partition::Settings& settings);
   void ForgetProducers(Partition* partition, const partition::Settings& settings);
   void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
 
-  // Runs every compaction_check_interval, which a dynamic setting may override. Checks the partitions that are in use.
+  // Runs every compaction_check_interval, which a dynamic setting may override. Compacts only open partitions. CheckAll
+  // compacts the unopened ones.
   void CheckCompacted();
   void CompactAll();
   void Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable);
@@ -52,7 +54,7 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   const std::shared_ptr<PartitionTable> table_;
   const std::shared_ptr<MetadataLease> lease_;
   std::atomic<bool> stopped_{false};
-  std::atomic<int64_t> compactions_{0};  // queued or running in the journal
+  std::atomic<int64_t> compactions_{0};  // the number of compactions that are queued or running
   std::atomic<bool> keeps_lease_{false};
   Instant compacted_at_;  // the time of the last compaction pass; needs no lock, because passes never overlap
 };

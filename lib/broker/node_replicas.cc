@@ -33,8 +33,9 @@ namespace quorate::broker {
 namespace {
 
 // Confirms with the quorum that this broker still leads a partition. A leader that was paused or cut off may have been
-// deposed without knowing it. Some errors make clients give up or reset their position, so the broker confirms before
-// it returns them. A lease isn't enough, because elections don't wait for the old leader's lease to expire.
+// deposed without knowing it. Some errors make clients give up or reset their position. The broker confirms its
+// leadership before it returns such an error. A lease isn't enough, because elections don't wait for the old leader's
+// lease to expire.
 //
 // Thread-safe.
 class LeaderCheck {
@@ -66,9 +67,9 @@ void LeaderCheck::Confirm(const PartitionId& id, int32_t leader_epoch, absl::Any
   });
 }
 
-// An executor that stays usable after NodeReplicas is destroyed. A Partition may live that long, because the journal
-// holds it until a callback has run. After End nothing runs in the background: posted tasks run at once, and timers
-// never fire.
+// An executor that stays usable after NodeReplicas is destroyed. A Partition can outlive NodeReplicas, because a
+// pending journal callback keeps the Partition alive. Once End has been called, Post runs each task at once on the
+// caller's thread, and timers never fire.
 //
 // Thread-safe.
 class LentExecutor final : public Executor {
@@ -109,8 +110,8 @@ class LentExecutor final : public Executor {
 
 std::shared_ptr<LogSink> SinkOrNone(std::shared_ptr<LogSink> sink) { return sink != nullptr ? sink : NullLogSink(); }
 
-// Parts such as Fetchers own Partitions, which own the context. To avoid a cycle, the context's hooks hold the parts
-// only weakly.
+// Components such as Fetchers own Partitions, and each Partition owns the BrokerContext. To avoid a reference cycle,
+// the context's hooks hold only weak pointers to those components.
 template <typename Part, typename... Arguments>
 auto CallWeakly(const std::shared_ptr<Part>& part, void (Part::*method)(Arguments...)) {
   return [weak = std::weak_ptr<Part>(part), method](Arguments... arguments) {
@@ -133,7 +134,7 @@ class NodeGroups final : public GroupCoordinators {
 };
 
 // Delays the responses to probes while this broker's disk hangs, so that the probing brokers suspect this broker. A
-// probe is an empty ListOffsets request from another broker's failure detector. Holds at most one probe for each
+// probe is an empty ListOffsets request from another broker's failure detector. This class holds at most one probe per
 // sender.
 //
 // Thread-safe.
@@ -168,8 +169,8 @@ class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
     Respond respond = nullptr;
   };
 
-  // Polls the disk and responds as soon as it recovers. Holding the probe longer would make a healthy broker look
-  // silent.
+  // Polls the disk's state, and responds to the probe as soon as the disk recovers. A longer delay would make other
+  // brokers suspect a healthy broker.
   void ReleaseWhenDue(const std::shared_ptr<BrokerContext>& context, NodeId sender, uint64_t number, Instant deadline) {
     const Instant now = context->clock->Now();
     if (now >= deadline || !context->contact->disk_hangs()) return Release(sender, number);

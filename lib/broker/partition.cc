@@ -26,7 +26,8 @@ constexpr int kOpenRetriesMax = 5;
 constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
 
-// These errors need ConfirmError: a deposed leader lacks its successor's batches, so its producer state may be stale.
+// Returns true for errors that depend on the producer state. A deposed leader lacks its successor's batches, so its
+// producer state may be stale. ConfirmError therefore checks the leadership before a client gets such an error.
 bool FollowsFromProducerState(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kInvalidTxnState || error == wire::kPolicyViolation;
@@ -142,7 +143,7 @@ void Partition::ResumeFetching() {
 void Partition::CarryOut() {
   StopIfBroken();
   log_start_.store(replica_.start().value(), std::memory_order_relaxed);
-  // Callbacks re-enter through the strand, so effects_ doesn't change during these loops.
+  // If a callback calls this Partition again, that call is queued. So effects_ doesn't change during these loops.
   for (const partition::LogChange& change : effects_.log) CarryOutChange(change);
   StoreNow();
   for (const partition::Finished& finished : effects_.finished) {
@@ -286,7 +287,8 @@ void Partition::AppendNow(NewBatch batch, partition::Write write, Finish finish,
   if (write.refused == wire::kKafkaStorageError) replica_.HandOver(context_->clock->Now(), out);
   replica_.SetIsolated(context_->contact->isolated());
   const partition::Admission admission = replica_.Append(context_->clock->Now(), batch.info, write, out);
-  // A coordinator's appends skip ConfirmError, which is asynchronous and would reorder their results.
+  // Appends by a group or transaction coordinator skip ConfirmError. It is asynchronous, so the coordinator could get
+  // its results out of order.
   if (FollowsFromProducerState(admission.error) && !write.coordinator_of_epoch.has_value()) {
     ConfirmError(admission.error,
                  [finish = std::move(finish)](wire::ErrorCode error) mutable { std::move(finish)(error, kNoOffset); });
@@ -440,7 +442,8 @@ void Partition::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
 
 // ---- Failures ----
 
-// Reopens the log after a backoff, because the state machine may have counted batches that the journal refused.
+// Reopens the log after a backoff. The state machine's log end offset may include batches that the journal failed to
+// write, so the state must be read from the log again.
 void Partition::Fail(const absl::Status& why) {
   if (closed_) return;
   ReportFailure(why);

@@ -1,16 +1,17 @@
 // File: broker/partition.h
 //
-// One partition replica on this node. It runs the partition::Replica state machine on a strand (a serial executor), and
-// stores the records in the journal. A caller passes in a function, called an action, which receives the state machine.
-// The action's effects (writes, responses and notifications) are carried out before the next action runs.
+// One partition replica on this node. This class runs the partition::Replica state machine on a strand (a serial
+// executor). It stores the records in the journal, the write-ahead log that partitions share. A caller passes in a
+// function, called an action, which receives the state machine. The action's effects (writes, responses and
+// notifications) are carried out before the next action runs.
 //
 // The log is opened when it is first needed. Calls that arrive meanwhile wait, in order.
 //
 // When the log fails, requests get KAFKA_STORAGE_ERROR, a leader gives up its leadership, and the log is opened again
 // after a backoff.
 //
-// When an invariant of the state machine breaks (base/invariant.h), the event's effects are dropped. Pending requests
-// fail, the replica is closed for good, and the node hands over its leaderships and stops.
+// When an invariant of the state machine breaks (base/invariant.h), the current action's effects are dropped. Pending
+// requests fail, the replica is closed for good, and the node gives up leading its partitions and stops.
 //
 // Thread-safe. Actions and callbacks run on the strand: they must not block, and may call this object again. Call
 // Close before the last reference is released, because the destructor doesn't complete pending requests.
@@ -38,7 +39,7 @@
 
 namespace quorate::broker {
 
-// A batch to be stored, in memory that nothing else reads yet. Its offset and leader epoch are still to be set.
+// A batch to be appended. Nothing else reads its memory yet, so Append can write the offset and leader epoch in place.
 struct NewBatch {
   std::shared_ptr<const void> owner;
   char* bytes = nullptr;
@@ -102,20 +103,21 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void Append(NewBatch batch, partition::Write write, Finish finish);
   // Like Append, for use inside an action.
   void AppendNow(NewBatch batch, partition::Write write, Finish finish, Effects* out);
-  // Inside an action: stores the batches that the state machine has accepted from a leader's response. They end at
-  // `end`. They are written once the action's other effects are carried out.
+  // Call it inside an action. Stores the batches that the state machine has accepted from a leader's response. `end` is
+  // the offset after the last batch. The batches are written after the action's other changes to the log.
   void Store(std::vector<BufferSlice> batches, Offset end);
-  // Inside an action: replaces the damaged `range` with `batches`, which the leader sent for the fetch `requested`.
+  // Call it inside an action. Replaces the damaged `range` with `batches`. The leader sent those batches in response to
+  // a fetch at the position `requested`.
   void Repair(const partition::FetchPosition& requested, partition::OffsetRange range,
               std::vector<BufferSlice> batches);
 
-  // Inside an action: `done` gets `error` if the quorum confirms this leader, and NOT_LEADER_OR_FOLLOWER otherwise. Use
-  // it for an error that clients don't retry, if a deposed leader's stale log could have caused it. `done` runs on any
-  // thread.
+  // Call it inside an action. Checks with the quorum that this broker still leads the partition. If so, `done` gets
+  // `error`; otherwise it gets NOT_LEADER_OR_FOLLOWER. Use it for a non-retriable error that a deposed leader's stale
+  // log could have caused. `done` runs on any thread.
   void ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done);
 
-  // Inside an action: each registers a callback and returns its token. `finish` runs when the state machine reports the
-  // token as finished, and `wake` when there are records to read.
+  // Call these inside an action. Each method registers a callback and returns a token that identifies it. `finish` runs
+  // when the state machine reports the token as finished. `wake` runs when there are records to read.
   uint64_t WaitForFinish(Finish finish);
   uint64_t WaitForData(partition::ReadLimit limit, Offset after, Task wake);
   void ForgetWait(uint64_t token);
@@ -131,7 +133,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
  private:
   enum class State : uint8_t { kUnopened, kOpening, kOpen, kFailed };
 
-  // Runs `task` on the strand. The caller and the strand's runner keep this object alive, so tasks needn't.
+  // Runs `task` on the strand. This object stays alive while the task runs, so the task needn't hold a reference.
   template <typename F>
   void Enter(F task) {
     const std::shared_ptr<Partition> self = shared_from_this();
@@ -178,14 +180,16 @@ class Partition : public std::enable_shared_from_this<Partition> {
   Instant report_damage_at_;   // the earliest time for the next replica_damaged line
   State state_ = State::kUnopened;
   bool closed_ = false;
-  uint64_t generation_ = 0;  // the log's generation; the journal's callbacks for an earlier one are ignored
+  // Incremented after each failure, so that the callbacks of earlier journal calls are ignored.
+  uint64_t generation_ = 0;
   std::vector<Action> waiting_to_open_;
   uint64_t last_token_ = 0;  // the newest token issued for finishes_ or wakes_
   absl::flat_hash_map<uint64_t, Finish> finishes_;
   absl::flat_hash_map<uint64_t, Task> wakes_;
   Instant timer_at_ = Instant::Infinite();
-  Offset last_sent_watermark_;                    // as last reported to the journal
-  std::optional<int64_t> oldest_transaction_ms_;  // as last reported to the metrics
+  Offset last_sent_watermark_;  // the high watermark that was last passed to the journal
+  // The start time of the oldest open transaction, as last reported to the metrics.
+  std::optional<int64_t> oldest_transaction_ms_;
   std::atomic<int64_t> log_start_{0};
   std::atomic<int64_t> leader_rate_{partition::kUnthrottled};
   std::atomic<int64_t> follower_rate_{partition::kUnthrottled};

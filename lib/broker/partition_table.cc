@@ -56,7 +56,8 @@ std::vector<DormantIsrs::Entry> DormantIsrs::Take(const MetadataImage& image, si
 std::optional<DormantIsrs::Proposal> DormantIsrs::Propose(const MetadataImage& image, const PartitionId& id) {
   const std::optional<PartitionInfo> partition = image.FindPartition(id.topic, id.partition);
   if (!partition.has_value() || partition->leader != self_) return std::nullopt;
-  if (partition->recovery != LeaderRecoveryState::kRecovered) return std::nullopt;  // it is about to be opened
+  // Such a partition will be opened.
+  if (partition->recovery != LeaderRecoveryState::kRecovered) return std::nullopt;
   const auto known = pending_.find(id);
   if (known != pending_.end() && known->second.proposal.partition_epoch == partition->partition_epoch) {
     if (!std::exchange(known->second.repeat, false)) return std::nullopt;
@@ -302,17 +303,19 @@ bool PartitionTable::IsUsed(const TopicId& topic) const {
          (removed != removed_.end() && removed->topic == topic);
 }
 
-// A replicated partition that has a log here is opened at once, because the log may be behind or ahead of the others.
+// A dormant partition is one that isn't opened until a request needs it. A replicated partition that has a log here
+// can't stay dormant, because its log may be behind or ahead of the other replicas' logs.
 bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& info) const {
   if (!MayBeDormant(level_, info.replicas.size(), info.recovery) || removed_.contains(id)) return false;
   return info.replicas.size() == 1 || !stored_topics_.contains(id.topic) ||
          !context_->journal->Has({id.topic.value(), id.partition});
 }
 
-// A starting broker replays old metadata, so it must not lead until the image shows its new registration. The log can't
-// reveal that a leader epoch is old, because an epoch during which the partition was dormant leaves no trace there.
-// Without the wait, the replica would lead that epoch again (K-R6), and acknowledge writes based on an outdated,
-// smaller ISR. A sole replica also waits if the partition may have been reassigned in the meantime.
+// A starting broker replays old metadata, so it must not lead until the image shows its new registration. The
+// partition's log can't reveal that a leader epoch is outdated. An epoch leaves no trace in the log if the partition
+// was dormant (never opened) throughout that epoch. Without the wait, the replica would lead in the outdated epoch
+// again (K-R6), and acknowledge writes based on an outdated, smaller ISR. A sole replica also waits if the partition
+// may have been reassigned in the meantime.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
   const bool waits = !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self &&
@@ -372,7 +375,8 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     std::vector<TopicId> deleted = delta.topics_transient;
     // Drop deleted topics from names_ at once: a new topic may have the name already.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
-      // Until strays are set aside, the journal may have partitions that the last image didn't assign to this broker.
+      // Until the strays are set aside, this broker may store partitions that the previous image didn't assign to it.
+      // So RemoveStoredOf must search the stored partitions for this topic.
       if (!stored_names_.empty()) {
         deleted.push_back(gone.id);
       } else if (stored_topics_.contains(gone.id)) {
@@ -512,13 +516,13 @@ void PartitionTable::Update(const PartitionId& id) {
         const std::optional<TopicInfo> topic = image_->FindTopic(id.topic);
         if (!QUORATE_INVARIANT(topic.has_value(), "topic=", id.topic.ToString(), " partition=", id.partition)) return;
         partition = FindIn(TopicOf(*topic), id.partition).partition;
-        if (partition == nullptr) return;  // FindIn waits until strays are set aside.
+        if (partition == nullptr) return;  // ReleaseStrays will queue this partition again
       }
       peers = PeersOf(*info);
     }
   }
-  // Apply a raised min.insync.replicas before the assignment: the ELR is safe only if the high watermark stands still
-  // while the ISR is below that minimum.
+  // Apply a raised min.insync.replicas before the assignment. The eligible leader replicas (ELR) are safe to elect only
+  // if the high watermark doesn't advance while the ISR is below that minimum.
   if (is_ours && !info->elr.empty()) UpdateSettings(id.topic);
   if (is_ours) return partition->Assign(*info, std::move(peers));
   if (partition != nullptr) {

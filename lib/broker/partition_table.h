@@ -4,10 +4,10 @@
 // object and its topic's settings here.
 //
 // A partition is dormant, and costs nothing, until the first request for it creates its Partition object. That request
-// may come from a client, from a follower, or from the leader (wakeups.h). A replicated partition that already has a
-// log here is opened as soon as the metadata names it, since it has to lead or follow. That work, and the removal of
-// deleted partitions, runs in the background, a few partitions at a time. Even so, a request always finds exactly the
-// topics of the newest metadata image.
+// may come from a client, from a follower, or from the leader (wakeups.h). There is one exception. A replicated
+// partition that already has a log here must lead or follow, so it is opened as soon as the metadata list it. Such
+// partitions are opened, and deleted partitions are removed, in the background, a few at a time. Lookups don't wait for
+// that work: they always find exactly the topics of the newest metadata.
 //
 // Thread-safe. Partitions are called without the lock held.
 #ifndef QUORATE_BROKER_PARTITION_TABLE_H_
@@ -45,7 +45,8 @@ namespace quorate::broker {
 // ISRs without opening any partition.
 //
 // A partition may wake (be opened) while its proposal is in flight. Its high watermark must then wait for the proposed
-// members (K-R22). So each proposal is kept until newer metadata supersedes it, and the replica inherits it.
+// members (K-R22). So each proposal is kept until newer metadata supersede it. A replica that opens before then takes
+// over the proposal.
 //
 // Not thread-safe: the partition table guards it with the lock under which it creates Partitions.
 class DormantIsrs {
@@ -89,7 +90,7 @@ class DormantIsrs {
 // The first level of quorate.version at which all brokers store records.
 inline constexpr int16_t kRecordsLevel = 1;
 
-// Background work yields after each slice of this many partitions, so that the executor's timers run, too.
+// Background work yields after each slice (batch) of this many partitions, so that the executor can run its timers.
 inline constexpr int kPartitionsPerSlice = 100;
 // How many partitions a slice checks for changes. The limit is higher because a check costs about 1% of an update.
 inline constexpr size_t kChecksPerSlice = 2000;
@@ -98,7 +99,7 @@ inline constexpr size_t kChecksPerSlice = 2000;
 struct TopicRules {
   partition::Settings settings;
   wire::BatchRules batch;  // the settings that validate producers' batches
-  bool internal = false;   // only brokers write to it
+  bool internal = false;   // true for a topic that only brokers write to
 
   static std::shared_ptr<const TopicRules> Make(const partition::Settings& settings, absl::string_view topic);
 };
@@ -143,9 +144,9 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // The newest image, if it shows this broker unfenced under its present registration; else null.
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
 
-  // Returns true for a stray: the journal has the partition, but this table neither uses it nor has seen its topic
-  // deleted. The log is about to be set aside, so the partition stays closed until ReleaseStrays, even if it is
-  // assigned again.
+  // Returns true if the partition is a stray. A stray has a stored log, but this table doesn't use it and never saw its
+  // topic deleted. The caller will move that log aside. So the partition can't be opened until ReleaseStrays, even if
+  // it is assigned to this broker again.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
   // Releases the partitions that ClaimStray claimed. If `are_set_aside`, new topics that share a stray's name can be
   // opened, too.
@@ -164,8 +165,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // Runs on the strand that applies metadata. Work on many partitions is left to the background.
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta);
   void OnSettingsChanged();
-  // Sets the epoch of this broker's registration. Once the broker is unfenced, the image is up to date with the
-  // cluster.
+  // Sets the epoch of this broker's registration. An image that shows the broker unfenced in this epoch has caught up
+  // with the cluster.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Fails pending requests. Later lookups return NOT_LEADER_OR_FOLLOWER.
   void Close();
@@ -215,19 +216,22 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   absl::flat_hash_map<std::string, std::shared_ptr<Topic>> names_ QUORATE_GUARDED_BY(mutex_);
   int16_t level_ QUORATE_GUARDED_BY(mutex_) = 0;  // the quorate.version level of image_
   DormantIsrs dormant_isrs_ QUORATE_GUARDED_BY(mutex_);
-  AffectedPartitions affected_;                                   // changes not scanned yet; has its own lock
-  bool check_all_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // update every open partition; its topic may be gone
+  AffectedPartitions affected_;  // changes not scanned yet; has its own lock
+  // Set when every open partition must be checked against the image, for example because its topic may be gone.
+  bool check_all_partitions_ QUORATE_GUARDED_BY(mutex_) = false;
   bool check_all_settings_ QUORATE_GUARDED_BY(mutex_) = false;
   std::deque<PartitionId> to_update_ QUORATE_GUARDED_BY(mutex_);
   std::deque<TopicId> to_set_ QUORATE_GUARDED_BY(mutex_);  // topics whose settings must be read again
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
-  bool registered_ QUORATE_GUARDED_BY(mutex_) = false;      // image_ has had a registration of this incarnation
+  // True once image_ has shown this process's broker registration.
+  bool registered_ QUORATE_GUARDED_BY(mutex_) = false;
   bool waited_to_lead_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for that registration
-  absl::btree_set<PartitionId> removed_ QUORATE_GUARDED_BY(mutex_);  // see HasRemoved; none has a Partition
-  // stored_names_ indexes stored_topics_ by name until strays are set aside. seen_deleted_ has the stored topics whose
-  // deletion this broker saw.
+  // Replicas that a reassignment has removed, but whose logs still exist. They have no Partition object.
+  absl::btree_set<PartitionId> removed_ QUORATE_GUARDED_BY(mutex_);
+  // stored_names_ maps a topic name to its ids in stored_topics_. It is cleared once the strays are set aside.
+  // seen_deleted_ holds the stored topics that this broker has seen deleted in the metadata.
   absl::flat_hash_map<std::string, absl::flat_hash_set<TopicId>> stored_names_ QUORATE_GUARDED_BY(mutex_);
   absl::flat_hash_set<TopicId> seen_deleted_ QUORATE_GUARDED_BY(mutex_);
   absl::btree_set<PartitionId> claimed_strays_ QUORATE_GUARDED_BY(mutex_);

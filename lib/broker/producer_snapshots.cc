@@ -17,8 +17,8 @@ constexpr uint64_t kSnapshotIntervalBytes = 1 << 20;
 // A large snapshot is saved less often, so that snapshots add at most an eighth to the bytes written.
 constexpr uint64_t kLogBytesPerSnapshotByte = 8;
 
-// A hole is a damaged range that the snapshot skipped. If a hole has been repaired since, the snapshot misses batches
-// that are readable again, and can't be used.
+// A hole is a range of offsets that was corrupt when the producer state was built, so the snapshot omits its batches.
+// If a hole has since been repaired, the snapshot is incomplete and can't be used.
 bool HolesAreStillDamaged(const partition::Producers& producers, const journal::PartitionState& state) {
   return std::ranges::all_of(producers.holes(), [&](const partition::Producers::Hole& hole) {
     Offset from = std::max(hole.begin, state.start);
@@ -129,7 +129,7 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
                                 .marker = partition::Marker::kCommit},
                                now_ms_);
       }
-      log_.producers.OnGap();  // their last batches may be gone, too
+      log_.producers.OnGap();  // the latest batches of these producers may have been deleted too
     }
     std::move(done_)(std::move(log_));
   }
@@ -139,10 +139,11 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
   const int64_t now_ms_;
   StoredLogDone done_;
   partition::StoredLog log_;
-  Offset next_;  // the producer state covers all batches below it
+  Offset next_;  // the producer state covers all batches below this offset
   Offset snapshot_offset_ = kNoOffset;
   bool has_gap_ = false;  // some offsets after the snapshot have no readable batch
-  // The producers that have an open transaction in the snapshot, and no batch found so far.
+  // The producers that have an open transaction in the snapshot. A producer is removed when the replay finds one of its
+  // batches.
   std::map<int64_t, partition::Producers::Description> unseen_;
 };
 

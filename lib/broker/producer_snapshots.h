@@ -3,7 +3,7 @@
 // Saves a partition's producer state beside its log (docs/internals/formats/producer-note.md), and restores it when the
 // log is opened. A snapshot is saved even when it is empty, because it bounds how much of the log must be replayed.
 //
-// ProducerSnapshots belongs to its partition's strand. ReadStoredLog is thread-safe.
+// Use a ProducerSnapshots only on its partition's serial executor. ReadStoredLog is thread-safe.
 #ifndef QUORATE_BROKER_PRODUCER_SNAPSHOTS_H_
 #define QUORATE_BROKER_PRODUCER_SNAPSHOTS_H_
 
@@ -17,7 +17,8 @@
 
 namespace quorate::broker {
 
-// Each method requires that the journal has been given all of the replica's batches.
+// Before calling any method, the caller must have passed all of the replica's batches to the journal (the write-ahead
+// log).
 class ProducerSnapshots {
  public:
   ProducerSnapshots(journal::Journal* journal, journal::PartitionKey key) : journal_(journal), key_(key) {}
@@ -25,8 +26,8 @@ class ProducerSnapshots {
   void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
   // Saves the state if it has changed since the newest snapshot. Call it before the log can lose batches that are
-  // needed to rebuild the state. That happens when the log start offset advances, and when the replica closes, because
-  // retention still runs on a closed log.
+  // needed to rebuild the state. So call it before the log start offset advances. Also call it before the replica
+  // closes, because retention still runs on a closed log.
   void Flush(const partition::Replica& replica);
 
  private:

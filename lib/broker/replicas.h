@@ -5,17 +5,18 @@
 //
 //   replicas->Produce(context, version, std::move(request), frame, [](wire::ProduceResponse response) { … });
 //
-// The handler itself is responsible for authorization, quotas and the connection: with acks=0 it sends no response, and
-// closes the connection on an error. Responses carry a Kafka error code for each partition, and an error message where
-// the protocol has a field for one.
+// The handler itself is responsible for authorization, quotas and the connection. With acks=0, the handler sends no
+// response, and closes the connection on an error. Responses carry a Kafka error code for each partition, and an error
+// message where the protocol has a field for one.
 //
 // OnMetadata supplies the partitions, their leaders and their ISRs. A partition is opened when it is first used.
-// Records are durable before they are acknowledged; all partitions share the journal's flush.
+// Records are durable before they are acknowledged. All partitions share one write-ahead log, the journal, so one flush
+// serves them all.
 //
 // Threads: every method may be called from any thread. The calling thread does the request's work until the request has
-// to wait. The response comes from that thread, or from the one that completes the last wait. A ResponseCallback runs
-// exactly once, perhaps inside the call, without a lock held; it must not block. One thread's calls about one partition
-// take effect in order, so a connection's records stay in order.
+// to wait. The ResponseCallback runs on the calling thread, or on the thread that completes the request's last wait.
+// The callback runs exactly once, with no lock held, possibly before the call returns. It must not block. One thread's
+// calls about one partition take effect in order, so a connection's records stay in order.
 #ifndef QUORATE_BROKER_REPLICAS_H_
 #define QUORATE_BROKER_REPLICAS_H_
 
@@ -76,7 +77,8 @@ class PeerContact;
 class ReplicaChannel;
 class TransactionCoordinators;
 
-// Producer ids come from the controller in blocks, each committed before it is used (K-I9).
+// The controller hands out producer ids in blocks. It commits each block to the metadata log before a broker uses the
+// block (K-I9).
 struct ProducerIdBlock {
   int64_t first = 0;
   int32_t count = 0;
@@ -84,7 +86,7 @@ struct ProducerIdBlock {
 class ProducerIdSource {
  public:
   virtual ~ProducerIdSource() = default;
-  // Thread-safe. `done` runs exactly once, on any thread, also inside the call.
+  // Thread-safe. `done` runs exactly once, on any thread, possibly before the call returns.
   virtual void NextBlock(NodeId broker, BrokerEpoch epoch, absl::Duration timeout,
                          ChannelDone<ProducerIdBlock> done) = 0;
 };
@@ -182,8 +184,9 @@ class Replicas {
   virtual void SetBrokerEpoch(BrokerEpoch epoch) = 0;
   virtual void OnControllerChanged() = 0;
 
-  // Call it when the controller has moved our leaderships (Lifecycle::BeginControlledShutdown); until then followers
-  // keep fetching. Completes all pending requests, accepts no more, and runs `done` once everything is synced.
+  // Call it after the controller has moved this broker's partitions to other leaders
+  // (Lifecycle::BeginControlledShutdown). Followers keep fetching until then. Completes all pending requests, accepts
+  // no more, and runs `done` once everything is synced.
   virtual void Stop(absl::AnyInvocable<void()> done) = 0;
 };
 
@@ -221,8 +224,8 @@ class PendingResponse {
 // ---- Damage relay ---------------------------------------------------------------------------------------------------
 //
 // Carries the journal's reports of damage to the replicas. The journal starts before the replicas and outlives them, so
-// it can't call them directly. A report that finds no receiver is dropped. That is safe, because a replica asks for its
-// damaged ranges when it opens.
+// it can't call them directly. Reports are dropped while no receiver is connected. That is safe, because a replica asks
+// the journal for its damaged ranges when the replica opens.
 //
 // Thread-safe. The receiver is called without the lock held.
 

@@ -7,7 +7,8 @@
 namespace quorate::broker {
 namespace {
 
-// The timeout is short, because the producer retries, and the retry reaches the new coordinator if there is one.
+// The coordinator may have moved. A short timeout makes the producer retry soon, and the retry is verified by the new
+// coordinator.
 constexpr absl::Duration kVerificationTimeout = absl::Seconds(3);
 
 wire::ErrorCode AsProduceError(wire::ErrorCode error, bool knows_abortable) {
@@ -15,7 +16,7 @@ wire::ErrorCode AsProduceError(wire::ErrorCode error, bool knows_abortable) {
     case wire::kNone:
     case wire::kInvalidProducerIdMapping:
       return error;
-    case wire::kInvalidRequest:  // no producer has such a transactional id
+    case wire::kInvalidRequest:  // the transactional id is invalid, so it can't belong to any producer
       return wire::kInvalidProducerIdMapping;
     case wire::kProducerFenced:
       return wire::kInvalidProducerEpoch;

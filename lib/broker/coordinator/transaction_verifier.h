@@ -1,9 +1,9 @@
 // File: broker/coordinator/transaction_verifier.h
 //
-// Asks a transaction's coordinator before a partition takes the transaction's first batch (KIP-890). Without that, a
-// late batch could open a transaction that no marker ever ends. Under the old protocol the coordinator confirms that
-// the producer has added the partition (K-T10); under transaction.version 2 the coordinator adds the partition itself
-// (K-T11).
+// Checks with the transaction coordinator before a partition appends a transaction's first batch (KIP-890). Without
+// this check, a late batch could open a transaction that no marker ever ends. Under the old protocol the coordinator
+// confirms that the producer has added the partition (K-T10). Under transaction.version 2 the coordinator adds the
+// partition itself (K-T11).
 //
 // The producer's further batches wait behind the first, so they keep their order. Each connection's limit on requests
 // in flight bounds the number of waiting batches.
@@ -36,7 +36,7 @@ struct TransactionClaim {
 
 class TransactionVerifier : public std::enable_shared_from_this<TransactionVerifier> {
  public:
-  // The error is valid in a Produce response: every retriable error becomes NOT_ENOUGH_REPLICAS.
+  // The error code can go straight into a Produce response. Every retriable error becomes NOT_ENOUGH_REPLICAS.
   using Done = absl::AnyInvocable<void(wire::ErrorCode, partition::Verification) &&>;
 
   // `channel` may be null, and must live until the partitions are closed.
@@ -61,7 +61,7 @@ class TransactionVerifier : public std::enable_shared_from_this<TransactionVerif
     partition::Write write;
     Partition::Finish finish;
   };
-  using Queue = std::deque<Waiting>;  // belongs to its partition's strand
+  using Queue = std::deque<Waiting>;  // accessed only on the partition's serial executor
 
   void Drain(const std::shared_ptr<Partition>& partition, Queue* queue, partition::Replica& replica,
              partition::Effects* out);
@@ -72,7 +72,8 @@ class TransactionVerifier : public std::enable_shared_from_this<TransactionVerif
   ReplicaChannel* const channel_;
 
   Mutex mutex_;
-  std::map<std::pair<const Partition*, int64_t>, Queue> queues_ QUORATE_GUARDED_BY(mutex_);  // by producer id
+  // The batches that wait for verification, keyed by partition and producer id.
+  std::map<std::pair<const Partition*, int64_t>, Queue> queues_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::broker

@@ -1,10 +1,11 @@
 // File: broker/lifecycle/controller_channel.h
 //
 // The interface for a broker's requests to the active controller (KIP-631). The broker module decides when to send
-// them, and interprets the responses. The implementation, in the node module, finds and reaches the active controller,
-// and holds a request while there is none.
+// them, and interprets the responses. The node module implements the interface and connects to the active controller.
+// If no controller is active, a request waits for one.
 //
-// A call's error concerns the whole request. If the controller refused it, KafkaErrorOf(status) is the error code.
+// An error passed to `done` applies to the whole request. If the controller refused the request, KafkaErrorOf(status)
+// returns the Kafka error code.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
 #ifndef QUORATE_BROKER_LIFECYCLE_CONTROLLER_CHANNEL_H_

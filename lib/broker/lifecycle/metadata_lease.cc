@@ -56,8 +56,8 @@ void MetadataLease::OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier
     }
   }
   if (barrier.ok() && CurrentImage() != nullptr) return RunWaiting();
-  // If the barrier succeeded, the image just hasn't reached its offset yet. Retry after half the interval, so that
-  // Renew can still use this grant.
+  // If the barrier succeeded, this broker's metadata haven't reached the barrier's offset yet. Retry after half the
+  // interval. The grant is then still recent enough for Renew to use without sending another barrier.
   const absl::Duration backoff = barrier.ok() ? kRenewInterval / 2 : kRenewInterval;
   context_->executor->PostAt(context_->clock->Now() + backoff, [weak = weak_from_this()] {
     if (const std::shared_ptr<MetadataLease> self = weak.lock()) self->Renew();

@@ -1,12 +1,12 @@
 // File: broker/lifecycle/metadata_lease.h
 //
 // Proof that this broker's metadata are current. Retention, compaction, producer expiry and the removal of stray
-// partitions require the lease. Without it, a broker that starts from an old snapshot, is cut off or wakes from a pause
-// could delete data according to outdated settings.
+// partitions require the lease. Otherwise a broker could delete data according to outdated settings: after it starts
+// from an old snapshot, loses contact with the quorum, or wakes from a pause.
 //
-// The lease lasts a few seconds, counted from when a read barrier is sent to the quorum. It is valid only once this
-// broker's metadata image has reached the barrier's offset and shows this broker unfenced under its present
-// registration.
+// To get the lease, the broker sends a read barrier, which asks the quorum for the committed offset of the metadata
+// log. The lease lasts a few seconds from that request. The lease becomes valid when this broker's metadata image
+// reaches that offset. The image must also show this broker as unfenced under its current registration.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_LIFECYCLE_METADATA_LEASE_H_
@@ -44,7 +44,7 @@ class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
  private:
   struct Grant {
     Instant since;
-    absl::Time wall_since;  // the monotonic clock stands still while a machine is suspended
+    absl::Time wall_since;  // `since` by the wall clock, which keeps running while the machine is suspended
     Offset barrier;
   };
 
@@ -59,7 +59,8 @@ class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
 
   mutable Mutex mutex_;
   std::optional<Grant> grant_ QUORATE_GUARDED_BY(mutex_);
-  std::vector<Task> waiting_ QUORATE_GUARDED_BY(mutex_);  // not empty: a renewal is in flight or scheduled
+  // While a task is waiting here, a renewal is in flight or scheduled.
+  std::vector<Task> waiting_ QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

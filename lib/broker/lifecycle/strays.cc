@@ -32,7 +32,8 @@ void Strays::After(absl::Duration delay, void (Strays::*run)()) {
 }
 
 void Strays::SetAside() {
-  // List the partitions before taking the image. Otherwise a partition created in between would look like a stray.
+  // List the stored partitions before reading the metadata. Otherwise a partition created in between would look like a
+  // stray.
   const std::vector<journal::KnownPartition> stored = context_->journal->Partitions();
   const MetadataImagePtr image = lease_->CurrentImage();
   if (image == nullptr) return After(kStrayBackoff, &Strays::SetAside);
@@ -84,7 +85,8 @@ bool Strays::IsDue(const journal::PartitionKey& key, const std::string& path) {
   }
   const Instant now = context_->clock->Now();
   const auto [found, is_new] = found_at_.try_emplace(path, now);
-  // Never delete a stray that the metadata assigns to this broker again: it may be the partition's last copy.
+  // The metadata may have assigned the partition to this broker again. Then the stray is never deleted, because it may
+  // be the partition's last copy.
   const absl::Duration delay =
       IsAssigned(*image, key, context_->options.self) ? absl::InfiniteDuration() : context_->options.stray_delete_delay;
   const bool is_kept = delay == absl::InfiniteDuration();

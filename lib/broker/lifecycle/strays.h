@@ -1,8 +1,9 @@
 // File: broker/lifecycle/strays.h
 //
-// A stray is a partition that is stored here but not assigned to this broker, and whose deletion the broker never saw.
-// Its topic may have been deleted during a long absence, or the metadata log may have been formatted anew. The broker
-// can't tell which, so it sets the records aside, logs that, and deletes them only after a delay.
+// A stray is a partition that this broker stores but that the metadata don't assign to it. The broker never saw the
+// partition being deleted. Its topic may have been deleted during a long absence, or the metadata log may have been
+// formatted anew. The broker can't tell these cases apart. So it moves the records to a separate directory, logs a
+// warning, and deletes them only after a delay.
 //
 // The delay is measured in this process's running time, so a jump of the wall clock can't cause an early deletion.
 //
@@ -53,10 +54,10 @@ class Strays : public std::enable_shared_from_this<Strays> {
 // ---- Removed replicas -----------------------------------------------------------------------------------------------
 //
 // Deletes the logs of replicas that a reassignment has removed from this broker. The controller may have completed the
-// reassignment while counting on a replica that had just lost its disk. So a log is kept for kDelay, which exceeds the
-// default broker session timeout. Even then it is deleted only once current metadata show all of the partition's
-// replicas in sync. After an election that may have lost records, the log may be the last copy of those records. Such a
-// log is kept, and the next start sets it aside as a stray.
+// reassignment without knowing that one of the remaining replicas had just lost its disk. So the removed replica's log
+// is kept for kDelay, which exceeds the default broker session timeout. After that delay, the log is deleted only when
+// current metadata show all of the partition's replicas in sync. After an election that may have lost records, the log
+// may be the last copy of those records. Such a log is kept, and the broker's next startup sets it aside as a stray.
 //
 // All methods run on the context's executor.
 

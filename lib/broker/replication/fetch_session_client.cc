@@ -9,13 +9,15 @@
 namespace quorate::broker {
 namespace {
 
-// Whether both positions request the same records. For the log start offset, only its presence matters.
+// Whether both positions request the same records. The log start offsets may differ, provided that both are set or both
+// are unset.
 bool SameRecords(const FetchSessionClient::Position& a, const FetchSessionClient::Position& b) {
   return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from &&
          (a.start == kNoOffset) == (b.start == kNoOffset);
 }
 
-// Returns the topic's entry at the end of a list that is built in topic order, adding it if needed.
+// Returns the entry for the topic of `id`, and appends one if needed. Callers add partitions in topic order, so only
+// the last entry can match.
 template <typename Topic>
 Topic& TopicOf(const PartitionId& id, std::vector<Topic>* topics) {
   if (topics->empty() || topics->back().topic_id != id.topic.value()) {

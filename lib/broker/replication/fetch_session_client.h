@@ -9,8 +9,9 @@
 //   … the response: session.OnResponse(request.number, error, session_id), and for each partition in it
 //   session.PositionIn(id, request.number)                 // the position that the leader responded to
 //
-// One request may supersede another: while the leader keeps a request parked, the next one can name new partitions. The
-// new request then waits for all of the session's partitions, and the older request gets an empty response (K-F11).
+// One request may supersede another. While the leader holds a request to wait for data, the follower can send a second
+// request that adds partitions. The new request then waits for data on any of the session's partitions, and the older
+// request gets an empty response (K-F11).
 //
 // A leader's session cache may be full, or may evict the session. Then every request is a full fetch.
 //
@@ -43,7 +44,7 @@ class FetchSessionClient {
   };
   struct NumberedRequest {
     uint64_t number = 0;
-    std::shared_ptr<wire::FetchRequest> request;  // without the follower's identity
+    std::shared_ptr<wire::FetchRequest> request;  // the caller still has to fill in the replica id and broker epoch
   };
   enum class Verdict : uint8_t {
     kGood,
@@ -74,7 +75,8 @@ class FetchSessionClient {
   // The request or its response was lost. The response may have reported changes, so the next request is a full fetch.
   void OnLost(uint64_t number);
 
-  // The position that request `number` fetched from; none if the partition's position has changed since.
+  // Returns the position from which request `number` fetched the partition. Returns nullopt if the position has changed
+  // since that request.
   [[nodiscard]] std::optional<Position> PositionIn(const PartitionId& id, uint64_t number) const;
 
  private:
@@ -82,8 +84,8 @@ class FetchSessionClient {
     Position position;
     Offset high_watermark;
     int64_t max_bytes = INT64_MAX;
-    bool in_session = false;  // the leader's session has it
-    uint64_t valid_from = 0;  // the first request that asked for these records; 0 if none has yet
+    bool in_session = false;  // the leader's session includes this partition
+    uint64_t valid_from = 0;  // the number of the first request that fetched from `position`, or 0
   };
 
   void BeginAnew() { next_epoch_ = 0; }
@@ -94,7 +96,7 @@ class FetchSessionClient {
   absl::btree_set<PartitionId> forgotten_;  // removed here, but still in the leader's session
   uint64_t last_number_ = 0;
   uint64_t opened_by_ = 0;  // the request number of the last full fetch
-  bool opening_ = false;    // that request is in flight
+  bool opening_ = false;    // the last full fetch is still in flight
   bool refused_ = false;    // the leader's session cache was full
   int32_t id_ = 0;
   int32_t next_epoch_ = 0;  // if 0, the next request is a full fetch

@@ -29,15 +29,17 @@ namespace {
 using partition::Effects;
 using partition::Replica;
 
-// The limit on requests parked at one leader. While one request is parked, the follower collects changes for kGatherMin
-// before it sends the next. Each further parked request makes that wait eight times as long.
+// The maximum number of Fetch requests that wait for data at one leader. While one request is waiting there, the
+// follower collects changes for kGatherMin before it sends another. Each additional waiting request multiplies that
+// delay by eight.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
 
-// A turn is the throttle's permission for one fetch. Each turn is charged a deposit in advance: the bytes that the rate
-// allows in kTurnDeposit. This limits the turns that are granted before the first bytes arrive.
+// A turn is the throttle's permission for one fetch. The size of a fetch isn't known in advance, so each turn is first
+// charged a deposit: the bytes that the rate allows in kTurnDeposit. Without the deposit, every waiting follower would
+// get a turn before the first response is charged.
 constexpr absl::Duration kTurnDeposit = absl::Milliseconds(10);
 
 int64_t DepositOf(int64_t rate, const ReplicasOptions& options) {
@@ -236,7 +238,8 @@ void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
 }
 
 void Fetchers::Stop() {
-  absl::btree_map<PartitionId, Follower> followers;  // releases the partitions without the lock
+  // Destroyed last, so that the partitions are released after unlocking.
+  absl::btree_map<PartitionId, Follower> followers;
   const MutexLock lock(mutex_);
   stopped_ = true;
   followers.swap(followers_);
@@ -301,8 +304,8 @@ void Fetchers::SetWriting(Follower& follower, bool writing) {
 
 void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& replica) {
   const Instant now = context_->clock->Now();
-  // Don't fetch for a replica in an offline directory. If the partition is idle, the replica is at the leader's log
-  // end, and a fetch would bring it back into the ISR.
+  // Don't fetch for a replica in an offline directory. If the partition is idle, the replica is still at the leader's
+  // log end offset. A fetch would then bring the unusable replica back into the ISR.
   const bool is_offline =
       !replica.assignment().InIsr(context_->options.self) && context_->journal->IsOffline(follower.partition->key());
   const std::optional<Position> next = is_offline ? std::nullopt : replica.NextFetch(now);
@@ -349,7 +352,8 @@ void Fetchers::ResumeAt(Instant when, const std::shared_ptr<Partition>& partitio
 // ---- The throttle ----
 
 bool Fetchers::AwaitsTurn(Follower& follower, const PartitionId& id, const Replica& replica) {
-  // Don't throttle a follower that is about to join the ISR: the high watermark, and so the producers, wait for it.
+  // Don't throttle a follower that is about to join the ISR. The high watermark waits for that follower, so throttling
+  // it would delay the producers.
   const bool is_in_sync = replica.assignment().InIsr(context_->options.self) ||
                           (follower.leader_watermark != kNoOffset && replica.end() >= follower.leader_watermark);
   if (is_in_sync || follower.partition->follower_rate() == partition::kUnthrottled) {
@@ -425,7 +429,8 @@ void Fetchers::SendDue(NodeId id) {
       if (!context_->journal->HasQueueSpace()) return WaitForSpace();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
       FetchSessionClient::Limits limits = LimitsOf(context_->options);
-      // Without a session no request can supersede a parked one. Shorten the wait, or it would delay each repair step.
+      // Without a session, a new request can't supersede one that is waiting at the leader. Each fetch of a damaged
+      // range would have to sit out that wait, so keep the wait short.
       const auto repairs = [id](const auto& entry) { return entry.second.leader == id && entry.second.repairs; };
       if (!leader.session.is_open() && std::any_of(followers_.begin(), followers_.end(), repairs)) {
         limits.wait_ms = std::min(limits.wait_ms, kRepairWaitMs);
@@ -553,8 +558,8 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      // Count every non-empty response that leaves the fetch offset unchanged. Rejected records and refused truncations
-      // repeat just as errors do, so they back off in the same way.
+      // Count every non-empty response that leaves the fetch offset unchanged. If the replica rejects records or
+      // refuses to truncate, the leader sends the same response again. So these cases need the same backoff as errors.
       const bool is_quiet =
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;

@@ -9,18 +9,19 @@
 //   fetchers->SetBrokerEpoch(epoch);         // nothing is fetched before this incarnation's first registration
 //
 // The leader parks a request until it has data. A response's records are written to disk before the next request is
-// sent, because that request's fetch offsets acknowledge the records. All partitions of a response share the journal's
-// flush. A partition that starts following doesn't wait for a parked request to return: a new request lists the
-// partition and supersedes the parked one (fetch_session_client.h).
+// sent, because that request's fetch offsets acknowledge the records. One flush of the journal (the shared write-ahead
+// log) covers all partitions of a response. A new follower replica doesn't wait for a parked request to return.
+// Instead, a new request adds its partition and supersedes the parked request (fetch_session_client.h).
 //
 // A request's cost depends on the changes since the last one. Responses are bounded in bytes, and nothing is fetched
 // while the journal is full. After an error, only the affected partition backs off. The backoff doubles from 2 ms up to
 // replica.fetch.backoff.ms (K-R36). It starts low because brokers often need only a moment to learn of an election. An
-// unreachable leader is retried with the same backoff, or at once when the metadata shows that it was just elected for
-// some partition.
+// unreachable leader is retried with the same backoff. That backoff ends early when the metadata show that the same
+// broker has just been elected for some partition.
 //
-// A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. It waits in a
-// queue that all leaders share. Meanwhile it leaves its fetch session, so that the other partitions aren't slowed down.
+// A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. The replica
+// waits for its turn in a single queue, whichever leader it follows. While waiting, the replica is removed from its
+// fetch session, so that the session's other partitions aren't slowed down.
 //
 // Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_REPLICATION_FETCHERS_H_
@@ -48,9 +49,9 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   // `channel` must stay valid until the last response arrives.
   static std::shared_ptr<Fetchers> Make(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel);
 
-  // Call it on the partition's strand when the replica's fetch position may have changed.
+  // Call it on the partition's strand (its serial executor) when the replica's fetch position may have changed.
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
-  // Sets this broker's epoch. kNoBrokerEpoch changes nothing: a broker that shuts down keeps following.
+  // Sets this broker's epoch. kNoBrokerEpoch is ignored, so that a broker keeps fetching while it shuts down.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Sends no more requests, and drops later responses.
   void Stop();
@@ -65,7 +66,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     bool repairs = false;  // damaged ranges are being fetched or written
     int32_t leader_epoch = -1;
     Offset responded_from = kNoOffset;  // the fetch offset of the last response
-    int errors = 0;                     // responses in a row that left the replica at that offset
+    int errors = 0;                     // consecutive responses that failed to advance the fetch offset
     Instant backoff_until;
     Turn turn = Turn::kNone;              // the throttle's permission to fetch
     Offset leader_watermark = kNoOffset;  // the high watermark in the last response
@@ -73,13 +74,14 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   struct Leader {
     FetchSessionClient session;
     int in_flight = 0;
-    int writing = 0;       // followers whose `writing` is set
+    int writing = 0;       // the number of this leader's Followers that have `writing` set
     bool sending = false;  // a thread is calling the channel
     Instant last_sent;
     Instant not_before;  // the end of the backoff after a failed request
     int failures = 0;    // consecutive failed requests
     Instant timer_at = Instant::Infinite();
-    absl::btree_map<PartitionId, Position> lost;  // out-of-range partitions, waiting for a LeaderRangeLookup
+    // Partitions whose fetch offset is out of range. They wait for a lookup of the leader's log start and end offsets.
+    absl::btree_map<PartitionId, Position> lost;
     bool requesting_offsets = false;
   };
   // One partition's part of a response.
@@ -87,7 +89,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     std::shared_ptr<Partition> partition;
     Position requested;
     const wire::FetchResponse::PartitionData* data = nullptr;
-    absl::Duration backoff;  // applies in case of an error
+    absl::Duration backoff;  // how long the partition backs off if this delivery fails
   };
 
   Fetchers(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel)
@@ -126,7 +128,8 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   absl::btree_map<PartitionId, Follower> followers_ QUORATE_GUARDED_BY(mutex_);
   absl::btree_map<NodeId, std::unique_ptr<Leader>> leaders_ QUORATE_GUARDED_BY(mutex_);
   Throttle throttle_;
-  std::deque<PartitionId> awaiting_turn_ QUORATE_GUARDED_BY(mutex_);  // not empty: GrantTurns is scheduled
+  // While this queue has entries, a call to GrantTurns is scheduled.
+  std::deque<PartitionId> awaiting_turn_ QUORATE_GUARDED_BY(mutex_);
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool waiting_for_space_ QUORATE_GUARDED_BY(mutex_) = false;
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;

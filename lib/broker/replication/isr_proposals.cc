@@ -22,14 +22,15 @@ constexpr absl::Duration kRequestTimeoutMax = absl::Seconds(5);
 constexpr absl::Duration kMetadataWaitPerLeader = absl::Microseconds(500);
 constexpr absl::Duration kMetadataWaitMax = absl::Seconds(15);
 
-// The metadata of many partitions takes a while to apply, and repeated proposals would slow that down further.
+// Returns how long to wait for the metadata to show an ISR change before proposing it again. The wait grows with the
+// number of led partitions, because their changes take longer to apply. Early repeats would only add to that work.
 absl::Duration MetadataWait(size_t leaders) {
   return std::clamp(kMetadataWaitPerLeader * leaders, kResendBackoffMax, kMetadataWaitMax);
 }
 
 absl::Duration BackoffAfter(int failures) { return ExponentialBackoff(kResendBackoffMin, kResendBackoffMax, failures); }
 
-// Only these errors guarantee that nothing changed.
+// Only these errors guarantee that the controller didn't apply the proposal.
 bool IsRefusal(wire::ErrorCode error) {
   return error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted;
 }
@@ -56,11 +57,11 @@ void AddChange(const PartitionId& id, const partition::IsrProposal& proposal, Al
 struct IsrProposals::Round {
   struct Entry {
     std::shared_ptr<Partition> partition;
-    bool leads = false;  // the replica leads and has followers, or has a proposal
+    bool leads = false;  // true if the replica has a proposal, or is a leader with followers
     std::optional<Proposal> proposal;
   };
   std::vector<Entry> entries;
-  std::vector<DormantIsrs::Entry> dormant;  // they follow `entries` in the request
+  std::vector<DormantIsrs::Entry> dormant;  // proposals for unopened partitions, sent after `entries`
   std::atomic<size_t> pending{0};           // entries whose partition hasn't been polled yet
   BrokerEpoch epoch;
   Instant sent_at;
@@ -111,7 +112,7 @@ void IsrProposals::OnControllerChanged() {
 }
 
 void IsrProposals::Stop() {
-  absl::btree_map<PartitionId, Leader> leaders;  // releases the partitions without the lock
+  absl::btree_map<PartitionId, Leader> leaders;  // destroyed last, so that partitions are released after unlocking
   const MutexLock lock(mutex_);
   stopped_ = true;
   leaders.swap(leaders_);
@@ -217,7 +218,8 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
     std::erase_if(round->entries, [&](const Round::Entry& entry) {
       mutex_.AssertHeld();
       const PartitionId& id = entry.partition->id();
-      // Forget a replica that doesn't lead. Keep it if it is back in due_, because it may have become the leader since.
+      // Forget a replica that doesn't lead. But if the replica is in due_ again, keep it: it may have become the leader
+      // since it was polled.
       if (!entry.leads && !due_.contains(id)) leaders_.erase(id);
       return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
     });

@@ -15,14 +15,14 @@
 //   STALE_BROKER_EPOCH, for the whole request     wait for our new registration
 //   lost, or no controller                        retry after a backoff, which a new controller cuts short
 //
-// A request whose response was lost may still reach the controller. While that is possible, the leader isn't told that
-// a retry of the proposal was refused. Otherwise the leader would stop waiting for a follower that the first request
-// may yet add to the ISR.
+// A request whose response was lost may still reach the controller. While that is possible, this class doesn't tell the
+// leader if the controller refuses a retry of the same proposal. Otherwise the leader would stop waiting for a follower
+// that the first request may yet add to the ISR.
 //
 // The remaining space in a request goes to dormant (unopened) partitions, by the same rules; see partition_table.h.
 //
-// All leaders are also polled twice per replica.lag.time.max.ms, because a follower that stops fetching causes no
-// event.
+// A follower that stops fetching triggers no call to this class. To detect such followers, this class also polls every
+// leader twice per replica.lag.time.max.ms.
 //
 // Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_REPLICATION_ISR_PROPOSALS_H_
@@ -50,7 +50,8 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   using Proposal = partition::IsrProposal;
   static constexpr size_t kChangesPerRequest = 1000;
 
-  // `channel` must stay valid until the last response arrives. Without a `table` no partition is dormant.
+  // `channel` must stay valid until the last response arrives. If `table` is null, no ISRs are proposed for dormant
+  // partitions.
   static std::shared_ptr<IsrProposals> Make(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
                                             std::shared_ptr<PartitionTable> table = nullptr);
 
@@ -113,7 +114,9 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   Instant dormant_not_before_ QUORATE_GUARDED_BY(mutex_);
   int dormant_refusals_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive requests with refusals
   Instant dormant_uncertain_until_
-      QUORATE_GUARDED_BY(mutex_);  // like Leader::uncertain_until; any leader may have inherited a dormant proposal
+      // Like Leader::uncertain_until, but for the proposals of dormant partitions. It applies to every leader, because
+      // a partition that opens takes over its pending proposal.
+      QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

@@ -4,8 +4,8 @@
 // interprets the responses. The implementation finds the leader's endpoint, connects and encodes. The kafka module
 // provides an implementation on sockets; tests provide their own.
 //
-// A call's error concerns the whole request: no connection, no response within the timeout, or a malformed response. An
-// implementation reports a broken connection at once, so that no caller waits for a dead broker.
+// An error passed to `done` applies to the whole request. It means no connection, no response within the timeout, or a
+// malformed response. An implementation reports a broken connection at once, so that no caller waits for a dead broker.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
 #ifndef QUORATE_BROKER_REPLICATION_REPLICA_CHANNEL_H_
@@ -77,8 +77,9 @@ class ReplicaChannel {
                      Done<wire::ListOffsetsResponse> done) {
     ListOffsets(broker, std::move(request), timeout, std::move(done));
   }
-  // Sent by a partition's leader to verify a transaction, in version 4 or above. The coordinator may hold the request
-  // until the previous transaction's markers are written, so WriteTxnMarkers must not queue behind it.
+  // A partition's leader sends this request, in version 4 or above, to verify a transaction. The coordinator may hold
+  // the request until the previous transaction's markers are written. So an implementation must not queue
+  // WriteTxnMarkers behind this request, or each would wait for the other.
   virtual void AddPartitionsToTxn(NodeId /*coordinator*/,
                                   std::shared_ptr<const wire::AddPartitionsToTxnRequest> /*request*/,
                                   absl::Duration /*timeout*/, Done<wire::AddPartitionsToTxnResponse> done) {
@@ -107,8 +108,8 @@ class ReplicaChannel {
 class ConsumerChannel {
  public:
   virtual ~ConsumerChannel() = default;
-  // The leader may park the request; other calls don't wait behind it. Fails with kOverloaded if too many requests are
-  // parked. Topics are named by id.
+  // The leader may park the request until it has data. Other calls don't wait behind a parked request. Fails with
+  // kOverloaded if too many requests are parked. Topics are named by id.
   virtual void Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                     ReplicaChannel::Done<wire::FetchResponse> done) = 0;
   // Commit and Committed each concern one group, and use version 9 (topics by name) or 10 (topics by id).
@@ -116,8 +117,8 @@ class ConsumerChannel {
                       absl::Duration timeout, ReplicaChannel::Done<wire::OffsetCommitResponse> done) = 0;
   virtual void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request,
                          absl::Duration timeout, ReplicaChannel::Done<wire::OffsetFetchResponse> done) = 0;
-  // The requests of a classic group's member. JoinGroup and SyncGroup are parked, like Read, until the other members
-  // arrive.
+  // The requests that a group member sends under the classic rebalance protocol. JoinGroup and SyncGroup are parked,
+  // like Read, until the other members arrive.
   virtual void JoinGroup(NodeId coordinator, std::shared_ptr<const wire::JoinGroupRequest> request,
                          absl::Duration timeout, ReplicaChannel::Done<wire::JoinGroupResponse> done) = 0;
   virtual void SyncGroup(NodeId coordinator, std::shared_ptr<const wire::SyncGroupRequest> request,

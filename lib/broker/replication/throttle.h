@@ -1,10 +1,10 @@
 // File: broker/replication/throttle.h
 //
-// The budget of a broker's throttled replication in one direction (KIP-73). The size of a transfer is known only
-// afterwards, so its bytes become a debt that is paid off at the throttle's rate. The next transfer may begin once the
-// debt is paid. Each call passes the rate, so a new rate applies to the existing debt, too.
+// Limits the byte rate of a broker's throttled replication, either as leader or as follower (KIP-73). The size of a
+// transfer is known only afterwards, so its bytes become a debt that is paid off at the throttle's rate. The next
+// transfer may begin once the debt is paid. Each call passes the rate, so a new rate applies to the existing debt, too.
 //
-// Thread-safe; no clock of its own.
+// Thread-safe. The caller supplies the current time.
 #ifndef QUORATE_BROKER_REPLICATION_THROTTLE_H_
 #define QUORATE_BROKER_REPLICATION_THROTTLE_H_
 
@@ -21,10 +21,10 @@ class Throttle {
  public:
   // An idle throttle saves up credit for at most this long. A single transfer should not exceed that credit.
   static constexpr absl::Duration kBurst = absl::Milliseconds(100);
-  // A waiter checks again after this time at the latest, because the rate may have changed.
+  // The longest delay that Wait returns. The caller then checks again, because the rate may have changed.
   static constexpr absl::Duration kWaitMax = absl::Seconds(1);
 
-  // The bytes that `rate`, in bytes per second, allows in `time`; at least one.
+  // Returns how many bytes may be sent in `time` at `rate` bytes per second. The result is at least 1.
   static int64_t BytesIn(absl::Duration time, int64_t rate) {
     return std::max<int64_t>(static_cast<int64_t>(static_cast<double>(rate) * absl::ToDoubleSeconds(time)), 1);
   }

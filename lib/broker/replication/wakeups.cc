@@ -8,8 +8,8 @@ namespace quorate::broker {
 namespace {
 
 constexpr size_t kWakeupsPerRequest = 1000;
-// A follower needs about this long to open a partition. The leader waits at least this long per pending wake-up before
-// it repeats any, because early repeats only slow the follower down.
+// A follower needs about this long to open a partition. Before it repeats any wake-up, the leader waits this long for
+// each pending wake-up. Earlier repeats would only slow the follower down.
 constexpr absl::Duration kTimeToWake = absl::Microseconds(100);
 constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
 
@@ -39,7 +39,7 @@ void Wakeups::Start() {
 }
 
 void Wakeups::Stop() {
-  absl::btree_map<NodeId, Follower> followers;  // releases the partitions without the lock
+  absl::btree_map<NodeId, Follower> followers;  // destroyed last, so that the partitions are released after unlocking
   const MutexLock lock(mutex_);
   stopped_ = true;
   followers.swap(followers_);
@@ -67,8 +67,8 @@ void Wakeups::SendDue(NodeId id) {
   }
   channel_->ListOffsets(id, std::move(request), context_->options.request_timeout,
                         [self = shared_from_this(), id, calls = std::move(calls)](const auto& /*response*/) mutable {
-                          // Handle the response in a new task, because a channel may respond inside the call, which
-                          // would cause recursion.
+                          // The channel may respond before ListOffsets returns. Handle the response in a new task, so
+                          // that SendDue doesn't recurse.
                           self->context_->executor->Post([self, id, calls = std::move(calls)]() mutable {
                             self->OnResponse(id, std::move(calls));
                           });

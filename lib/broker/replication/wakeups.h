@@ -1,12 +1,13 @@
 // File: broker/replication/wakeups.h
 //
-// A leader's wake-up calls to followers whose replicas may be dormant, that is, not opened yet
-// (docs/internals/data-path.md). Any request for a partition opens its replica, which then fetches by itself. So the
-// call is an ordinary ListOffsets, the cheapest request.
+// Lets a leader wake up its followers. A follower's replica may be dormant (not opened yet), and a dormant replica
+// doesn't fetch (docs/internals/data-path.md). Any request for a partition opens its replica, which then fetches by
+// itself. So a wake-up call is an ordinary ListOffsets, the cheapest request.
 //
-// The response proves nothing: the follower may not know the topic yet, or may know an older topic of that name. So the
-// leader repeats the call until it sees a fetch. The backoff starts at 2 ms and doubles up to replica.fetch.backoff.ms;
-// it is longer if many calls are pending. One request per broker is in flight, for up to a thousand partitions.
+// A response doesn't prove that the replica is open. The follower may not know the topic yet, or may know an older
+// topic of that name. So the leader repeats the call until it sees a fetch. The backoff starts at 2 ms and doubles up
+// to replica.fetch.backoff.ms. The backoff is longer if many calls are pending. One request per broker is in flight,
+// for up to a thousand partitions.
 //
 // Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_REPLICATION_WAKEUPS_H_
@@ -31,7 +32,7 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
   Wakeups(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel)
       : context_(std::move(context)), channel_(channel) {}
 
-  // Call it on the partition's strand when the replica may have followers to wake.
+  // Call it on the partition's strand (its serial executor) when the replica may have followers to wake.
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
   // Allows wake-ups to be sent. Call it once this broker may lead. Until then, other brokers may still run an older
   // release that stores no records.
@@ -45,7 +46,7 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
   };
   struct Follower {
     std::deque<Call> due;
-    absl::btree_set<PartitionId> called;  // due, in flight, or waiting to be rechecked
+    absl::btree_set<PartitionId> called;  // the partitions whose wake-up is queued, in flight, or in backoff
     bool busy = false;                    // a request is in flight
   };
 

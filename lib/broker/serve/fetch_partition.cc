@@ -94,8 +94,8 @@ NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& r
 }  // namespace
 
 void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested, bool from_follower) {
-  // Prefer the offsets that the follower reports to those that we last sent, because it may have dropped our last
-  // response.
+  // A follower may have dropped the last response. So the offsets that it reports replace the offsets that were last
+  // sent.
   if (requested.high_watermark != INT64_MAX) last_sent_watermark_ = requested.high_watermark;
   if (from_follower) last_sent_start_ = requested.log_start_offset;
   requested_ = requested;
@@ -104,8 +104,8 @@ void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested,
 }
 
 bool FetchPartition::HasHigherOffsets() const {
-  // Report no change to a throttled follower that gets no records. Its offsets stay below the leader's, so a follower
-  // without a session would otherwise fetch in a busy loop.
+  // Report no change to a throttled follower that gets no records. Such a follower's offsets stay below the leader's.
+  // Without a session, every fetch would therefore return at once, and the follower would loop.
   if (throttle_rate_ != partition::kUnthrottled && bytes_ == 0) return false;
   return result_.high_watermark > last_sent_watermark_ || result_.log_start_offset > last_sent_start_;
 }
@@ -175,7 +175,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   Offset from(requested_.fetch_offset);
   partition::ReadPlan plan;
   throttle_rate_ = partition::kUnthrottled;
-  // If the last read found only a gap and then damage, plan the read as if it began at the damage.
+  // The last read may have found no batch between the fetch offset and a damaged range. If so, plan this read as if it
+  // began at the damaged range.
   const Offset gap_end = std::exchange(gap_end_, kNoOffset);
   const auto meets_damage = [&] { return gap_end > from && plan.error == wire::kNone && !plan.diverging.has_value(); };
   if (params.follower != kNoNode) {
@@ -188,8 +189,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (requested_.high_watermark != INT64_MAX) fetch.high_watermark = Offset(requested_.high_watermark);
     if (named_) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
-    // If the replica refused the fetch position, pass it in again with the next read. The follower might not resend the
-    // position: its next request can supersede this one, and then it never sees the error.
+    // If the replica refused the fetch position, keep named_ set, so that the next read reports the position again. The
+    // follower might not resend the position, because it never sees the error if its next request supersedes this one.
     named_ = named_ && plan.error != wire::kNone;
     if (meets_damage()) {
       fetch.from = gap_end;
@@ -283,7 +284,8 @@ bool FetchPartition::PassThrottle(const OwnerPtr& owner, const partition::Replic
   if (rate == partition::kUnthrottled || id == kNoNode || replica.assignment().InIsr(id)) return true;
   const BrokerContext& context = owner->context();
   const Instant now = context.clock->Now();
-  // Don't throttle a follower that is about to join the ISR: the high watermark, and so the producers, wait for it.
+  // Don't throttle a follower that is about to join the ISR. The high watermark waits for that follower, so throttling
+  // it would delay the producers.
   const partition::Follower* follower = replica.FindFollower(id);
   if (follower != nullptr && !follower->stalled && now >= follower->rejoin_at &&
       follower->IsCaughtUp(replica.end(), now, context.options.replica_lag_time_max)) {
@@ -296,7 +298,8 @@ bool FetchPartition::PassThrottle(const OwnerPtr& owner, const partition::Replic
     return true;
   }
   if (!owner->params().waits || throttle_wake_at_ > now) return false;
-  // Wait at least half a burst: all throttled partitions wake but only a few pass, so shorter waits would waste CPU.
+  // Wait for at least half of kBurst. All throttled partitions wake up, but the throttle admits only a few of them, so
+  // shorter waits would waste CPU.
   throttle_wake_at_ = now + std::max(wait, Throttle::kBurst / 2);
   context.executor->PostAt(throttle_wake_at_, [weak_owner = std::weak_ptr<Owner>(owner), weak = weak_from_this()] {
     const OwnerPtr session = weak_owner.lock();
@@ -349,7 +352,7 @@ void FetchPartition::ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset l
           self->ChargeThrottle(owner->context());
           return owner->OnEntryRead();
         }
-        // The range up to the limit is a gap. Plan the read again: it waits, unless there are more records by now.
+        // There is no batch below the limit. Read again: that read finds any newer records, or else registers a wait.
         self->nothing_below_ = limit;
         self->Read(owner, budget);
       });
@@ -361,8 +364,8 @@ void FetchPartition::TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget,
   place_->partition->Do([self = shared_from_this(), owner, budget, limit, slices = std::move(slices), aborted](
                             partition::Replica& replica, partition::Effects* out) mutable {
     const Offset from = self->read_from_;
-    // Plan the read again if the replica has changed meanwhile. For example, it forgets an aborted transaction when the
-    // log start offset passes it.
+    // Plan the read again if the replica has changed meanwhile. For example, the replica forgets an aborted transaction
+    // once the log start offset has passed that transaction.
     if (!replica.open() || replica.start() > from ||
         std::min(replica.last_stable(), replica.UndecidedFrom(from)) < limit) {
       return self->ReadHere(owner, budget, replica, out);

@@ -3,7 +3,8 @@
 // One partition of a fetch session (fetch_session.h): the requested position, the result of its read, and its
 // registered waits.
 //
-// The partition's strand owns the object from Read until OnEntryRead. At all other times the session's strand owns it.
+// A strand is a serial executor. From Read until OnEntryRead, only the partition's strand may access this object. At
+// all other times, only the session's strand may.
 #ifndef QUORATE_BROKER_SERVE_FETCH_PARTITION_H_
 #define QUORATE_BROKER_SERVE_FETCH_PARTITION_H_
 
@@ -45,7 +46,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   using OwnerPtr = std::shared_ptr<Owner>;
   struct Budget {
     uint64_t bytes = 0;
-    bool first = false;  // the response has no records yet, so even a larger batch is returned (K-F2)
+    bool first = false;  // the response has no records yet, so even a batch larger than `bytes` is returned (K-F2)
   };
 
   // Set `by_id` if the client names the topic by id.
@@ -76,7 +77,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   // The bytes that count against min_bytes. This is the records' size, or the whole budget if some records didn't fit.
   [[nodiscard]] uint64_t available() const { return available_; }
-  // The read stopped before the last available record, so waiting adds nothing. Known only if FetchParams::accumulates.
+  // Whether the read left records behind for lack of space, so that waiting can't add any. The value is reliable only
+  // if FetchParams::accumulates is set.
   [[nodiscard]] bool is_full() const { return is_full_; }
   // The partition has records, but the response had no space for them.
   [[nodiscard]] bool has_more() const { return has_more_; }
@@ -89,8 +91,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void ClearResult();
 
  private:
-  // The entry's partition and its wait tokens there; a token is 0 if nothing waits. The tokens belong to the
-  // partition's strand.
+  // The Partition, and the tokens of the waits that are registered with it. A token is 0 if there is no such wait. Only
+  // the partition's strand accesses the tokens.
   struct Place {
     std::shared_ptr<Partition> partition;
     uint64_t data_wait = 0;
@@ -132,8 +134,9 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
 
   Offset nothing_below_ = kNoOffset;  // there is no batch from the fetch offset up to here
   Offset read_from_;                  // the fetch offset, or the end of the damaged range that holds it
-  Offset gap_end_ = kNoOffset;        // the last read found no batch before damage at this offset; used once
-  std::shared_ptr<Place> place_;      // null if the partition is still to be looked up
+  // The offset of the damage that the last read hit before it found any batch. The next read clears it.
+  Offset gap_end_ = kNoOffset;
+  std::shared_ptr<Place> place_;  // null if the partition is still to be looked up
 };
 
 }  // namespace quorate::broker

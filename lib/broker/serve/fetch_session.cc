@@ -11,7 +11,7 @@ namespace {
 
 constexpr int16_t kFetchVersionFromFollowers = 11;
 constexpr size_t kSpentMax = 100;
-constexpr size_t kRequestsWaitingMax = 32;  // the most that one connection can have in flight
+constexpr size_t kRequestsWaitingMax = 32;  // the most requests that one connection can have in flight
 
 // Responds without partitions. The client's next request gets the data.
 void RespondWithNothing(FetchSession::Call request) {
@@ -85,8 +85,8 @@ void FetchSession::Begin(Call call) {
   params_.image = selects ? table_->image() : nullptr;
   params_.client_rack = std::move(request.rack_id);
   // Reread every partition if the isolation level, the kind of client or the ACLs have changed, because the registered
-  // waits are then wrong. Do so too if the request can't wait: it must see just-acknowledged records whose wake-up is
-  // still queued.
+  // waits are then wrong. Also reread them if the request can't wait. Such a request must see records that were just
+  // acknowledged, even if their wake-up hasn't arrived yet.
   const uint64_t acls_version = request_->readable == nullptr ? 0 : request_->readable->version;
   const bool acls_changed = std::exchange(acls_version_, acls_version) != acls_version;
   if (visibility_changed || acls_changed || !may_wait) {
@@ -153,8 +153,8 @@ bool FetchSession::IsComplete() const {
   const wire::FetchRequest& request = request_->request;
   const auto enough = static_cast<uint64_t>(std::max(std::min(request.min_bytes, request.max_bytes), 0));
   if (urgent_ || unknown_ + full_ >= entries_.size() || available_ >= enough) return true;
-  // Respond early when memory is short. The response budget can reclaim records from a connection, but not from a
-  // parked request.
+  // Respond early when memory is short. The response budget can reclaim a response's memory once a connection holds the
+  // response, but not while the request waits here.
   if (response_bytes_ > 0 && response_budget() != nullptr && response_budget()->IsUnderPressure()) return true;
   return context_->clock->Now() >= request_->deadline;
 }
@@ -195,7 +195,7 @@ FetchSession::Call FetchSession::EndRequest() {
     if (entry != reading_ && entry->has_more() && request_->session_id != 0) Queue(entry);
   }
   for (const EntryPtr& entry : read_) {
-    // Close can end a request during a read. Skip that entry: its result still belongs to the partition's strand.
+    // Close can end a request during a read. Skip that entry: the partition may still be writing its result.
     if (entry == reading_) continue;
     const bool has_changes = entry->HasChanges();
     entry->in_response = false;
@@ -302,9 +302,9 @@ void FetchSession::OnRead(const EntryPtr& entry) {
   if (entry->is_full()) ++full_;
   if (response_budget() != nullptr) charge_.Set(response_bytes_);
   if ((entry->is_full() && throttled_) || entry->result().preferred_read_replica >= 0) urgent_ = true;
-  // Respond to a follower as soon as the high watermark rises, because the follower's consumers wait for that
-  // (KIP-392). Offsets below the follower's own don't count as a change, or a follower without a session would fetch in
-  // a busy loop.
+  // Respond to a follower as soon as the high watermark rises, because consumers that read from the follower need the
+  // new value (KIP-392). Only offsets above the follower's own count as a change. Otherwise a follower without a
+  // session would fetch in a busy loop.
   const bool has_changes = params_.follower != kNoNode && entry->HasHigherOffsets();
   if (has_changes || entry->result().error_code != wire::kNone || entry->result().diverging_epoch.end_offset >= 0)
     urgent_ = true;
@@ -338,7 +338,7 @@ namespace {
 constexpr int16_t kFetchVersionWithSessions = 7;
 constexpr absl::Duration kIdleMin = absl::Minutes(2);  // a session unused for this long may be evicted
 constexpr absl::Duration kWaitMax = absl::Minutes(5);  // caps max_wait_ms, since the client may be gone
-constexpr size_t kSessionPartitionsMax = 100'000;      // in one session
+constexpr size_t kSessionPartitionsMax = 100'000;      // the most partitions in one session
 // A response frame holds at most 2 GiB. This limit leaves space for an oversized first batch and the partition headers.
 constexpr int32_t kFetchBytesMax = 1 << 30;
 constexpr int32_t kLastEpoch = INT32_MAX;

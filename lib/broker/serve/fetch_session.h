@@ -3,17 +3,17 @@
 // The leader's side of a fetch session (KIP-227): the partitions that one consumer or follower reads from this node. A
 // Fetch without a session gets a temporary FetchSession that ends with the response.
 //
-// A session's cost depends on the activity, not on the number of partitions: an idle partition is checked once, and
-// then waits for a wake-up. Partitions with data or changes are queued. A request takes as many as fit into its
+// An idle partition is checked once, and isn't read again until it has changes. So a session's cost doesn't depend on
+// the number of idle partitions. Partitions with data or changes are queued. A request takes as many as fit into its
 // response, and leaves the rest for the next request. A partition that was served moves to the end of the queue, so
 // each gets its turn (K-F1).
 //
 // A request that finds fewer than min_bytes is parked. It completes when there are enough bytes, at its deadline, or
-// when the same client sends its next request. In the last case the response is empty, because the client chose its new
-// fetch offsets without seeing that response.
+// when the same client sends its next request. In the last case the parked request gets an empty response, because the
+// new request's fetch offsets replace the old ones.
 //
-// The session runs on its own strand. Partitions are read one after the other, because they share the response's byte
-// limit.
+// The session runs on its own strand (a serial executor). Partitions are read one after the other, because they share
+// the response's byte limit.
 #ifndef QUORATE_BROKER_SERVE_FETCH_SESSION_H_
 #define QUORATE_BROKER_SERVE_FETCH_SESSION_H_
 
@@ -66,7 +66,8 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   [[nodiscard]] size_t size() const { return size_.load(std::memory_order_relaxed); }
 
  private:
-  using Key = std::tuple<std::string, TopicId, int32_t>;  // as the client names the topic: by name or by id
+  // Topic name, topic id and partition index. Only the name or the id is set, whichever the client uses.
+  using Key = std::tuple<std::string, TopicId, int32_t>;
   // A partition with its place in this session.
   struct Entry final : FetchPartition {
     using FetchPartition::FetchPartition;
@@ -130,7 +131,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   uint64_t available_ = 0;         // the sum of FetchPartition::available over `read_`
   size_t full_ = 0;                // how many partitions in `read_` can add nothing more
   bool throttled_ = false;         // the response budget granted the current read less than the request allows
-  ResponseBudget::Charge charge_;  // reserves `response_bytes_` and the current read's limit
+  ResponseBudget::Charge charge_;  // memory reserved for `response_bytes_` plus the current read's byte limit
   size_t unknown_ = 0;             // how many partitions in `read_` don't exist
   bool urgent_ = false;            // the response must go out at once
   EntryPtr reading_;               // the partition being read, or null
@@ -189,7 +190,8 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
 
   Mutex mutex_;
   absl::btree_map<int32_t, Entry> sessions_ QUORATE_GUARDED_BY(mutex_);
-  std::shared_ptr<FetchSession> evicted_ QUORATE_GUARDED_BY(mutex_);  // to be closed without the lock
+  // An evicted session, which Fetch closes after it has released the lock.
+  std::shared_ptr<FetchSession> evicted_ QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

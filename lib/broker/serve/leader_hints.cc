@@ -25,7 +25,7 @@ void AddEndpoint(const MetadataImage& image, NodeId leader, const std::string& l
   }
 }
 
-// `name` is empty when the topic was named by id.
+// `name` is the topic's name. It is empty if the request identified the topic by id.
 template <typename Response, typename Topic, typename Partition>
 void AddHint(const MetadataImage& image, const std::string& listener, const Topic& topic, int32_t index,
              Partition* partition, Response* response, const std::string& name) {

@@ -1,7 +1,7 @@
 // File: broker/serve/leader_hints.h
 //
-// A client that contacts the wrong broker, or sends an old leader epoch, gets the current leader and its endpoint in
-// the response (KIP-951), so that it needn't fetch the metadata first.
+// Adds leader hints to responses (KIP-951). If a client contacts the wrong broker or sends an old leader epoch, the
+// response names the current leader and its endpoint. The client can then retry without a Metadata request.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_SERVE_LEADER_HINTS_H_
@@ -15,8 +15,8 @@
 
 namespace quorate::broker {
 
-// Adds a hint to each partition with NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH. A hint holds the leader's endpoint
-// for `listener`, the listener that received the request.
+// Adds a hint to each partition with NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH. `listener` names the listener that
+// received the request. The hint gives the leader's endpoint on the listener of that name.
 void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::ProduceResponse* response);
 void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::FetchResponse* response);
 

@@ -24,9 +24,9 @@
 namespace quorate::broker {
 namespace {
 
-// The code below finds a record by its timestamp. The journal knows each segment's newest timestamp, and where in the
-// segment to begin the search. Each batch header has the batch's newest timestamp. So a search reads a few headers and
-// one batch, however long the log is.
+// The code below finds a record by its timestamp. The journal (the storage layer) knows each segment's newest
+// timestamp. It also knows where in a segment the search for a timestamp should begin. Each batch header has the
+// batch's newest timestamp. So a search reads a few headers and one batch, however long the log is.
 //
 // Thread-safe.
 
@@ -161,7 +161,8 @@ void SearchOffset(journal::Journal* journal, journal::PartitionKey key, Offset s
 using partition::Replica;
 using OffsetSlot = wire::ListOffsetsResponse::ListOffsetsPartitionResponse;
 
-// More of Kafka's special timestamps; IsKnown has the first version that supports each (K-O1, O3, O4).
+// Special timestamps of ListOffsets, besides earliest and latest (K-O1, O3, O4). IsKnown checks that the request's
+// version supports them.
 constexpr int64_t kOfLargestTime = -3;
 constexpr int64_t kEarliestLocal = -4;
 constexpr int64_t kLatestTiered = -5;
@@ -200,7 +201,8 @@ struct OffsetQuery {
   int32_t leader_epoch = -1;
 };
 
-// Fills `slot` from the replica's state and returns true, or returns false if the log must be searched up to `*limit`.
+// Returns true if the replica's in-memory state was enough to fill `slot`. Returns false if the caller must search the
+// log up to `*limit`.
 bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlot* slot, Offset* limit) {
   slot->error_code = replica.CheckLeader(request.leader_epoch);
   if (slot->error_code != wire::kNone) return true;
@@ -281,7 +283,8 @@ void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
             if (FillFromState(query, replica, slot, &limit)) return pending->Done();
             const std::optional<int64_t> time =
                 query.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(query.timestamp);
-            const bool is_sole = replica.assignment().replicas.size() == 1;  // skip damage, as Fetch does
+            // Like Fetch, a sole replica skips damaged records.
+            const bool is_sole = replica.assignment().replicas.size() == 1;
             SearchOffset(journal, key, replica.start(), limit, time, is_sole,
                          [pending, slot](absl::StatusOr<FoundOffset> found) {
                            if (found.ok()) {

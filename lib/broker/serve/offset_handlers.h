@@ -1,7 +1,7 @@
 // File: broker/serve/offset_handlers.h
 //
-// Handles ListOffsets, which finds the offset for a timestamp, and OffsetForLeaderEpoch, which finds the end offset of
-// a leader epoch.
+// Handles two requests. ListOffsets finds the offset for a timestamp. OffsetForLeaderEpoch finds the end offset of a
+// leader epoch.
 //
 // Thread-safe. `respond` runs exactly once, on any thread, possibly before the call returns.
 #ifndef QUORATE_BROKER_SERVE_OFFSET_HANDLERS_H_

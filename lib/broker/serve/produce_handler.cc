@@ -19,7 +19,7 @@
 namespace quorate::broker {
 namespace {
 
-// A refusal is remembered for longer than the producer's other in-flight batches take to arrive.
+// How long a refused batch is remembered. The producer's other in-flight batches must arrive within this time.
 constexpr absl::Duration kRefusalMemory = absl::Seconds(5);
 constexpr size_t kRefusalsMax = 10'000;
 
@@ -40,7 +40,7 @@ void Refuse(wire::BatchError error, Slot* slot) {
   }
 }
 
-// Validates a batch as far as Kafka does before it checks the leadership (K-L2, K-L1, K-P9, K-T9).
+// Runs the batch checks that Kafka runs before it checks that the broker leads the partition (K-L2, K-L1, K-P9, K-T9).
 wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, const TopicRules& rules,
                               std::optional<absl::string_view> records, wire::Batch* batch) {
   if (wire::BatchError error = wire::TakeProducedBatch(records, version, batch); !error.ok()) return error;
@@ -54,8 +54,8 @@ wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, co
   return {};
 }
 
-// Whether the response includes the log start offset. Kafka omits the offset if the error is found before the log is
-// accessed, or says nothing about the log.
+// Whether the response includes the log start offset. Kafka omits the offset for errors that it finds before it
+// accesses the log, and for errors that don't concern the log.
 bool ReportsLogStart(wire::ErrorCode error) {
   switch (error) {
     case wire::kUnknownTopicOrPartition:
@@ -126,7 +126,8 @@ void RefusedBatches::Add(Instant now, size_t partition, const wire::BatchHeader&
   active_.store(true, std::memory_order_release);
   const Key key{partition, batch.producer_id, batch.producer_epoch};
   if (refusals_.size() >= kRefusalsMax) {
-    // Until overflow_until_ every batch counts as following a refusal, so the entries aren't needed.
+    // Too many refusals to track. Until overflow_until_, HasPredecessor assumes a refusal for every producer, so the
+    // entries can be dropped.
     overflow_until_ = until_;
     refusals_.clear();
   }

@@ -1,8 +1,8 @@
 // File: broker/serve/produce_handler.h
 //
-// Handles Produce requests: validates each batch, and passes it to its partition. The calling thread validates the
-// contents before it enters the partition's strand, so that producers of one partition don't wait for each other's
-// CRCs. A batch isn't copied out of the request's frame; its offset and leader epoch are set in place.
+// Handles Produce requests: validates each batch, and passes it to its partition. The calling thread validates a batch
+// before handing it to the partition's serial executor. So the producers of one partition don't wait for each other's
+// CRC checks. A batch isn't copied out of the request's frame; its offset and leader epoch are set in place.
 //
 // While the disk can't keep up, requests wait here, in order. Their number is bounded by each connection's limit on
 // requests in flight.
@@ -30,15 +30,15 @@
 
 namespace quorate::broker {
 
-// Remembers for a few seconds the idempotent batches that this broker refused before they reached a partition, for
-// example while their topic was being created. The producer may have later batches in flight, and those must be refused
-// too. Otherwise a partition that doesn't know the producer would accept a later batch, and then reject the retry of
-// the refused batch as out of order (K-I5).
+// Remembers idempotent batches that this broker refused before they reached a partition, for example because their
+// topic was still being created. Each refusal is kept for a few seconds. The producer may have later batches in flight,
+// and those must be refused too. Otherwise a partition that doesn't know the producer would accept a later batch, and
+// then reject the retry of the refused batch as out of order (K-I5).
 //
 // Thread-safe.
 class RefusedBatches {
  public:
-  // `partition` is a hash of the topic, as the request names it, and the partition's index.
+  // `partition` is a hash of the partition's index and the topic name or id in the request.
   void Add(Instant now, size_t partition, const wire::BatchHeader& batch);
   // Returns false if no refused batch is remembered. Takes no lock.
   [[nodiscard]] bool active() const { return active_.load(std::memory_order_acquire); }
@@ -70,7 +70,8 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   // Handles a Produce request for Replicas::Produce. `frame` owns the bytes that the request's records point into.
   void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
                std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond);
-  // Releases the requests that wait for the disk. The table is closed already, so all of them are refused.
+  // Releases the requests that wait for the disk. The caller has already closed the PartitionTable, so those requests
+  // are refused.
   void Stop();
 
  private:
