@@ -1,7 +1,7 @@
 // File: kafka/api_versions.h
 //
-// Builds the ApiVersions response: this node's identity, APIs, versions and features. Clients choose their requests by
-// this response, so it lists only the APIs that have a handler.
+// Builds the ApiVersions response: this node's identity, APIs, versions and features. The response lists only the APIs
+// that have a handler, because clients use it to decide which requests to send.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_KAFKA_API_VERSIONS_H_
@@ -22,15 +22,16 @@ struct NodeFacts {
   ClusterId cluster_id;
   NodeId node_id = kNoNode;
   std::vector<FeatureRange> supported_features;
-  // Returns the newest metadata, for the finalized features. It must be thread-safe. If null, no finalized features are
-  // reported.
+  // Returns the newest metadata, which holds the finalized features. The function must be thread-safe. If the function
+  // is null, no finalized features are reported.
   std::function<MetadataImagePtr()> image;
 };
 
 wire::ApiVersionsResponse DescribeApis(const ApiTable& table, Listeners listener, const NodeFacts& facts,
                                        int16_t version, const wire::ApiVersionsRequest& request);
 
-// The response to an ApiVersions version that this node doesn't know. The caller must encode it as version 0 (K-B2).
+// Returns the response to an ApiVersions request whose version this node doesn't know. The caller must encode the
+// response as version 0 (K-B2).
 wire::ApiVersionsResponse UnknownVersionOfApiVersions();
 
 }  // namespace quorate::kafka

@@ -136,7 +136,8 @@ void Connection::OnClosed(absl::Status why) {
     thread_->Cancel(mute_timer_);
   }
   thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
-  // These errors mean an invalid length, a frame or login that never completed, or a frame over the memory budget.
+  // Count and log the closes that refuse a request: an invalid frame length, a frame or login that never completed, or
+  // a frame over the memory budget.
   if (absl::IsInvalidArgument(why) || absl::IsAborted(why) || absl::IsResourceExhausted(why)) {
     ++state_->refused_requests;
     Log(nullptr, why.message());
@@ -237,7 +238,8 @@ void Connection::BeginLocked(const std::shared_ptr<Request>& request) {
   in_flight_bytes_ += request->bytes();
 }
 
-// An invariant that breaks in a handler closes the connection, because its responses can no longer be trusted.
+// Handles the request. If the handler breaks an invariant, the connection is closed, because later responses could be
+// wrong.
 void Connection::Run(const std::shared_ptr<Request>& request) {
   const InvariantScope invariants;
   {
@@ -334,7 +336,7 @@ void Connection::OnLoginTimeout() {
 std::optional<size_t> Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame,
                                            absl::string_view reason) {
   const MutexLock lock(mutex_);
-  // Each request completes once, because the client would mistake a second response for the next request's.
+  // A request must complete only once. The client would take a second response as the response to its next request.
   if (!QUORATE_INVARIANT(request->end == End::kNone, "ended=", static_cast<int>(request->end),
                          " again=", static_cast<int>(how))) {
     return std::nullopt;
@@ -346,7 +348,7 @@ std::optional<size_t> Connection::Complete(Request* request, End how, std::vecto
 }
 
 void Connection::OnEnded() {
-  std::vector<std::shared_ptr<Request>> ended;  // destroyed without the lock
+  std::vector<std::shared_ptr<Request>> ended;  // declared here so that they are destroyed after the unlock
   std::shared_ptr<Request> refused;
   {
     const MutexLock lock(mutex_);

@@ -1,14 +1,14 @@
 // File: kafka/connection.h
 //
-// One client's connection. Requests are handled one at a time, and responses leave in request order (K-B4). Only a
-// request of a pipelined API (Produce, and a follower's Fetch) may begin while earlier requests of the same API are in
-// flight.
+// One client's connection. Responses leave in request order (K-B4). Requests are handled one at a time, unless their
+// API is pipelined, as Produce and a follower's Fetch are. A pipelined request may begin while earlier requests of the
+// same API are in flight.
 //
-// The thread that produces a response writes it. The I/O thread is woken only if the next request has arrived in the
-// meantime, which never happens with a client that waits for each response.
+// The thread that produces a response also writes it to the socket. That thread wakes the I/O thread only if another
+// request is waiting to begin. A client that waits for each response never causes such a wake-up.
 //
-// kafka/server.cc creates the connections. Each receives requests on its I/O thread; responses may come from any
-// thread.
+// kafka/server.cc creates the connections. A connection receives requests on its I/O thread. Responses may come from
+// any thread.
 #ifndef QUORATE_KAFKA_CONNECTION_H_
 #define QUORATE_KAFKA_CONNECTION_H_
 
@@ -137,7 +137,8 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   // Stores the outcome of a request. Returns the number of requests in flight, or nullopt if the request has already
   // completed.
   std::optional<size_t> Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason);
-  // Called when a request completes. Sends the responses that are now due.
+  // Called when a request completes. Sends the finished responses in request order, up to the first request that is
+  // still running.
   void OnEnded();
   void Log(const wire::RequestHeader* header, absl::string_view why);
 
@@ -156,10 +157,11 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   std::shared_ptr<net::FrameStream> stream_ QUORATE_GUARDED_BY(mutex_);
   std::deque<std::shared_ptr<Request>> in_flight_ QUORATE_GUARDED_BY(mutex_);  // in arrival order
   size_t in_flight_bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
-  // A request that must wait for its turn. The connection reads nothing more until this request begins.
+  // A request that can't begin yet, because earlier requests are in flight or the client is throttled. The connection
+  // reads nothing more until this request begins.
   std::shared_ptr<Request> held_ QUORATE_GUARDED_BY(mutex_);
   bool may_be_node_ QUORATE_GUARDED_BY(mutex_) = false;
-  Executor::TimerId mute_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;  // set during a Mute
+  Executor::TimerId mute_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;  // set while throttled
   Instant muted_until_ QUORATE_GUARDED_BY(mutex_);
   bool finishing_ QUORATE_GUARDED_BY(mutex_) = false;
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;

@@ -1,7 +1,7 @@
 // File: kafka/fill_error.h
 //
-// FillError turns an empty response into a refusal of the whole request. It puts the error code where Kafka does,
-// because clients look nowhere else. A Produce response, for example, carries the code in each partition.
+// FillError turns an empty response into a refusal of the whole request. It sets the error code in the same fields as
+// Kafka, because clients check only those fields. A Produce response, for example, carries the code in each partition.
 // groups::Refuse does the same job for the group APIs.
 //
 // The functions keep no state, so any thread may call them.
@@ -42,7 +42,7 @@ inline void FillError(const wire::ProduceRequest& request, wire::ErrorCode error
   }
 }
 
-// The response has no session id, so the client's next fetch is a full one.
+// Leaves the session id unset, which makes the client send a full fetch request next.
 inline void FillError(const wire::FetchRequest& request, wire::ErrorCode error, wire::FetchResponse* response) {
   if (request.topics.empty() || error == wire::kFetchSessionIdNotFound || error == wire::kInvalidFetchSessionEpoch) {
     response->error_code = error;
@@ -84,7 +84,7 @@ inline void FillError(const wire::FindCoordinatorRequest& request, wire::ErrorCo
     response->coordinators.push_back({key, -1, "", -1, error, {}});
 }
 
-// Fills no per-transaction results, because only brokers send the versions that have them (4 and later).
+// Leaves the per-transaction results empty. They exist only in version 4 and later, which clients don't send.
 inline void FillError(const wire::AddPartitionsToTxnRequest& request, wire::ErrorCode error,
                       wire::AddPartitionsToTxnResponse* response) {
   response->error_code = error;

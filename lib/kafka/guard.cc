@@ -21,8 +21,8 @@ using security::QuotaKind;
 constexpr size_t kWritableTopicsMax = 32;
 constexpr size_t kWritableNameBytesMax = 249;
 
-// Whether the call has a node's client id. Followers, coordinators and in-process clients all send "broker-" and the
-// node id. In-process consumers put "consumer-in-" before that.
+// Whether the call has a node's client id. Followers, coordinators and clients inside a node's process use
+// "broker-<node id>". Consumers inside a node's process use "consumer-in-broker-<node id>".
 bool HasClientIdOfNode(const Call& call) {
   absl::string_view id = call.context.client_id;
   absl::ConsumePrefix(&id, "consumer-in-");
@@ -77,12 +77,13 @@ bool Guard::Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, vo
   WritableTopics* const writable =
       call.header.api->key == wire::ApiKey::kProduce ? exchange->writable_topics() : nullptr;
   const auto* const produce = writable == nullptr ? nullptr : static_cast<const wire::ProduceRequest*>(request);
-  // Read the ACL version before the permissions, so that a change in between invalidates the topics cached below.
+  // Read the ACL version before the permissions. If the ACLs change between the two reads, the topics are cached under
+  // the old version, and the next request checks them again.
   const uint64_t version = parts_.authorizer->version();
   if (produce != nullptr && writable->Covers(version, call.context.principal, *produce)) return true;
   const security::Access access = parts_.authorizer->AccessOf(call.context, call.header.api->name);
   if (!access.is_unrestricted() && !rule(parts_, access, exchange, request)) return false;
-  if (produce != nullptr) writable->Add(version, call.context.principal, *produce);  // the rule removed refused topics
+  if (produce != nullptr) writable->Add(version, call.context.principal, *produce);  // only allowed topics remain
   return true;
 }
 
@@ -112,10 +113,11 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
     const security::Quotas::FetchVerdict verdict = quotas->RecordFetch(exchange->call.context, RecordBytesOf(response));
     exchange->Throttle(verdict.wait);
     if (verdict.may_send) return;
-    // Drop the records. A fetch session sends them again, as after a lost response.
+    // Drop the records. The client gets them in a later fetch, as it would after a lost response.
     response.responses.clear();
     if (!is_full || response.session_id == 0) return;
-    // Clients ignore the session id of an empty full response. Close the session, or it would stay cached unused.
+    // Clients ignore the session id if the response to a full fetch is empty. Close the session, or it would stay in
+    // the cache unused.
     wire::FetchRequest close;
     close.session_id = std::exchange(response.session_id, 0);
     replicas->Fetch(exchange->call.context, exchange->call.version(), std::move(close),
@@ -123,7 +125,7 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
   });
 }
 
-// Brokers are exempt, because throttling one would drop it from ISRs or get it fenced.
+// Brokers are exempt, because a throttled broker could drop out of ISRs or be fenced.
 bool Guard::IsExempt(const Call& call, bool claims) const {
   if (!claims && (call.context.listener != parts_.inter_broker_listener || !HasClientIdOfNode(call))) return false;
   return security::AccessOf(parts_.authorizer.get(), call.context, "")

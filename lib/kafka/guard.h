@@ -47,8 +47,8 @@ struct GuardParts {
   std::string inter_broker_listener = {};
 };
 
-// Removes the unauthorized items from `request`, and amends the response to report them. Returns false if the rule has
-// already responded.
+// Checks the ACLs for one API. A rule removes the unauthorized items from `request`, and arranges for the response to
+// report them as errors. Returns false if the rule has already responded.
 using AccessRule = bool (*)(const GuardParts& parts, const security::Access& access,
                             const std::shared_ptr<Exchange>& exchange, void* request);
 // Returns null if access_rules.cc has no rule for the API.
@@ -57,8 +57,8 @@ AccessRule FindAccessRule(wire::ApiKey key);
 // Whether the request carries a follower's replica id, in ReplicaId or in ReplicaState.
 bool IsFromFollower(const wire::FetchRequest& request);
 
-// The topics that one connection was last allowed to write to. A Produce that names only these needs no ACL lookup.
-// Only the connection's I/O thread may use it.
+// A cache of the topics that one connection is authorized to write to. A Produce request needs no ACL lookup if all its
+// topics are cached. Only the connection's I/O thread may use the cache.
 class WritableTopics {
  public:
   [[nodiscard]] bool Covers(uint64_t acls_version, const std::string& principal,
@@ -80,11 +80,11 @@ class Guard {
 
   [[nodiscard]] bool has_authorizer() const { return parts_.authorizer != nullptr; }
 
-  // `request` points to the request struct of the call's API. Returns false if the guard has completed the exchange;
-  // the handler must not run then.
+  // `request` points to the request struct of the call's API. Returns false if the guard has already completed the
+  // request. In that case the handler must not run.
   bool Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, void* request) const;
 
-  // Counts the time until its destruction against the client's request_percentage.
+  // Charges the time between its construction and its destruction to the client's request_percentage quota.
   class Stopwatch {
    public:
     Stopwatch(const Guard& guard, const Call& call);

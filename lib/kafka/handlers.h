@@ -1,7 +1,7 @@
 // File: kafka/handlers.h
 //
-// Maps each Kafka API that a node serves to its handler. An API without a row in the table isn't offered in
-// ApiVersions, and a request for it closes the connection (K-B1):
+// Maps each Kafka API that a node serves to its handler. ApiVersions offers only the APIs in the table. A request for
+// any other API closes the connection (K-B1). Example:
 //
 //   ApiTable table;
 //   table.Serve<wire::MetadataRequest, wire::MetadataResponse>(
@@ -11,15 +11,15 @@
 //       });
 //
 // A handler runs on the thread that read the request, and that thread also serves other connections. So a handler must
-// not block on a disk, another node or a timer: it returns, and responds later from any thread. `Reply` converts to an
-// absl::AnyInvocable<void(Response) &&> without an allocation. A Reply that is destroyed unused closes the connection,
-// so that no client waits for ever.
+// not block on a disk, another node or a timer. Instead, the handler returns and responds later from any thread.
+// `Reply` converts to an absl::AnyInvocable<void(Response) &&> without an allocation. A Reply that is destroyed unused
+// closes the connection, so that no client waits for ever.
 //
 // Each request first passes the table's Guard, which applies quotas and ACLs. An API without a rule in access_rules.cc
 // can't be served.
 //
-// Threads: a table is filled before its server starts, and only read afterwards. Handlers must be thread-safe: those of
-// several connections run at once.
+// Threads: a table is filled before its server starts, and only read afterwards. Handlers must be thread-safe, because
+// several connections may call them at once.
 #ifndef QUORATE_KAFKA_HANDLERS_H_
 #define QUORATE_KAFKA_HANDLERS_H_
 
@@ -46,7 +46,7 @@
 
 namespace quorate::kafka {
 
-// The role of a port. One port may have both.
+// Says whether a port is a broker listener, a controller listener, or both.
 enum Listeners : uint8_t { kBrokerListeners = 1, kControllerListeners = 2, kAllListeners = 3 };
 
 // The context of a request. It lives until the handler has returned and the reply is destroyed.
@@ -74,7 +74,8 @@ class Exchange {
   // Returns null if the request didn't come from a connection.
   virtual WritableTopics* writable_topics() { return nullptr; }
 
-  // Mutes the connection, and reports the time in ThrottleTimeMs. Call it before the response is encoded.
+  // Mutes the connection for `time`, and reports `time` in the response's ThrottleTimeMs. Call this before the response
+  // is encoded.
   void Throttle(absl::Duration time) {
     if (time <= throttle) return;
     throttle = time;
@@ -83,7 +84,8 @@ class Exchange {
 
   Call call;  // doesn't change once the handler runs
   absl::Duration throttle = absl::ZeroDuration();
-  // The guard's edits to the handler's response, such as adding the items that it refused. Each takes a Response*.
+  // Functions that the Guard registers to edit the handler's response, for example to add errors for unauthorized
+  // items. Each function takes a Response*.
   std::vector<absl::AnyInvocable<void(void*)>> amendments;
 };
 
@@ -107,8 +109,8 @@ class Reply {
     Amend(exchange.get(), &response);
     exchange->Respond(wire::EncodeResponseFrame(exchange->call.header, response));
   }
-  // Like the overload above, for a request that may have failed as a whole. quorate's admin client also receives
-  // `outcome`, in the response header.
+  // Like the overload above, for a request that may have failed as a whole. If the caller is quorate's own admin
+  // client, a failed `outcome` is also sent in the response header.
   void operator()(Response response, const absl::Status& outcome) && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
     if (KafkaErrorOf(outcome) == wire::kThrottlingQuotaExceeded) exchange->Throttle(DetailOf(outcome)->retry_after);
@@ -163,10 +165,10 @@ class ApiTable {
     [[nodiscard]] bool Serves(int16_t version) const { return api->Serves(version) && version <= newest(); }
   };
 
-  ApiTable() = default;  // without an authorizer or quotas
+  ApiTable() = default;  // creates a table without an authorizer or quotas
   explicit ApiTable(GuardParts parts) : guard_(std::make_shared<const Guard>(std::move(parts))) {}
 
-  // `handler`: void(const Call&, Request, Reply<Response>), const and thread-safe.
+  // `handler` has the signature void(const Call&, Request, Reply<Response>) const. It must be thread-safe.
   template <typename Request, typename Response, typename Handler>
   void Serve(ServeOptions options, Handler handler) {
     static_assert(Request::kKey == Response::kKey);

@@ -10,8 +10,8 @@
 namespace quorate::kafka {
 namespace {
 
-// The limit on ApiVersions requests before the login. Clients need more than one: they retry in an older version, or
-// ask again to learn the features.
+// The limit on ApiVersions requests before the login. A client may need several requests, because it retries with an
+// older version or asks again to learn the features.
 constexpr int kEarlyRequestsMax = 4;
 constexpr size_t kLoggedUserBytesMax = 64;
 
@@ -51,7 +51,8 @@ Login::Step Login::OnUnexpected(const Call& call) const {
     step.why = "SaslAuthenticate came without a SaslHandshake";
     step.response = wire::EncodeResponseFrame(call.header, UnexpectedAuthenticate(step.why));
   } else if (call.context.client_id == wire::kAdminClientId && call.header.api->key != wire::ApiKey::kApiVersions) {
-    // quorate's admin client reads the status in the header, and so fails at once instead of timing out.
+    // Send quorate's own admin client the error in a response header. That client then fails at once instead of timing
+    // out.
     wire::Writer out;
     wire::BeginResponseFrame(call.header, &out,
                              EncodeStatus(MakeKafkaError(kafka_errors::kIllegalSaslState, step.why)));

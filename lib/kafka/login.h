@@ -1,12 +1,13 @@
 // File: kafka/login.h
 //
 // Login holds the SASL state of one connection (KIP-43, KIP-152, KIP-368). It sees every request first, and either
-// passes the request to its handler or responds itself. Until the client has logged in, only ApiVersions passes.
+// passes the request to its handler or responds itself. Until the client has logged in, only ApiVersions requests reach
+// their handler.
 //
-// After a SaslHandshake of version 0, tokens come as raw frames without a request header. After one of version 1, they
-// come in SaslAuthenticate requests, and the client may later re-authenticate as the same user.
+// After a SaslHandshake of version 0, tokens come as raw frames without a request header. After a SaslHandshake of
+// version 1, tokens come in SaslAuthenticate requests, and the client may later re-authenticate as the same user.
 //
-// Only one thread may use it. It uses no sockets and no clock.
+// Only one thread may use a Login. The class uses no sockets and no clock.
 #ifndef QUORATE_KAFKA_LOGIN_H_
 #define QUORATE_KAFKA_LOGIN_H_
 
@@ -31,12 +32,12 @@ class Login {
     kContinues,
     kSucceeded,
     kFailed,     // the credentials are wrong; the connection closes after a delay
-    kViolation,  // the connection closes at once
+    kViolation,  // the client broke the protocol; the connection closes at once
   };
   struct Step {
     Result result = Result::kContinues;
-    std::vector<BufferSlice> response = {};  // a whole frame; empty if there is none
-    std::string why = {};                    // for the log
+    std::vector<BufferSlice> response = {};  // the frame to send; empty if nothing is sent
+    std::string why = {};                    // the reason for a failure, to be logged
   };
 
   explicit Login(std::shared_ptr<const security::SaslAccounts> accounts) : accounts_(std::move(accounts)) {}
@@ -67,8 +68,8 @@ class Login {
   Instant expires_at_ = Instant::Infinite();
 };
 
-// Offers SaslHandshake and SaslAuthenticate. A request that reaches these handlers, because no Login handled it first,
-// gets ILLEGAL_SASL_STATE.
+// Adds SaslHandshake and SaslAuthenticate to the table. During a login, the connection's Login handles these requests
+// itself. The handlers in the table get only unexpected requests, and respond with ILLEGAL_SASL_STATE.
 void ServeSasl(ApiTable* table);
 
 }  // namespace quorate::kafka

@@ -36,8 +36,8 @@ constexpr int16_t kOffsetsOldest = 9;
 
 constexpr int16_t kMembershipOldest = 3;  // the first version in which LeaveGroup lists its members
 
-// A request is parked while the broker delays its response. This many consumer fetches may be parked at one broker, and
-// so may this many JoinGroup and SyncGroup requests.
+// A request is parked while the broker delays its response. This is the limit on parked requests per broker. It applies
+// once to consumer fetches, and once to JoinGroup and SyncGroup requests together.
 constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {
@@ -132,7 +132,7 @@ class ClientImpl final : public ReplicaClient {
     kMarkers,
     kTransactions,
     kFirstRead
-  };  // lanes from kFirstRead on carry one parked request each; every lane is a separate connection
+  };  // a lane is one connection to a broker; each lane from kFirstRead on carries one parked request
   using Key = std::pair<NodeId, Lane>;
 
   // Returns null after Stop.
@@ -142,8 +142,8 @@ class ClientImpl final : public ReplicaClient {
   template <typename Request, typename Response>
   void Send(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
             Done<Response> done);
-  // Sends a request that the broker may park, on a connection of its own. The request takes the first free lane in the
-  // range of kParkedMax lanes that begins at kFirstRead + `first`.
+  // Sends a request that the broker may park, on a connection of its own. The function searches kParkedMax lanes for a
+  // free lane, starting at lane kFirstRead + `first`.
   template <typename Request, typename Response>
   void SendParked(NodeId broker, int first, std::shared_ptr<const Request> request, int16_t oldest,
                   absl::Duration timeout, Done<Response> done);
@@ -174,8 +174,8 @@ std::shared_ptr<ClientConnection> ClientImpl::ConnectionTo(Key key) {
   std::shared_ptr<ClientConnection>& connection = connections_[key];
   if (connection != nullptr) return connection;
   ClientConnectionOptions options;
-  // The prefix makes in-process consumers count as ordinary clients, so that they don't use up the connections that the
-  // other broker reserves for followers.
+  // The prefix "consumer-in-" makes the other broker count an in-process consumer as an ordinary client. Without the
+  // prefix, consumers would use up the connections that are reserved for followers.
   options.client_id =
       absl::StrCat(key.second >= Lane::kFirstRead ? "consumer-in-" : "", kBrokerClientId, options_.self.value());
   options.connect_timeout = options_.connect_timeout;

@@ -1,9 +1,9 @@
 // File: kafka/replica_client.h
 //
 // Connects followers to their leaders over the inter-broker listener. In-process producers and consumers use it too, to
-// reach leaders and coordinators. A broker handles one request per connection at a time, and some requests wait: a
-// fetch for records, a Produce for replication. So each kind of request gets its own connection to a broker, and so
-// does each consumer fetch in flight.
+// reach leaders and coordinators. A broker handles one request per connection at a time, and some requests take long.
+// For example, a Fetch waits for records, and a Produce waits for replication. Each kind of request therefore gets its
+// own connection to a broker. Each consumer fetch in flight also gets its own connection.
 //
 //   auto channel = kafka::ReplicaClient::Make(threads, {.image = …, .listener = "INTERNAL", …});
 //   … broker::ReplicasDependencies::channel = channel.get();
@@ -30,8 +30,8 @@ struct ReplicaClientOptions {
   NodeId self = kNoNode;
   std::string listener;                     // inter.broker.listener.name
   std::function<MetadataImagePtr()> image;  // the newest metadata, for the brokers' endpoints
-  // Called when a broker's process is gone: its connection broke, and a new one was refused. It runs on an I/O thread,
-  // must not block, and may call Watch. May be null.
+  // Called when a broker's process is gone: its connection broke, and a new connection was refused. The callback runs
+  // on an I/O thread, must not block, and may call Watch. May be null.
   std::function<void(NodeId)> on_broker_gone;
   absl::Duration connect_timeout = absl::Seconds(2);
   ClientSecurity security = {};
@@ -40,12 +40,12 @@ struct ReplicaClientOptions {
 class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChannel {
  public:
   static std::unique_ptr<ReplicaClient> Make(net::IoThreads* threads, ReplicaClientOptions options);
-  // Keeps a connection to this broker open, even without requests, to detect when it dies. The connection opens once
-  // `after` has passed. A broker that was reported as gone is reported again if it is still gone.
+  // Keeps a connection to this broker open, even without requests, to detect when the broker dies. The connection opens
+  // once `after` has passed. If the broker is still gone then, `on_broker_gone` is called for it again.
   virtual void Watch(NodeId broker, absl::Duration after) = 0;
   // Probes now whether the broker is gone, even if there was never a connection to it.
   virtual void Look(NodeId broker) = 0;
-  // Fails all current and later calls. No callback runs after it returns. Idempotent.
+  // Fails all current and later calls. No callback runs after Stop returns. Idempotent.
   virtual void Stop() = 0;
 };
 

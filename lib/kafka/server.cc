@@ -27,7 +27,7 @@ namespace {
 
 // Counts the connections of Kafka clients against max.connections and max.connections.per.ip.
 //
-// Not thread-safe: the server guards it.
+// Not thread-safe: the server uses it only under its mutex.
 class ConnectionQuota {
  public:
   ConnectionQuota(int total_max, int per_address_max) : total_max_(total_max), per_address_max_(per_address_max) {}
@@ -86,8 +86,8 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
 
  private:
   // The limit against which a connection counts. If the client limit is reached, a new connection is kUnidentified
-  // until its first request, or its login, shows whether it belongs to the cluster. A kNone connection was refused and
-  // is closing.
+  // until its first request, or its login, shows whether it comes from another node of the cluster. If so, it becomes
+  // kCluster. A kNone connection was refused and is closing.
   enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
   struct Entry {
     std::shared_ptr<Connection> connection;
@@ -130,7 +130,7 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   CondVar closed_;  // signalled when a connection is removed
 };
 
-// Accepts the connections of one port. It may outlive the server, and then refuses them.
+// Accepts the connections of one port. A Port may outlive the server, and then closes every new connection.
 class Port final : public net::ConnectionHandler {
  public:
   Port(std::weak_ptr<ServerImpl> server, std::string name, Listeners kind)
@@ -266,8 +266,9 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
                                                                                      bool may_be_node) {
     const bool is_broker = may_be_node && IsBroker(client_id);
     const Slot slot = Identify(raw, is_broker || (may_be_node && kind == kControllerListeners));
-    // Followers are exempt from the response budget, so that consumers can't get them evicted. The fetch size bounds a
-    // follower's memory.
+    // The response budget limits the memory of unsent responses by closing connections. Followers are exempt, so that
+    // slow consumers can't cause a follower's connection to close. A follower's responses are already bounded by its
+    // fetch size.
     if (!is_broker || slot != Slot::kCluster) stream->SetResponseBudget(state_->options.response_budget);
     return slot != Slot::kNone;
   };
@@ -341,7 +342,7 @@ void ServerImpl::CountRefusalLocked(const Entry& entry) {
 }
 
 void ServerImpl::Forget(Connection* connection) {
-  std::shared_ptr<Connection> last;  // destroyed without the lock
+  std::shared_ptr<Connection> last;  // declared first so that it is destroyed after the unlock
   const MutexLock lock(mutex_);
   const auto found = connections_.find(connection);
   ReleaseSlotLocked(&found->second);

@@ -45,21 +45,22 @@ struct ServerOptions {
   size_t request_bytes_max = 100u << 20;         // socket.request.max.bytes
   size_t queued_request_bytes_max = 256u << 20;  // queued.max.request.bytes, for all connections together
   absl::Duration idle_max = absl::Minutes(10);   // connections.max.idle.ms
-  // In each such period, a partly received request must complete or grow by 64 KiB.
+  // A partly received request must complete or grow by 64 KiB within each `frame_period`, or its connection is closed.
   absl::Duration frame_period = absl::Seconds(30);
   // Bounds the memory of the clients' unsent responses. If null, that memory is unbounded.
   std::shared_ptr<ResponseBudget> response_budget;
   absl::Duration stall_timeout = absl::Seconds(2);  // see FrameStreamOptions::stall_timeout
   // max.connections, capped at half of this process's file descriptor limit. Connections from other brokers, and
-  // connections to controller listeners, count against a separate reserve for the cluster.
+  // connections to controller listeners, don't count against this limit. They have a separate limit, called the
+  // cluster's reserve.
   int connections_max = std::numeric_limits<int>::max();
   // max.connections.per.ip. 0 means half of connections_max, so that one address can't shut out all others.
   int connections_per_address_max = 0;
   std::map<std::string, int> listener_connections_max = {};  // limits by listener name
-  // The deadline passed to handlers. A request with its own timeout uses that instead.
+  // The deadline passed to handlers. A request may set a shorter timeout of its own.
   absl::Duration call_timeout = absl::Seconds(60);
-  // If true, broker ports refuse connections until Listen is called, and serve them only after Open. Otherwise a broker
-  // that has no metadata yet would tell clients that their topics don't exist.
+  // If true, broker ports refuse connections until Listen is called, and serve connections only after Open is called.
+  // Without this wait, a broker that has no metadata yet would tell clients that their topics don't exist.
   bool waits_for_open = false;
   // The SASL accounts, by listener name. A listener without an entry has no SASL.
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
@@ -68,7 +69,7 @@ struct ServerOptions {
   size_t login_frame_bytes_max = 512u << 10;
   // Returns whether a connection's listener and principal could belong to another node. If null, every connection
   // could. A connection that passes this test counts against the cluster's reserve if it has a broker's client id or
-  // uses a controller listener. If it has a broker's client id, its fetches are also pipelined.
+  // uses a controller listener. If such a connection has a broker's client id, its fetches are also pipelined.
   std::function<bool(const CallContext&)> may_be_node = {};
   // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
   // connection.
@@ -85,7 +86,8 @@ class Server {
   // Returns the handler for one port's connections. `name` is the listener's name in `listeners`.
   virtual std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) = 0;
 
-  // Listen and Open are idempotent. Listen fails if another process has taken a port since it was bound.
+  // Listen makes the broker ports accept connections, and Open starts serving them (see `waits_for_open`). Both are
+  // idempotent. Listen fails if another process took a port after this node bound the port.
   virtual absl::Status Listen() = 0;
   virtual void Open() = 0;
 

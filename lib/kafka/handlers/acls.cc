@@ -22,8 +22,8 @@ void RespondWithAcls(const absl::StatusOr<requests::FreshImage>& fresh, const Ac
   wire::DescribeAclsResponse response;
   PutError(fresh.status(), &response);
   if (!fresh.ok()) return std::move(reply)(std::move(response), fresh.status());
-  // ForEachAcl visits the bindings of one pattern consecutively, so a binding either belongs to the last resource in
-  // the response or starts a new resource.
+  // ForEachAcl visits the bindings of one pattern consecutively. To group the bindings by resource, it is therefore
+  // enough to compare each binding with the last resource in the response.
   fresh->image->ForEachAcl(filter, [&resources = response.resources](const AclBinding& acl) {
     const auto type = static_cast<int8_t>(acl.resource_type);
     const auto pattern = static_cast<int8_t>(acl.pattern_type);

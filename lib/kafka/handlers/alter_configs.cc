@@ -1,5 +1,5 @@
-// IncrementalAlterConfigs, and AlterConfigs, which replaces a resource's whole configuration (KIP-339). Each resource
-// succeeds or fails on its own.
+// AlterConfigs and IncrementalAlterConfigs (KIP-339). AlterConfigs replaces a resource's whole configuration. Each
+// resource succeeds or fails on its own.
 #include <algorithm>
 #include <cstddef>
 #include <optional>
@@ -55,14 +55,14 @@ void ForwardAlteration(const Backend& backend, controller::AlterConfigsRequest r
   backend.own_configs.alter(std::move(request), context, std::move(done));
 }
 
-// Results are in request order. Malformed resources are refused here; the rest go to the controller.
+// Refuses the malformed resources, and forwards the others to the controller. The results are in request order.
 template <typename Request, typename Response>
 void Alter(const Backend& backend, const Call& call, const Request& request, bool replace, Reply<Response> reply) {
   controller::AlterConfigsRequest requested;
   requested.replace = replace;
   requested.validate_only = request.validate_only;
   Response response;
-  std::vector<size_t> places;  // the response index of each forwarded resource
+  std::vector<size_t> places;  // for each forwarded resource, its index in `response.responses`
   for (const auto& resource : request.resources) {
     auto& result = response.responses.emplace_back();
     result.resource_type = resource.resource_type;

@@ -15,7 +15,7 @@ namespace {
 // usually saves the client a retry.
 constexpr int32_t kCreationWaitMaxMs = 500;
 
-// Whether the request's version is older than THROTTLING_QUOTA_EXCEEDED (KIP-599).
+// Whether the request's version is too old to know the error THROTTLING_QUOTA_EXCEEDED (KIP-599).
 bool PredatesQuotaError(const Call& call) {
   switch (call.header.api->key) {
     case wire::ApiKey::kCreateTopics:
@@ -42,7 +42,8 @@ CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeou
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          absl::AnyInvocable<void(const MetadataImage& image) &&> then) {
   CallContext context = WithTimeout(backend, call, kCreationWaitMaxMs);
-  // The broker creates an internal topic with its own rights, whichever client needs it first (Q34).
+  // An internal topic is created with the broker's permissions, so the client that triggers the creation doesn't need
+  // the permission to create topics (Q34).
   context.as_node = creation.topics.size() == 1 && IsInternalTopic(creation.topics.front().name);
   requests::Requests* const requests = backend.requests;
   requests->Call(std::move(creation), context,

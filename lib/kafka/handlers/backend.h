@@ -1,11 +1,12 @@
 // File: kafka/handlers/backend.h
 //
-// The dependencies of the Kafka API handlers, and the functions that register them in a node's table:
+// The dependencies of the Kafka API handlers, and the functions that register the handlers in a node's ApiTable:
 //
 //   ApiTable table;
 //   ServeBrokerApis({.cluster_id = …, .self = …, .requests = …, .clock = …}, &table);
 //
-// Each API's handler is in a file named after the API. A Serve function below adds it to the table.
+// Each API's handler is in a file named after the API. Each Serve function below adds one or more handlers to the
+// table.
 //
 // Threads: the table is filled at the start. The handlers run on any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_BACKEND_H_
@@ -49,13 +50,15 @@ struct LogDir {
   std::vector<Partition> partitions = {};
 };
 
-// Hooks for this node's TLS certificates, the part of its configuration that no other node can check or describe.
+// Hooks that change and describe this node's TLS certificate configs. No other node can validate or describe these
+// configs.
 struct OwnConfigs {
-  // Handles config changes in place of Requests::Call. If null, they go to the controller unchanged.
+  // Handles config changes in place of Requests::Call. If null, the changes go to the controller unchanged.
   std::function<void(controller::AlterConfigsRequest, const CallContext&,
                      requests::Done<controller::AlterConfigsResponse>)>
       alter = nullptr;
-  std::function<config::Values()> describe = nullptr;  // read-only configs; thread-safe and quick
+  // Returns the read-only configs. The function must be thread-safe and quick.
+  std::function<config::Values()> describe = nullptr;
 };
 
 // The objects that these pointers refer to must outlive the ApiTable.
@@ -78,8 +81,9 @@ struct Backend {
 // Returns the call's context, with its deadline limited to the timeout that the client set in the request.
 CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms);
 
-// Auto-creates topics for a client, waits briefly until this node knows them, and passes the newest metadata to `then`.
-// If creation fails or another broker was faster, the client gets the metadata as it is, and retries.
+// Auto-creates topics for a client, waits briefly until this node's metadata has them, and passes the newest metadata
+// to `then`. `then` runs even if the creation fails. If a topic is still missing from that metadata, the client
+// retries.
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          absl::AnyInvocable<void(const MetadataImage& image) &&> then);
 
@@ -153,12 +157,13 @@ inline std::string ClusterText(const Backend& backend) {
 
 // ---- Internal topics ------------------------------------------------------------------------------------------------
 //
-// The requests that create the internal topics, sent when a client first needs a coordinator.
-// The functions keep no state and have no side effects.
+// These functions build the requests that create the internal topics. A broker sends such a request when a client first
+// needs a coordinator. The functions keep no state and have no side effects.
 
-// `properties`: this broker's static configuration (offsets.topic.*).
+// Builds the request for __consumer_offsets. The settings offsets.topic.* come from `properties`, which is this
+// broker's static configuration.
 controller::CreateTopicsRequest GroupsTopic(const config::Values& properties, const MetadataImage& image);
-// Like GroupsTopic, with the settings transaction.state.log.*.
+// Builds the request for __transaction_state, from the settings transaction.state.log.*.
 controller::CreateTopicsRequest TransactionsTopic(const config::Values& properties, const MetadataImage& image);
 
 const config::Values& PropertiesOf(const Backend& backend);

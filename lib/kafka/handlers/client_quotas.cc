@@ -69,12 +69,12 @@ absl::StatusOr<ClientQuotaChange> ToQuotaChange(const wire::AlterClientQuotasReq
   return change;
 }
 
-// Results are in request order. Malformed entries are refused here; the rest go to the controller.
+// Refuses the malformed entries, and forwards the others to the controller. The results are in request order.
 void AlterQuotas(requests::Requests* requests, const Call& call, const wire::AlterClientQuotasRequest& request,
                  Reply<wire::AlterClientQuotasResponse> reply) {
   controller::AlterClientQuotasRequest to{.validate_only = request.validate_only};
   wire::AlterClientQuotasResponse response;
-  std::vector<size_t> places;  // the response index of each forwarded entry
+  std::vector<size_t> places;  // for each forwarded entry, its index in `response.entries`
   for (const auto& entry : request.entries) {
     auto& result = response.entries.emplace_back();
     for (const auto& part : entry.entity) result.entity.push_back({part.entity_type, part.entity_name});

@@ -29,7 +29,7 @@ inline bool IsResourceType(int8_t type) {
          type == kClientMetricsResource || type == kGroupResource;
 }
 
-// The error for every resource type except topics and brokers.
+// Returns the error for a resource that is neither a topic nor a broker.
 inline absl::Status UnknownResourceType(int8_t type) {
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("Unknown resource type ", type));
 }

@@ -1,4 +1,5 @@
-// ConsumerGroupDescribe: the state and members of groups on the consumer protocol (groups/consumer/consumer_group.h).
+// ConsumerGroupDescribe: returns the state and members of groups that use the consumer protocol of KIP-848
+// (groups/consumer/consumer_group.h).
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

@@ -1,5 +1,5 @@
-// ConsumerGroupHeartbeat: the only request that a member on the consumer protocol needs
-// (groups/consumer/consumer_heartbeat.h).
+// ConsumerGroupHeartbeat: in the consumer protocol of KIP-848, a member sends this request to join its group, to get
+// its assignment and to leave (groups/consumer/consumer_heartbeat.h).
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

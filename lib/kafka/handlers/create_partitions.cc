@@ -54,7 +54,8 @@ void ServeCreatePartitions(const Backend& backend, ApiTable* table) {
                                    const absl::StatusOr<controller::CreatePartitionsResponse>& result) mutable {
                                  CreatePartitionsResponse response;
                                  if (result.ok()) {
-                                   absl::flat_hash_set<std::string> responded;  // a topic named twice gets one error
+                                   // If the request names a topic twice, the response lists it only once.
+                                   absl::flat_hash_set<std::string> responded;
                                    for (const auto& topic : result->topics) {
                                      if (!responded.insert(topic.name).second) continue;
                                      response.results.push_back(Show(topic.name, topic.status));

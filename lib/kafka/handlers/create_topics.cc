@@ -41,7 +41,7 @@ controller::CreateTopicsRequest ToController(const CreateTopicsRequest& request)
   return requested;
 }
 
-// The effective configuration of the new topic (KIP-525).
+// Returns the effective configuration of the new topic (KIP-525). `own` holds the configs that the request set.
 std::vector<CreateTopicsResponse::CreatableTopicConfigs> ShowConfigs(const Backend& backend, const MetadataImage& image,
                                                                      const std::string& name, const ConfigMap& own) {
   std::vector<CreateTopicsResponse::CreatableTopicConfigs> configs;
@@ -75,7 +75,8 @@ CreateTopicsResponse MakeResponse(const Backend& backend, int16_t version, const
                                   const controller::CreateTopicsResponse& reply) {
   const MetadataImagePtr image = backend.requests->Image();
   CreateTopicsResponse response;
-  absl::flat_hash_set<std::string> responded;  // a topic named twice gets one error
+  // If the request names a topic twice, the response lists it only once.
+  absl::flat_hash_set<std::string> responded;
   for (size_t i = 0; i < reply.topics.size(); ++i) {
     if (!responded.insert(reply.topics[i].name).second) continue;
     Result& result = response.topics.emplace_back(FromController(reply.topics[i]));

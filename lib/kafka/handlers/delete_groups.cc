@@ -1,4 +1,4 @@
-// DeleteGroups: deletes empty groups with their offsets (groups/group_table.cc).
+// DeleteGroups: deletes groups that have no members, and their committed offsets (groups/group_table.cc).
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

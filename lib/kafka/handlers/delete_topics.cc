@@ -1,4 +1,4 @@
-// DeleteTopics, by name or by id.
+// DeleteTopics: deletes topics, which the request identifies by name or by topic id.
 #include <optional>
 #include <string>
 #include <utility>
@@ -47,7 +47,8 @@ DeleteTopicsResponse Refuse(const controller::DeleteTopicsRequest& requested, co
 DeleteTopicsResponse FromController(const controller::DeleteTopicsRequest& requested,
                                     const controller::DeleteTopicsResponse& reply) {
   DeleteTopicsResponse response;
-  absl::flat_hash_set<std::pair<std::string, TopicId>> responded;  // a topic named twice gets one error
+  // If the request names a topic twice, the response lists it only once.
+  absl::flat_hash_set<std::pair<std::string, TopicId>> responded;
   for (size_t i = 0; i < reply.topics.size() && i < requested.topics.size(); ++i) {
     const controller::DeleteTopicsRequest::Topic& named = requested.topics[i];
     if (!responded.emplace(named.name.value_or(""), named.id.value_or(TopicId())).second) continue;

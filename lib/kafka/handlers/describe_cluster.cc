@@ -43,7 +43,7 @@ void AddBrokers(const MetadataImage& image, const ListenerView& view, absl::stri
   });
 }
 
-// Refuses a request for an endpoint type that this port doesn't describe.
+// Refuses a request for the wrong endpoint type. `ours` is the type of the listener that received the request.
 DescribeClusterResponse Refuse(int8_t requested, EndpointType ours) {
   DescribeClusterResponse response;
   if (requested != kBrokers && requested != kControllers) {
@@ -70,7 +70,7 @@ DescribeClusterResponse DescribeBrokers(const Backend& backend, const Call& call
   return response;
 }
 
-// Lists the voters, each with its endpoint for the listener that received the request.
+// Lists the voters. `listener` names the listener that received the request, and selects each voter's endpoint.
 DescribeClusterResponse DescribeControllers(const std::string& cluster_id, absl::string_view listener,
                                             const DescribeClusterRequest& request,
                                             const absl::StatusOr<QuorumDescription>& quorum) {

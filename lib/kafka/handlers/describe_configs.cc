@@ -1,4 +1,4 @@
-// DescribeConfigs. This node serves it from the metadata and its own static configuration.
+// DescribeConfigs. The response combines the cluster metadata with this node's static configuration.
 
 #include <optional>
 #include <string>

@@ -16,7 +16,7 @@ namespace {
 
 using wire::DescribeLogDirsRequest;
 using wire::DescribeLogDirsResponse;
-using Wanted = std::optional<std::set<std::pair<std::string, int32_t>>>;  // nullopt means all
+using Wanted = std::optional<std::set<std::pair<std::string, int32_t>>>;  // nullopt selects all partitions
 
 Wanted WantedOf(const DescribeLogDirsRequest& request) {
   if (!request.topics.has_value()) return std::nullopt;

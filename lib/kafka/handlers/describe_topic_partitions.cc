@@ -19,17 +19,18 @@ using Response = wire::DescribeTopicPartitionsResponse;
 
 constexpr int32_t kPartitionsPerPageMax = 2000;  // Kafka's max.request.partition.size.limit
 
-// Collects topics by name until a page is full.
+// Builds one page of the response. The caller adds topics in name order until the page is full.
 class Page {
  public:
   Page(const MetadataImage& image, const CallContext& context, const Request& request)
       : image_(image), context_(context), view_(image, context.listener), cursor_(request.cursor) {
-    // A page holds at least one partition, whatever the client requests; otherwise paging would never end (K-M10).
+    // A page holds at least one partition, even if the client's limit is lower. Otherwise paging would never end
+    // (K-M10).
     left_ = std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax);
   }
 
-  // Returns false once the page is full. `listed` means that the client named the topic. Such a topic gets an error if
-  // it doesn't exist.
+  // Returns false once the page is full. `listed` is true if the request names the topic. If the topic doesn't exist, a
+  // listed topic gets an error, and any other topic is skipped.
   bool Add(absl::string_view name, bool listed) {
     if (!Allows(context_.topic_filter, name)) return !listed || Hide(name);
     if (left_ == 0) return Continue(name, 0);
@@ -92,7 +93,8 @@ class Page {
   Response response_;
 };
 
-// Whether the cursor has a negative partition, or a topic that wasn't requested. Kafka then fails each topic.
+// Whether the cursor names a negative partition index or a topic that wasn't requested. With such a cursor, every
+// requested topic gets INVALID_REQUEST, as in Kafka.
 bool IsBadCursor(const Request& request, const std::vector<std::string>& names) {
   if (!request.cursor.has_value()) return false;
   return request.cursor->partition_index < 0 ||

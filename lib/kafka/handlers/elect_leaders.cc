@@ -29,14 +29,14 @@ std::optional<Partitions> ToController(const ElectLeadersRequest& request) {
   return partitions;
 }
 
-// The partitions of one topic must be added consecutively.
+// Appends one partition's result. The caller must add a topic's partitions consecutively, so that they share one entry.
 void Add(const std::string& topic, int32_t partition, const absl::Status& status, ElectLeadersResponse* response) {
   auto& topics = response->replica_election_results;
   if (topics.empty() || topics.back().topic != topic) topics.emplace_back().topic = topic;
   topics.back().partition_result.push_back({partition, ErrorCodeOf(status), ErrorMessageOf(status)});
 }
 
-// Version 0 has no top-level error code, so each partition gets the error, too.
+// Sets the error at the top level and in each partition, because version 0 has no top-level error code.
 ElectLeadersResponse Refuse(const std::optional<Partitions>& requested, const absl::Status& status) {
   ElectLeadersResponse response;
   response.error_code = ErrorCodeOf(status);

@@ -17,8 +17,8 @@
 namespace quorate::kafka {
 
 // Returns the status's own Kafka error code if it has one. Otherwise a transient failure gets a retriable code:
-// NOT_CONTROLLER if this node doesn't lead or is stopping, and REQUEST_TIMED_OUT for a missing leader, overload or a
-// timeout.
+// NOT_CONTROLLER or REQUEST_TIMED_OUT. NOT_CONTROLLER means that this node isn't the active controller or is stopping.
+// REQUEST_TIMED_OUT covers a missing leader, overload and timeouts.
 wire::ErrorCode ErrorCodeOf(const absl::Status& status);
 
 // Returns nullopt for an OK status.

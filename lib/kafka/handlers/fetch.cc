@@ -10,8 +10,8 @@
 namespace quorate::kafka {
 
 void ServeFetch(const Backend& backend, ApiTable* table) {
-  // Followers' fetches are pipelined, so that a follower can add a partition while the broker still holds its previous
-  // fetch. The new fetch makes the broker respond to the previous one at once (K-F11).
+  // Followers' fetches are pipelined. To add a partition, a follower can send a new fetch while its previous fetch is
+  // still waiting for records. The broker then responds to the previous fetch at once (K-F11).
   table->Serve<wire::FetchRequest, wire::FetchResponse>(
       {.pipelined_for_brokers = true},
       [replicas = backend.replicas](const Call& call, wire::FetchRequest request, Reply<wire::FetchResponse> reply) {

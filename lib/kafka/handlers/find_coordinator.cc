@@ -30,7 +30,8 @@ enum KeyType : int8_t { kGroup = 0, kTransaction = 1, kShare = 2 };
 constexpr int16_t kVersionWithSeveralKeys = 4;
 constexpr int16_t kFirstVersionOfNewClients = 3;
 
-// Returns the topic that holds the coordinator's state; empty for share groups, which have no coordinator.
+// Returns the name of the topic that holds the coordinator's state. The name is empty for share groups, because quorate
+// has no share coordinator.
 absl::string_view InternalTopicOf(int8_t type) {
   if (type == kGroup) return broker::kGroupsTopic;
   return type == kTransaction ? broker::kTransactionsTopic : "";
@@ -51,8 +52,8 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
   }
   if (const absl::Status early = CheckLevel(image, type); !early.ok()) {
-    // librdkafka sends the old versions. It fails at once and shows the message only on an authorization error; on any
-    // other error it retries until it times out.
+    // Old request versions get an authorization error, because librdkafka sends those versions. Only an authorization
+    // error makes librdkafka fail at once and show the message. On any other error it retries until it times out.
     const bool is_old = version < kFirstVersionOfNewClients;
     return Refuse(key, is_old ? wire::kTransactionalIdAuthorizationFailed : wire::kUnsupportedVersion, early.message());
   }
@@ -103,8 +104,8 @@ controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::stri
   if (!properties.contains(absl::StrCat(prefix, "replication.factor"))) {
     topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
   }
-  // The broker config allows a size below the minimum of the topic config segment.bytes. Raise such a size to that
-  // minimum, or the topic could never be created.
+  // The broker config accepts smaller segment sizes than the topic config segment.bytes does. Raise the size to the
+  // topic config's minimum, or the topic could never be created.
   const int64_t segment_bytes =
       std::max(number("segment.bytes"), config::FindKey(config::Resource::kTopic, "segment.bytes")->min);
   topic.configs = {{"cleanup.policy", "compact"},

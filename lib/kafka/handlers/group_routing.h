@@ -23,7 +23,8 @@
 
 namespace quorate::kafka {
 
-// Describes the client for a coordinator. The host has no port and begins with a slash, as in Kafka ("/127.0.0.1").
+// Returns the client's details that a coordinator needs. The client's host is formatted as in Kafka, with a leading
+// slash and no port ("/127.0.0.1").
 inline groups::Caller CallerOf(const Call& call) {
   absl::string_view host = call.context.client_address;
   host = host.substr(0, host.rfind(':'));
@@ -62,8 +63,8 @@ bool WantsOperations(const Message& request) {
   return false;
 }
 
-// Sends one request per group, and merges the responses. `requested` is the list of groups in the request, and
-// `reported` the list of their results in the response.
+// Sends one request per group, and merges the responses. `requested` points to the request's list of groups. `reported`
+// points to the response's list of results.
 template <typename Request, typename Response, typename Item, typename Result>
 void RouteEach(const Backend& backend, const Call& call, Request request, std::vector<Item> Request::*requested,
                std::vector<Result> Response::*reported, Reply<Response> reply) {

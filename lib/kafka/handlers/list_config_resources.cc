@@ -1,4 +1,5 @@
-// ListConfigResources: the brokers and topics that have a configuration, from this node's metadata.
+// ListConfigResources: lists the brokers and topics in this node's metadata. No other resource type has a
+// configuration.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -13,7 +14,7 @@
 namespace quorate::kafka {
 namespace {
 
-constexpr int16_t kVersionWithTypes = 1;  // version 0 lists only metrics subscriptions
+constexpr int16_t kVersionWithTypes = 1;  // version 0 lists only metrics subscriptions, which quorate lacks
 
 wire::ListConfigResourcesResponse List(const MetadataImage& image, std::vector<int8_t> types, int16_t version) {
   wire::ListConfigResourcesResponse response;

@@ -11,7 +11,7 @@ namespace quorate::kafka {
 namespace {
 
 // Collects the groups of every __consumer_offsets partition that this broker leads. An error in one partition fails the
-// whole response, so that no client mistakes a partial list for a complete one. Clients retry.
+// whole response, so that no client mistakes a partial list for a complete one. Clients retry after such an error.
 void ListGroups(const Backend& backend, const Call& call, const wire::ListGroupsRequest& request,
                 Reply<wire::ListGroupsResponse> reply) {
   broker::GroupCoordinators* const coordinators = backend.groups;
@@ -20,7 +20,7 @@ void ListGroups(const Backend& backend, const Call& call, const wire::ListGroups
   const auto pending = broker::PendingResponse<wire::ListGroupsResponse>::Make(
       [parts, reply = std::move(reply)](wire::ListGroupsResponse response) mutable {
         for (wire::ListGroupsResponse& part : *parts) {
-          // Skip a partition whose leadership has moved: its new leader lists those groups.
+          // Skip a partition that this broker no longer leads. The new leader lists that partition's groups.
           if (part.error_code == wire::kNotCoordinator) continue;
           if (part.error_code != wire::kNone) response.error_code = part.error_code;
           std::move(part.groups.begin(), part.groups.end(), std::back_inserter(response.groups));

@@ -1,4 +1,5 @@
-// ListOffsets: the offset of a timestamp, or of either end of a log (broker/serve/offset_handlers.h).
+// ListOffsets: looks up a partition's earliest offset, its latest offset, or the offset for a timestamp
+// (broker/serve/offset_handlers.h).
 #include <utility>
 
 #include "broker/replicas.h"

@@ -1,5 +1,5 @@
-// ListPartitionReassignments: the partitions that a reassignment is adding replicas to or removing replicas from.
-// kafka-topics --describe sends this request, too.
+// ListPartitionReassignments: lists the partitions that have a reassignment in progress. kafka-topics --describe sends
+// this request, too.
 #include <cstdint>
 #include <optional>
 #include <string>

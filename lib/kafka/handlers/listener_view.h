@@ -1,7 +1,7 @@
 // File: kafka/handlers/listener_view.h
 //
 // The cluster as clients of one listener see it. Each broker has the address that it registered for that listener. A
-// broker without such an address, or a fenced broker, is unreachable (K-M6).
+// broker counts as unreachable if it has no such address or is fenced (K-M6).
 //
 // A view is immutable, so any thread may use it. It points into the metadata image, which must outlive the view.
 #ifndef QUORATE_KAFKA_HANDLERS_LISTENER_VIEW_H_
@@ -25,15 +25,16 @@ class ListenerView {
 
   ListenerView(const MetadataImage& image, absl::string_view listener);
 
-  // Sorted by id, without the fenced brokers.
+  // Returns the reachable brokers, sorted by id.
   [[nodiscard]] const std::vector<Broker>& reachable() const { return reachable_; }
   [[nodiscard]] const Broker* Find(NodeId id) const;  // null if the broker is unreachable
 
   // Returns the broker to report to clients as the controller, or -1 if no broker is reachable. Any broker will do,
-  // because each forwards requests to the controller. Prefers `self`, to which the client is already connected.
+  // because every broker forwards requests to the controller. `self` is preferred, because the client is already
+  // connected to it.
   [[nodiscard]] int32_t ControllerId(NodeId self) const;
 
-  // The fields that all responses about partitions share.
+  // The fields of a partition that Metadata and DescribeTopicPartitions responses have in common.
   struct Partition {
     wire::ErrorCode error_code = wire::kNone;  // set if clients can't use the leader
     int32_t leader_id = -1;

@@ -1,5 +1,5 @@
-// Metadata: every client's first request, repeated whenever a leader moves. This node serves it from its own metadata
-// image, and contacts the controller only to auto-create topics.
+// Metadata: every client's first request, repeated whenever a leader moves. This node responds from its local copy of
+// the metadata, and contacts the controller only to auto-create topics.
 #include "wire/messages/metadata.h"
 
 #include <algorithm>
@@ -23,7 +23,8 @@ using wire::MetadataResponse;
 
 constexpr int16_t kVersionWithNullForAll = 1;
 constexpr int16_t kVersionWithListenerErrors = 6;
-constexpr int16_t kVersionWithTopicIds = 12;  // 10 and 11 have the field, but Kafka's own brokers mishandled it
+// Versions 10 and 11 already have the topic id field, but Kafka's own brokers mishandled it.
+constexpr int16_t kVersionWithTopicIds = 12;
 
 MetadataResponse::Topic ShowTopic(const MetadataImage& image, const ListenerView& view, const TopicInfo& topic,
                                   int16_t version) {
@@ -115,7 +116,7 @@ MetadataResponse MakeResponse(const Backend& backend, const MetadataImage& image
   return response;
 }
 
-// A topic that is named twice appears once in the response (K-B6).
+// Removes duplicate topics from the request, so that each topic appears only once in the response (K-B6).
 void DropRepeated(MetadataRequest* request) {
   if (!request->topics.has_value()) return;
   std::vector<MetadataRequest::Topic>& topics = *request->topics;
@@ -134,7 +135,7 @@ std::vector<std::string> TopicsToCreate(const Backend& backend, const MetadataIm
   std::vector<std::string> names;
   if (!backend.auto_create_topics || !request.allow_auto_topic_creation || !request.topics.has_value()) return names;
   for (const MetadataRequest::Topic& topic : *request.topics) {
-    // An internal topic is created by the component that uses it, with its own settings.
+    // Skip internal topics. They need special settings, so the handlers that use them create them.
     if (!topic.name.has_value() || IsInternalTopic(*topic.name) || image.FindTopic(*topic.name).has_value()) continue;
     if (controller::CheckTopicName(*topic.name).ok()) names.push_back(*topic.name);
   }

@@ -1,4 +1,4 @@
-// OffsetForLeaderEpoch: where a leader epoch ends (broker/serve/offset_handlers.h).
+// OffsetForLeaderEpoch: returns the end offset of a leader epoch (broker/serve/offset_handlers.h).
 #include <utility>
 
 #include "broker/replicas.h"

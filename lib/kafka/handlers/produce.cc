@@ -21,8 +21,8 @@ bool HasError(const ProduceResponse& response) {
   });
 }
 
-// A producer with acks=0 reads no response. Closing the connection is the only way to signal an error, and makes the
-// client look up the leader again (K-P1).
+// A producer with acks=0 reads no response. The broker can signal an error only by closing the connection. The client
+// then looks up the leader again (K-P1).
 broker::ResponseCallback<ProduceResponse> WithoutResponse(Reply<ProduceResponse> reply) {
   return [reply = std::move(reply)](const ProduceResponse& response) mutable {
     if (HasError(response)) {
@@ -36,7 +36,8 @@ broker::ResponseCallback<ProduceResponse> WithoutResponse(Reply<ProduceResponse>
 }  // namespace
 
 void ServeProduce(const Backend& backend, ApiTable* table) {
-  // Accept a producer's next batch while the previous one waits for the disk and the followers.
+  // Produce is pipelined, so that the broker can accept a producer's next batch while the previous batch is still being
+  // written and replicated.
   table->Serve<ProduceRequest, ProduceResponse>(
       {.pipelined = true},
       [replicas = backend.replicas](const Call& call, ProduceRequest request, Reply<ProduceResponse> reply) {

@@ -11,8 +11,9 @@
 namespace quorate::kafka {
 namespace {
 
-// The methods that QuorateAdmin carries; Kafka's own APIs serve the rest. AlterConfigs and UnregisterBroker are here
-// because Kafka's requests for them have no timeout field, so the work would go on after the client gives up.
+// The admin methods that clients may call through QuorateAdmin. All other methods use Kafka's own APIs. AlterConfigs
+// and UnregisterBroker are listed because Kafka's requests for them have no timeout field. Without a timeout, the node
+// would keep working after the client has given up.
 constexpr absl::string_view kCarriedMethods[] = {
     requests::kListTopics,     requests::kDescribeTopics,  requests::kDescribeCluster,  requests::kDescribeConfigs,
     requests::kDescribeQuorum, requests::kAddController,   requests::kRemoveController, requests::kTransferLeadership,

@@ -1,4 +1,4 @@
-// AddRaftVoter and RemoveRaftVoter: changes of the set of controllers (KIP-853).
+// AddRaftVoter and RemoveRaftVoter: add a controller to the quorum, or remove one (KIP-853).
 #include <optional>
 #include <string>
 #include <utility>

@@ -66,7 +66,8 @@ controller::AlterScramUsersRequest ToScramChanges(const wire::AlterUserScramCred
   }
   for (const auto& upsertion : request.upsertions) {
     const auto mechanism = static_cast<ScramMechanism>(upsertion.mechanism);
-    // An invalid upsertion gets no keys, so the controller refuses it.
+    // Derive the keys only for a valid upsertion. An invalid upsertion is forwarded without keys, and the controller
+    // refuses it.
     ScramCredential credential{.salt = upsertion.salt, .iterations = upsertion.iterations};
     if (IsKnown(mechanism) && upsertion.salted_password.size() == ScramKeyBytes(mechanism) &&
         request.upsertions.size() <= limits::kRecordsPerOperationMax) {

@@ -1,4 +1,4 @@
-// SyncGroup: a classic group's leader distributes the assignment, and each member gets its own
+// SyncGroup: the leader of a classic group sends the assignments, and each member receives its own assignment
 // (groups/classic/classic_group.h).
 #include "kafka/handlers/group_routing.h"
 

@@ -1,5 +1,6 @@
-// The transaction APIs, including those that kafka-transactions uses (broker/coordinator/coordinators.h). A request
-// that names several transactional ids is split, and the responses are merged in request order.
+// The transaction APIs, including the admin APIs that the kafka-transactions tool uses
+// (broker/coordinator/coordinators.h). A request that names several transactional ids is split, and the responses are
+// merged in request order.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -63,8 +64,8 @@ void AddPartitionsToTxn(const Backend& backend, int16_t version, wire::AddPartit
       });
 }
 
-// Adds the group's partition of __consumer_offsets to the transaction, as if the client had sent AddPartitionsToTxn in
-// the same version.
+// Adds the group's partition of __consumer_offsets to the transaction, as if the client had sent an AddPartitionsToTxn
+// request with the same version number.
 void AddOffsetsToTxn(const Backend& backend, const MetadataImage& image, int16_t version,
                      const wire::AddOffsetsToTxnRequest& request, Reply<wire::AddOffsetsToTxnResponse> reply) {
   const std::optional<TopicInfo> topic = image.FindTopic(broker::kGroupsTopic);
@@ -122,7 +123,8 @@ void ServeTransactionTools(const Backend& backend, ApiTable* table) {
 }  // namespace
 
 void ServeTransactions(const Backend& backend, ApiTable* table) {
-  // These APIs are pipelined, because a broker sends the requests of all its producers over one connection.
+  // AddPartitionsToTxn and WriteTxnMarkers are pipelined between brokers. A broker sends these requests for all its
+  // producers over one connection, so one slow request would otherwise delay every producer.
   table->Serve<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
       {.pipelined_for_brokers = true}, [backend](const Call& call, wire::AddPartitionsToTxnRequest request,
                                                  Reply<wire::AddPartitionsToTxnResponse> reply) {
