@@ -33,8 +33,8 @@ constexpr absl::string_view kHttp1Refusal =
     "This is the gRPC port of a quorate node; it doesn't speak HTTP/1. Use the quorate command-line tools, a gRPC "
     "client or, where the node is a broker, a Kafka client.\n";
 
-// A fatal alert, handshake_failure (RFC 8446, section 6). Kafka's clients report that at once, whereas they keep
-// retrying a connection that just breaks.
+// A fatal alert, handshake_failure (RFC 8446, section 6). Kafka's clients report this alert at once. If the connection
+// just broke, they would keep retrying.
 constexpr absl::string_view kTlsRefusal("\x15\x03\x01\x00\x02\x02\x28", 7);
 
 constexpr int kAcceptsPerRound = 64;
@@ -51,8 +51,8 @@ constexpr size_t kShownBytesMax = 12;
 
 bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS; }
 
-// Whether a plaintext client recognizes a TLS alert, as only quorate's nodes and admin clients do. Kafka's client would
-// read the alert as a huge length, and run out of memory.
+// Whether a plaintext client can recognize a TLS alert. Only quorate's nodes and admin clients can. Kafka's client
+// would read the alert as a huge length, and run out of memory.
 bool UnderstandsTlsAlert(absl::string_view first_bytes) {
   constexpr absl::string_view kSniffedAdminClientId = "quorate-ad";
   const WireProtocol protocol = Sniff(first_bytes);
@@ -287,8 +287,9 @@ void AcceptLoop::DropOldestOverflow() {
   pending_.erase(oldest);
 }
 
-// Handles a shortage of descriptors. It frees the reserve descriptor to accept and close the queued connection, so that
-// the client fails now instead of timing out. Then the loop backs off before it accepts again.
+// Handles a shortage of descriptors. The loop closes its spare descriptor, which lets it accept the queued connection
+// and close that connection. The client thus fails now instead of timing out. Then the loop backs off before it accepts
+// again.
 void AcceptLoop::OnAcceptFailure(int error) {
   ++accept_failures_;
   if ((error == EMFILE || error == ENFILE) && reserve_fd_ >= 0) {
@@ -355,7 +356,8 @@ bool AcceptLoop::FailHandshake(Pending* pending, const absl::Status& why) {
   // Don't report a failed handshake for a probe that completes the handshake and then disconnects.
   if (pending->secured && absl::IsUnavailable(why)) return GiveUp(pending);
   ++failed_handshakes_;
-  // Leave the quoted certificate subject out of the throttle's key, or a client could flood the log by varying it.
+  // The log is throttled per error text. Remove the quoted certificate subject from that text, or a client could flood
+  // the log by varying the subject.
   const absl::string_view text = why.message();
   const size_t quote = text.find(" '");
   Log(quote == absl::string_view::npos ? std::string(text)
@@ -434,7 +436,8 @@ bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_vi
   return BeginDraining(pending);
 }
 
-// Closing with unread input sends a reset, which may overtake the response. So half-close and read the rest.
+// Half-closes the connection, and discards the client's remaining input. Closing a socket that has unread input would
+// send a TCP reset, and the client might then lose the response.
 bool AcceptLoop::BeginDraining(Pending* pending) {
   ::shutdown(pending->fd, SHUT_WR);
   pending->tls = nullptr;

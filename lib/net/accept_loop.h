@@ -3,16 +3,16 @@
 // A listening port. It accepts connections, reads their first bytes, and passes each to its protocol's handler.
 //
 // gRPC's listener isn't used, because version 1.51 never accepts again once accept() has run out of descriptors (the
-// class of CVE-2023-4785). This loop backs off and recovers. It holds one descriptor in reserve, so that it can refuse
-// a client instead of letting it hang. It also has limits per address, responds to HTTP/1 on the wrong port, and lets
-// several protocols share a port.
+// class of CVE-2023-4785). This loop backs off and recovers. The loop keeps one spare descriptor, so that even then it
+// can refuse a client that would otherwise hang. The loop also limits connections per address, responds to HTTP/1 on
+// the wrong port, and lets several protocols share a port.
 //
-// One thread polls the listening socket, a wake-up eventfd and the connections that have sent nothing yet. A silent
-// connection thus costs a descriptor, never a thread (F-X03). On a port that serves Kafka, a silent connection counts
-// as a Kafka client and has the same idle timeout. If the client limit is reached, the connection gets only a short
-// time to show that it comes from another node or a quorate tool. TLS handshakes run on this thread too, so a flood of
-// handshakes takes at most one core, and never occupies a thread that serves records. Once a handler has taken a
-// connection, the loop only counts it against the limits (lib/net/connection_registry.h).
+// One thread polls the listening socket, a wake-up eventfd and the connections that have sent nothing yet. Such a
+// silent connection thus costs a descriptor, never a thread (F-X03). On a port that serves Kafka, a silent connection
+// counts as a Kafka client and has the same idle timeout. If the client limit is reached, the connection gets only a
+// short time to show that it comes from another node or a quorate tool. TLS handshakes run on this thread too, so a
+// flood of handshakes takes at most one core, and never occupies a thread that serves records. Once a handler has taken
+// a connection, the loop only counts it against the limits (lib/net/connection_registry.h).
 //
 // Call Start and Stop from one thread, and counters() from any. The protocol handlers run on the loop's thread.
 #ifndef QUORATE_NET_ACCEPT_LOOP_H_
@@ -62,8 +62,8 @@ class ConnectionHandler {
   virtual std::optional<absl::Duration> AdmitSilent(const std::string& /*address*/) { return std::nullopt; }
   virtual void ReleaseSilent(const std::string& /*address*/) {}
 
-  // The port refuses connections until the handler calls `listen`, which it may do later, from any thread. Returns the
-  // result of `listen` if that ran inside the call.
+  // The port refuses connections until the handler calls `listen`. The handler may call `listen` at once and return its
+  // result, or call it later from any thread.
   virtual absl::Status ListenWhenReady(std::function<absl::Status()> listen) { return listen(); }
 };
 
@@ -120,9 +120,11 @@ class AcceptLoop {
   [[nodiscard]] Counters counters() const;
 
  private:
-  // The limit against which a connection of unknown protocol counts.
+  // The limit against which a connection of unknown protocol counts. kRegistry is the port's own limit, and kClient is
+  // the Kafka handler's client limit. kOverflow is a small allowance for connections over the client limit.
   enum class Slot : uint8_t { kRegistry, kClient, kOverflow };
-  // The `listen` callback reaches the loop through this gate, so that the handler may call it after the loop is gone.
+  // The `listen` callback reaches the loop through this gate, so that calling `listen` is safe even after the loop is
+  // destroyed.
   struct ListenGate {
     std::mutex mutex;
     AcceptLoop* loop = nullptr;  // null once the loop is stopped
@@ -133,9 +135,9 @@ class AcceptLoop {
     std::string host;
     std::string peer;
     std::string bytes;
-    std::shared_ptr<TlsSession> tls;  // set once the first bytes were those of a handshake
+    std::shared_ptr<TlsSession> tls;  // set once the client has begun a TLS handshake
     bool secured = false;             // the handshake is complete
-    bool wants_write = false;         // the handshake waits for the socket
+    bool wants_write = false;         // the handshake waits until the socket is writable
     absl::Duration silence_max;       // the longest wait for the protocol's first byte
     Instant deadline;
     bool draining = false;  // refused; waits for the client to close, so that the response isn't lost

@@ -6,7 +6,8 @@ namespace quorate::net {
 
 bool ByteBudget::EnterOrWait(const void* reader, bool in_frame, Task again) {
   const MutexLock lock(mutex_);
-  // Set the flag before reading used_. Release reads the flag after changing used_, so no wake-up is lost.
+  // Set anybody_ before reading used_. Release changes used_ first and then reads anybody_. So either this call sees
+  // the freed space, or Release sees the flag and wakes the reader.
   anybody_ = true;
   if (HasRoom() || above_ == reader) return true;
   if (in_frame && above_ == nullptr) {
@@ -44,8 +45,8 @@ void ByteBudget::Release(size_t bytes, bool was_above) {
     const MutexLock lock(mutex_);
     above_ = nullptr;
   }
-  // If this share held the right to exceed the limit, wake the readers even if the budget is still full, because one of
-  // them can now take that right.
+  // Only one reader at a time may exceed the limit. If the released share held that right, a waiting reader can now
+  // take it, so wake the readers even if the budget is still full.
   if (was_above || (anybody_ && HasRoom())) Wake();
 }
 

@@ -3,9 +3,9 @@
 // Bounds the memory that the requests of all connections hold together. While the limit is exceeded, the sockets aren't
 // read, so clients see a slow server instead of a broken connection.
 //
-// If partial frames held all the memory, no reader could finish. So one reader at a time may exceed the limit, until
-// its request is done. Usage is thus at most one frame above the limit, plus the small frames that FrameStream reads
-// outside the budget.
+// A reader is a connection that receives frames. If partial frames held all the memory, no reader could finish. So one
+// reader at a time may exceed the limit, until its request is done. Usage is thus at most one frame above the limit,
+// plus the small frames that FrameStream reads outside the budget.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_BYTE_BUDGET_H_
@@ -28,13 +28,14 @@ class ByteBudget {
   explicit ByteBudget(size_t limit) : limit_(limit) {}
 
   [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
-  // Call when the budget is full. Returns true if `reader` may continue: either space is available again, or the reader
-  // is in the middle of a frame and no other reader exceeds the limit. Otherwise `again` runs once there is space, on
-  // the thread that released the space.
+  // Call when the budget is full. Returns true if space is available again. Also returns true if `reader` is in the
+  // middle of a frame and no other reader exceeds the limit. Otherwise returns false, and `again` runs once there is
+  // space, on the thread that released the space.
   bool EnterOrWait(const void* reader, bool in_frame, Task again);
-  // Call when `reader` completes a frame. If the reader held the right to exceed the limit, `share` takes it over.
+  // Call when `reader` completes a frame. If the reader held the right to exceed the limit, that right passes to
+  // `share`, the completed frame's part of the budget.
   void EndFrame(const void* reader, BudgetShare* share);
-  // Call when `reader` drops its partial frame. It gives up the right to exceed the limit.
+  // Call when `reader` drops its partial frame. The reader gives up the right to exceed the limit.
   void Leave(const void* reader);
 
   [[nodiscard]] size_t used() const { return used_.load(); }
@@ -55,7 +56,7 @@ class ByteBudget {
   std::vector<Task> waiting_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// A part of the budget, given back when this is destroyed.
+// Holds some bytes of the budget, and releases them when it is destroyed.
 class BudgetShare {
  public:
   BudgetShare() = default;

@@ -1,4 +1,4 @@
-// The small certificate authority of quorate/tls.h.
+// Implements the functions of quorate/tls.h that create a certificate authority and issue certificates.
 #include <openssl/bn.h>
 #include <openssl/ec.h>
 #include <openssl/pem.h>
@@ -106,7 +106,7 @@ std::string TextOf(BIO* bio) {
   return {text, static_cast<size_t>(size)};
 }
 
-// Without `authority` the certificate signs itself.
+// If `authority` is null, the certificate is self-signed.
 absl::StatusOr<TlsCertificate> MakeCertificate(const KeyAndChain* authority, const CertificateRequest& request) {
   const ClearsOpenSslErrors clears;
   const KeyPtr key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));

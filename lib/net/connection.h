@@ -1,6 +1,7 @@
 // File: net/connection.h
 //
-// An accepted or dialled connection, on its way to a FrameStream or a Relay. Its TLS handshake, if any, is complete.
+// An established incoming or outgoing connection that hasn't yet been passed to a FrameStream or a Relay. If the
+// connection uses TLS, the handshake is complete.
 //
 // The struct doesn't close `fd`. Its holder owns `fd`, and gives it up by passing the struct on or by closing the
 // descriptor.
@@ -22,7 +23,8 @@ struct Connection {
   std::string peer = {};         // "127.0.0.1:54321" or "[::1]:54321"
   // Without TLS this is null. Otherwise every byte must pass through the session, so never read or write `fd`.
   std::shared_ptr<TlsSession> tls = {};
-  // "User:" and the mapped subject of the other side's verified certificate, if it showed one.
+  // If the peer presented a verified certificate, this is "User:" followed by the certificate's subject, after the
+  // principal mapping rules are applied.
   std::string principal = kAnonymousPrincipal;
 };
 

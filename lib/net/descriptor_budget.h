@@ -1,8 +1,8 @@
 // File: net/descriptor_budget.h
 //
 // Divides the process's file descriptors among their uses. On a node with two listeners the shares add up to less than
-// the limit; the rest is for the metadata log, snapshots, outgoing connections and the application.
-// These types only hold data; any thread may use them.
+// the descriptor limit. The rest is for the metadata log, snapshots, outgoing connections and the application. These
+// types only hold data; any thread may use them.
 #ifndef QUORATE_NET_DESCRIPTOR_BUDGET_H_
 #define QUORATE_NET_DESCRIPTOR_BUDGET_H_
 
@@ -26,7 +26,7 @@ class DescriptorBudget {
 
   // Connections of Kafka clients, and connections that have sent nothing yet, on all listeners together.
   [[nodiscard]] int clients() const { return Part(2); }
-  // Segments and indexes that the journal keeps open.
+  // Segment and index files that the storage layer (the journal) keeps open.
   [[nodiscard]] int journal_files() const { return Part(8); }
   // Segments that unsent responses keep open.
   [[nodiscard]] int response_files() const { return Part(32); }
@@ -34,9 +34,9 @@ class DescriptorBudget {
   [[nodiscard]] int cluster_connections() const { return Part(16); }
   // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
-  // Connections over the client limit that may turn out to be from the cluster. The limit applies separately to each
-  // listener, for connections whose protocol is still unknown, and to the Kafka server, for connections whose first
-  // request hasn't arrived.
+  // Connections over the client limit that may turn out to be from the cluster. Each listener may hold this many
+  // connections whose protocol is still unknown. In addition, the Kafka server may hold this many connections whose
+  // first request hasn't arrived.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 
  private:

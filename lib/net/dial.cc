@@ -30,7 +30,7 @@ using asio::ip::tcp;
 // If a DNS lookup takes longer than this, the dial uses the name's cached addresses, if there are any.
 constexpr absl::Duration kNameTimeout = absl::Milliseconds(250);
 
-// Runs on its I/O thread.
+// Connects to one endpoint. All the work runs on the I/O thread that was passed to Dial::Start.
 class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl> {
  public:
   DialImpl(IoThread* thread, Endpoint to, DialOptions options, absl::AnyInvocable<void(Dialled) &&> done)
@@ -111,7 +111,7 @@ void DialImpl::Begin() {
 
 void DialImpl::OnResolved(const absl::StatusOr<Names::Addresses>& response) {
   if (done_ == nullptr || !requesting_) return;
-  StopResolving();  // a lookup that ends later must not post to the thread, which may be gone
+  StopResolving();  // a late DNS result must not be posted: the I/O thread may be gone by then
   thread_->Cancel(timer_);
   if (!response.ok() && remembered_.empty()) return End(-1, response.status().message());
   for (const std::string& text : response.ok() ? *response : remembered_) {
@@ -191,8 +191,7 @@ void DialImpl::Handshake(int attempt) {
   const absl::StatusOr<TlsSession::Step> step = session_->Handshake(socket_->native_handle());
   if (!step.ok()) {
     const std::string problem = absl::StrCat("the TLS handshake failed: ", step.status().message());
-    // If TLS itself failed, try no further address, because a "connection refused" from that address would hide the
-    // cause.
+    // If TLS itself failed, don't try the next address. A "connection refused" from there would hide the TLS error.
     tls_failed_ = absl::IsUnauthenticated(step.status());
     return tls_failed_ ? End(-1, problem) : FailedWith(problem, false);
   }

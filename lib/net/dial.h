@@ -1,8 +1,8 @@
 // File: net/dial.h
 //
-// Connects to a host name or an address before a deadline. It tries the name's addresses in turn, starting with the one
-// that worked last, and gives each an equal share of the remaining time. Lookups go through net/names.h, so a lookup
-// that finishes too late for one dial still helps the next dial.
+// Connects to a host name or an address before a deadline. A Dial tries the name's addresses one after another,
+// starting with the address that worked most recently. Each address gets an equal share of the remaining time.
+// net/names.h caches DNS lookups, so a lookup that finishes too late for one dial still helps the next dial.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_DIAL_H_
@@ -24,11 +24,12 @@ namespace quorate::net {
 class TlsContext;
 
 struct Dialled {
-  absl::Status status;    // kUnreachable, with the last address's reason
-  Connection connection;  // if the status is OK; the receiver owns it
+  absl::Status status;    // OK, or kUnreachable with the error of the last address tried
+  Connection connection;  // valid only if `status` is OK; the callback owns the descriptor
   bool refused = false;   // every address refused the connection: the listening process is gone
-  // The server responded, but TLS failed for a reason that a retry can't fix, such as a bad certificate. With TLS 1.3 a
-  // server refuses the client's certificate only later: the stream then closes with Unauthenticated.
+  // The server responded, but TLS failed for a reason that a retry can't fix, such as a bad certificate. With TLS 1.3,
+  // a server that rejects the client's certificate does so after the dial has succeeded. The stream then closes with
+  // Unauthenticated.
   bool tls_failed = false;
 };
 

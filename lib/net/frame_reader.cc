@@ -27,7 +27,8 @@ constexpr size_t kReusedFrameBytesMin = 128u << 10;
 // The pool keeps at most this many bytes of unused buffers. That is enough for a follower's fetch response, or for the
 // frames that the broker's cache of recent batches releases at once.
 constexpr size_t kIdleFrameBytesMax = 12u << 20;
-// A frame longer than this never gets its whole buffer up front, however long the peer's earlier frames were.
+// A frame gets its whole buffer up front if the peer has already sent a frame of similar length. Above this length, the
+// buffer always starts small and grows as the bytes arrive.
 constexpr size_t kUsualFrameBytesMax = 16u << 20;
 
 absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memory for a frame"); }
@@ -46,7 +47,8 @@ class FrameBuffer {
 
  private:
   // Shifts the data away from the start of a page. A large allocation begins 16 bytes into a page, and a socket's data
-  // often at a page boundary. Some AMD processors copy three times slower between such addresses.
+  // often begins at a page boundary. Some AMD processors copy three times slower when the source and the destination
+  // have such similar page offsets.
   static constexpr size_t kSkewBytes = 2048;
 
   std::unique_ptr<char[]> bytes_;
@@ -138,7 +140,7 @@ absl::StatusOr<std::optional<Frame>> FrameReader::Next(absl::string_view* bytes)
     Fill(n);
   }
   if (arrived_ < length_) return std::nullopt;
-  // More bytes than the buffer holds would have corrupted the memory after it.
+  // If more bytes arrived than the frame's length, they were written past the end of the buffer.
   if (!QUORATE_INVARIANT(arrived_ == length_, "arrived=", arrived_, " length=", length_)) {
     return absl::InternalError("a frame exceeds its declared length");
   }

@@ -1,18 +1,18 @@
 // File: net/frame_reader.h
 //
 // Splits a byte stream into frames that begin with a four-byte length. The length is checked before memory is
-// allocated. A frame's buffer exceeds 64 KiB only if the peer has sent enough: it is then at most four times as large
-// as the received part of the frame, or as the longest earlier frame. So a peer that announces a gigabyte and sends
-// nothing costs almost nothing, and a steady sender's buffers never have to grow.
+// allocated. A frame's buffer exceeds 64 KiB only after the peer has sent enough data. Such a buffer is at most four
+// times the received part of the frame, or four times the longest earlier frame. So a peer that announces a gigabyte
+// and sends nothing costs almost nothing, and a steady sender's buffers never have to grow.
 //
 // Each frame has its own buffer, which is shared with any code that keeps a part of it (record batches on their way to
-// the log). A small frame is copied into its buffer once. Of a large frame, only the start is copied; the rest is read
-// directly into the buffer. The caller repeats two steps:
+// the log). A small frame is copied into its buffer once. For a large frame, only the start is copied, and the rest is
+// read directly into the buffer. The caller repeats two steps:
 //
 //   1. Read from the socket into Space(), and any bytes beyond that into a scratch buffer.
 //   2. Call Fill with the number of bytes in Space(). Then call Next until the scratch bytes are used up.
 //
-// Only one thread may use it. It uses no sockets and no clock.
+// Only one thread may use a FrameReader. The class uses no sockets and no clock.
 #ifndef QUORATE_NET_FRAME_READER_H_
 #define QUORATE_NET_FRAME_READER_H_
 
@@ -29,7 +29,7 @@ namespace quorate::net {
 
 struct Frame {
   std::shared_ptr<const void> owner;  // keeps `bytes` alive
-  absl::string_view bytes;            // without the length
+  absl::string_view bytes;            // excludes the length prefix
 };
 
 class FrameBuffers;
@@ -43,14 +43,14 @@ class FrameReader {
   // While memory is short, a buffer grows only as its own frame arrives. Earlier frames don't make it start larger.
   void set_memory_is_short(bool is_short) { memory_is_short_ = is_short; }
 
-  // The buffer into which to read the rest of the current frame, or its next part. Empty between frames, and when
-  // allocation has failed, which Next then reports.
+  // Returns the memory into which the caller reads the next bytes of the current frame. The span is empty between
+  // frames. It is also empty if an allocation has failed, and Next then reports the failure.
   absl::Span<char> Space();
   // Reports that the caller has read `n` bytes into Space().
   void Fill(size_t n) { arrived_ += n; }
-  // Returns the next whole frame, made of the bytes reported with Fill and bytes consumed from the front of `bytes`.
-  // Returns nullopt if `bytes` runs out first. Fails with InvalidArgument if the length is negative or above the limit,
-  // and with ResourceExhausted if there is no memory. The stream is unusable after either error.
+  // Returns the next whole frame. The frame starts with the bytes received so far, and takes the missing bytes from the
+  // front of `bytes`. Returns nullopt if `bytes` runs out first. Fails with InvalidArgument if the length is negative
+  // or above the limit, and with ResourceExhausted if there is no memory. The stream is unusable after either error.
   absl::StatusOr<std::optional<Frame>> Next(absl::string_view* bytes);
 
   // Whether a frame is partly read, and how much memory it holds.

@@ -23,9 +23,9 @@
 namespace quorate::net {
 namespace {
 
-// Other connections get their turn after this many reads.
+// After this many reads, the I/O thread moves on to its other connections.
 constexpr int kReadsPerTurn = 8;
-// A partly received frame must grow by this much in each period.
+// A partly received frame must grow by this much in each FrameStreamOptions::frame_period.
 constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
 // Input up to this size is read even when the budget is full. The limit on requests in flight bounds the memory that
 // such input can hold.
@@ -92,7 +92,8 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
 
   std::shared_ptr<StreamImpl> Self() { return std::static_pointer_cast<StreamImpl>(shared_from_this()); }
 
-  // Holding mutex_ guarantees that the I/O thread still exists.
+  // The I/O thread may be gone once the stream has closed. Holding mutex_ keeps the stream from closing during the
+  // Post.
   void PostLocked(Task task) QUORATE_REQUIRES(mutex_) {
     if (!closed_) thread_->Post(std::move(task));
   }
@@ -274,8 +275,8 @@ void StreamImpl::HangUpLocked() {
   PostLocked([self = Self(), why = *close_when_sent_] { self->HangUp(why, MonotonicNow() + kHangUpMax); });
 }
 
-// Closing with unread input sends a reset, which may overtake the last responses. So read the remaining input, and give
-// the responses a moment to arrive.
+// Closing a socket that has unread input sends a TCP reset, and the peer might then lose the last responses. So discard
+// the remaining input, and wait until the responses are sent or the time `latest` has come.
 void StreamImpl::HangUp(const absl::Status& why, Instant latest) {
   if (receiver_ == nullptr) return;
   stopped_ = Stop::kForGood;
@@ -297,7 +298,8 @@ void StreamImpl::Finish(absl::Status why) {
     const MutexLock lock(mutex_);
     if (closed_) return;
     closed_ = true;
-    // Skip close_notify if output is dropped: it would land inside a record, and the peer sees an error anyway.
+    // Skip close_notify if unsent output is dropped. The alert would land in the middle of a TLS record, and the peer
+    // sees an error anyway.
     if (tls_ != nullptr && output_.bytes() == 0 && not_watched_.ok()) tls_->SendCloseNotify(socket_->native_handle());
     std::swap(unsent, output_);
     charge_.Set(0);
@@ -322,8 +324,8 @@ void StreamImpl::Finish(absl::Status why) {
 // ---- Reading -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) {
-  // The stream may already be closed. A task that an I/O thread posts is queued only when the posting task ends, so a
-  // Close from another thread can overtake Start.
+  // The stream may already be closed, because a Close from another thread can overtake Start. When Start is called on
+  // the I/O thread, its task is queued only after the current task ends.
   if (ended_early_.has_value()) return receiver->OnClosed(*std::exchange(ended_early_, std::nullopt));
   receiver_ = std::move(receiver);
   if (!not_watched_.ok()) return Finish(not_watched_);
@@ -337,7 +339,7 @@ void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string firs
 void StreamImpl::Continue(Stop stopped_by) {
   if (stopped_ != stopped_by || receiver_ == nullptr) return;
   stopped_ = Stop::kNone;
-  // The socket is usually empty, and waiting for it detects that more cheaply than a read.
+  // The socket is usually empty here, so waiting for readability is cheaper than trying a read first.
   if (Deliver()) WaitReadable();
 }
 
@@ -353,7 +355,7 @@ void StreamImpl::ReadTurn() {
   for (int i = 0; i < kReadsPerTurn; ++i) {
     if (OutputBlocksInput() || !HasBudget()) return;
     if (!ReadOnce()) return;
-    // Yield between frames, even if more has arrived, because other connections need their turn.
+    // Yield between frames, even if more has arrived, so that other connections aren't starved.
     if (reader_.memory() == 0) break;
   }
   WaitReadable();

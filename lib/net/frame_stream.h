@@ -1,8 +1,8 @@
 // File: net/frame_stream.h
 //
-// A connection that carries frames with a four-byte length, both ways. It belongs to one I/O thread, which reads it and
-// passes whole frames to a receiver. Send writes to the socket on the caller's thread, with one system call. Only the
-// bytes that the socket doesn't accept at once are left to the I/O thread.
+// A connection that sends and receives frames, each prefixed with a four-byte length. The stream belongs to one I/O
+// thread, which reads the socket and passes whole frames to a receiver. Send writes to the socket on the caller's
+// thread, with one system call. Only the bytes that the socket doesn't accept at once are left to the I/O thread.
 //
 // A slow or silent peer costs a descriptor and its unsent output, but no thread. The connection is closed after
 // `idle_max` without traffic, or when a partly received frame stalls.
@@ -31,7 +31,7 @@ namespace quorate::net {
 struct FrameStreamOptions {
   size_t frame_bytes_max = 100u << 20;
   absl::Duration idle_max = absl::InfiniteDuration();
-  // In each such period, a partly received frame must complete or grow by 64 KiB.
+  // A partly received frame must complete or grow by 64 KiB within each `frame_period`, or the stream closes.
   absl::Duration frame_period = absl::Seconds(30);
   // If true, the stream reads no further request until its earlier responses are written. Only servers set it. A client
   // must keep reading, or both sides could wait for each other.
@@ -76,8 +76,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Closes after all output is written.
   virtual void CloseWhenSent(absl::Status why) = 0;
 
-  // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted when the budget evicts
-  // it, or when it is stalled while the budget is under pressure. Call it on the I/O thread, before the first Send.
+  // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted if the budget evicts
+  // the stream to free memory. It also closes if its output stalls while the budget is under pressure. Call this on the
+  // I/O thread, before the first Send.
   virtual void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) = 0;
 
   // The bytes passed to Send that aren't written yet.

@@ -1,6 +1,6 @@
 // File: net/io_thread_impl.h
 //
-// Only for .cc files of this module: the Asio internals of an I/O thread.
+// The Asio internals of an I/O thread. Only .cc files of this module may include this header.
 //
 // `context` may be used from any thread; the other members say who may use them.
 #ifndef QUORATE_NET_IO_THREAD_IMPL_H_
@@ -25,12 +25,13 @@ struct IoThread::Impl {
   asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
   // Streams read into the buffer `scratch` before the frame boundaries are known. Only this thread uses the buffer.
   static constexpr size_t kScratchBytes = 64u << 10;
-  // TLS needs a larger buffer, because a TlsSession returns only whole TLS records, and so may leave one record's worth
-  // of space unused. With this size, a large frame's buffer grows in the same steps as on a plain connection.
+  // TLS needs a larger buffer, because a TlsSession returns only whole TLS records. A read may therefore leave up to
+  // one record's worth of space unused. With this size, a large frame's buffer grows in the same steps as on a plain
+  // connection.
   static constexpr size_t kTlsScratchBytes = kScratchBytes + (32u << 10);
   const std::unique_ptr<char[]> scratch{new char[kTlsScratchBytes]};
 
-  asio::steady_timer alarm{context};  // this thread only; set to the earliest timer
+  asio::steady_timer alarm{context};  // fires at the earliest timer's deadline; only the I/O thread uses it
 
   std::mutex mutex;  // guards what follows
   std::map<std::pair<Instant, TimerId>, Task> timers;

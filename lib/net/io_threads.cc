@@ -26,7 +26,8 @@ void IoThread::Impl::SetAlarm() {
     if (timers.empty()) return;
     earliest = timers.begin()->first.first;
   }
-  // Setting the alarm cancels the previous wait. The cap handles infinite deadlines, which the clock can't represent.
+  // Setting the alarm cancels the previous wait. The alarm is at most kAlarmMax away, because the clock can't represent
+  // an infinite deadline.
   alarm.expires_at(ToTimePoint(std::min(earliest, MonotonicNow() + kAlarmMax)));
   alarm.async_wait([this](std::error_code error) {
     if (!error) RunDueTimers();
@@ -97,7 +98,7 @@ Executor::TimerId IoThread::PostAt(Instant when, Task task) {
 }
 
 bool IoThread::Cancel(TimerId id) {
-  Task task;  // destroyed without the lock: it may own things that post
+  Task task;  // destroyed after the unlock, because destructors of its captures may call PostAt or Cancel
   const std::lock_guard<std::mutex> lock(impl_->mutex);
   const auto deadline = impl_->deadline_of.find(id);
   if (deadline == impl_->deadline_of.end()) return false;

@@ -1,10 +1,10 @@
 // File: net/io_threads.h
 //
-// The few threads that wait for the sockets of clients and other brokers. Each connection belongs to one of them for
-// its whole lifetime, so its read path needs no lock. All signals are blocked on them.
+// The few threads that wait for the sockets of clients and other brokers. Each connection belongs to one thread for its
+// whole lifetime, so reading from a connection needs no lock. These threads block all signals.
 //
-// An IoThread is an Executor whose tasks and timers run on that thread, one after the other. They must not block: some
-// hundred other connections wait behind them.
+// An IoThread is an Executor whose tasks and timers run on that thread, one after the other. A task must not block,
+// because hundreds of other connections may share its thread.
 //
 // Thread-safe. Objects that use a thread must be destroyed before the IoThreads.
 #ifndef QUORATE_NET_IO_THREADS_H_

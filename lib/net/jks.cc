@@ -16,7 +16,7 @@ constexpr absl::string_view kJksMagic = "\xfe\xed\xfe\xed";
 constexpr size_t kSha1Bytes = 20;
 constexpr uint32_t kKeyEntry = 1;
 constexpr uint32_t kTrustedEntry = 2;
-// JKS hashes this text between the password and the contents for its integrity check.
+// The integrity check of JKS hashes the password, then this text, and then the contents.
 constexpr absl::string_view kJksWhitener = "Mighty Aphrodite";
 
 // Reads big-endian fields. After a read beyond the end, all reads are empty and ok() is false.
@@ -88,7 +88,7 @@ absl::StatusOr<std::vector<JksEntry>> ParseJks(absl::string_view bytes, absl::st
       return absl::InvalidArgumentError("is a damaged JKS file: an entry is neither a key nor a certificate");
     }
     fields.Text();    // the alias
-    fields.Bytes(8);  // the time of its creation
+    fields.Bytes(8);  // the entry's creation time
     JksEntry& entry = entries.emplace_back();
     if (tag == kKeyEntry) entry.protected_key = fields.Blob();
     for (uint32_t chain = tag == kKeyEntry ? fields.Number(4) : 1; chain > 0 && fields.ok(); --chain) {
@@ -105,8 +105,9 @@ absl::StatusOr<std::vector<JksEntry>> ParseJks(absl::string_view bytes, absl::st
   return entries;
 }
 
-// The protected bytes have three parts: a salt, the encrypted key, and the key's digest. The key is XORed with a chain
-// of digests that starts from the salt.
+// The protected bytes have three parts: a salt, the encrypted key, and the key's digest. The key is XORed with a
+// sequence of SHA-1 digests. Each digest covers the password and the previous digest, and the salt takes the place of
+// the previous digest at the start.
 absl::StatusOr<std::string> DecryptJksKey(absl::string_view protected_key, absl::string_view password) {
   const ClearsOpenSslErrors clears;
   const unsigned char* cursor = BytesOf(protected_key);

@@ -1,7 +1,7 @@
 // File: net/jks.h
 //
-// Reads Java's key store format, JKS, which OpenSSL doesn't know. Its integrity check and its key protection are Sun's
-// own constructions over SHA-1.
+// Reads Java's key store format, JKS, which OpenSSL doesn't know. The format's integrity check and key encryption are
+// non-standard algorithms based on SHA-1.
 //
 // The functions keep no state, so any thread may call them. Their error messages read like "is not a JKS file", because
 // the caller puts the file's name in front.
@@ -16,7 +16,7 @@
 
 namespace quorate::net {
 
-// Views into the store's bytes.
+// One key or trusted certificate. The fields point into the bytes that were passed to ParseJks.
 struct JksEntry {
   absl::string_view protected_key = {};              // empty for a trusted certificate
   std::vector<absl::string_view> certificates = {};  // DER; the key's own certificate comes first

@@ -47,7 +47,8 @@ struct StoreContents {
 
 absl::Status BadStore(absl::string_view problem) { return absl::InvalidArgumentError(problem); }
 
-// A path with a line break or PEM's dashes is probably a key given instead of a file name, so it isn't shown.
+// A path that contains PEM's dashes is probably a private key, pasted where a file name belongs. Such a path isn't
+// shown.
 std::string ShownPath(absl::string_view path) {
   if (absl::StrContains(path, kPemDashes)) return "(PEM text where a file's name belongs)";
   return absl::Utf8SafeCHexEscape(path);
@@ -90,8 +91,8 @@ absl::Status AddKey(const PKCS8_PRIV_KEY_INFO* info, StoreContents* contents) {
   return absl::OkStatus();
 }
 
-// Older tools encrypt with RC2 or DES, which only OpenSSL's legacy provider has. It is loaded into a separate context,
-// so that neither TLS nor the application gets these ciphers.
+// Older tools encrypt with RC2 or DES, which only OpenSSL's legacy provider has. That provider is loaded into a
+// separate context, so that neither TLS nor the application gets these ciphers.
 OSSL_LIB_CTX* LegacyAlgorithms() {
   static OSSL_LIB_CTX* const library = [] {
     OSSL_LIB_CTX* const made = OSSL_LIB_CTX_new();
@@ -116,7 +117,8 @@ absl::Status AddEncryptedKey(const X509_SIG* encrypted, const std::string& passw
 
 // ---- PEM -----------------------------------------------------------------------------------------------------
 
-// Removes white space, and the backslashes that a continued line or an environment variable leaves.
+// Removes white space, and any backslashes and escaped line breaks left over from a properties file or an environment
+// variable.
 std::string WithoutLineBreaks(absl::string_view body) {
   std::string text = absl::StrReplaceAll(body, {{"\\n", ""}, {"\\r", ""}});
   std::erase_if(text, [](char c) { return absl::ascii_isspace(c) || c == '\\'; });
@@ -238,7 +240,8 @@ bool IsMarkedTrusted(const PKCS12_SAFEBAG* bag) {
   return mark != nullptr && X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0;
 }
 
-// `issuers` gets the certificates that only complete a key's chain.
+// Adds the key or certificate of one PKCS12 bag to `contents`. A certificate that only completes a key's chain goes to
+// `issuers` instead. Sets `has_marks` if keytool marked the certificate as trusted.
 absl::Status AddBag(PKCS12_SAFEBAG* bag, const StoreRequest& request, StoreContents* contents,
                     std::vector<CertificatePtr>* issuers, bool* has_marks) {
   const int type = PKCS12_SAFEBAG_get_nid(bag);
@@ -282,7 +285,8 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
       if (!added.ok()) return added;
     }
   }
-  // As in Java, only the marked certificates of a keytool store are trusted. OpenSSL's tool sets no marks.
+  // If keytool marked any certificates as trusted, leave the issuers out of the trust store, as Java does. The openssl
+  // tool marks none, so all certificates of its stores are trusted.
   if (has_marks && !request.wants_keys) return absl::OkStatus();
   for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
   return absl::OkStatus();
