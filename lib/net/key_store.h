@@ -1,7 +1,7 @@
 // File: net/key_store.h
 //
-// Only for .cc files of this module: reads the keys and certificates that a TlsOptions names. PEM, PKCS12, JKS and a
-// single DER certificate are told apart by their content.
+// Reads the keys and certificates that a TlsOptions names. The format (PEM, PKCS12, JKS or a single DER certificate) is
+// detected from the content. Only this module's .cc files may include this header.
 //
 // The functions read files, and any thread may call them. Errors name the file and the cause, and never show a secret.
 #ifndef QUORATE_NET_KEY_STORE_H_
@@ -16,13 +16,13 @@
 namespace quorate::net {
 
 struct KeyAndChain {
-  KeyPtr key;                         // null if the options name no key
+  KeyPtr key;                         // null if no key is configured
   std::vector<CertificatePtr> chain;  // the key's certificate, then its chain of issuers
 };
 
 // If the store has several keys, returns the first that has a certificate.
 absl::StatusOr<KeyAndChain> LoadKeyAndChain(const TlsOptions& options);
-// Empty only if the options name no trust store.
+// Returns the trusted certificates. The list is empty only if no trust store is configured.
 absl::StatusOr<std::vector<CertificatePtr>> LoadTrusted(const TlsOptions& options);
 
 }  // namespace quorate::net

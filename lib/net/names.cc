@@ -35,7 +35,7 @@ absl::StatusOr<Names::Addresses> ResolveWithSystem(const std::string& host) {
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(list, ::freeaddrinfo);
   Names::Addresses addresses;
   for (const addrinfo* it = list; it != nullptr; it = it->ai_next) {
-    // Unlike inet_ntop, this keeps the interface of a link-local address.
+    // Use getnameinfo, because inet_ntop would drop the interface suffix of a link-local address, such as "%eth0".
     char text[NI_MAXHOST];
     if (::getnameinfo(it->ai_addr, it->ai_addrlen, text, sizeof(text), nullptr, 0, NI_NUMERICHOST) != 0) continue;
     if (std::find(addresses.begin(), addresses.end(), text) == addresses.end()) addresses.emplace_back(text);
@@ -84,7 +84,7 @@ struct Names::State {
   }
 
   LookUp look_up;
-  mutable std::mutex mutex;  // guards all below
+  mutable std::mutex mutex;  // guards the fields below
   size_t running = 0;
   std::map<std::string, Entry> entries;
 };

@@ -1,9 +1,9 @@
 // File: net/names.h
 //
-// Resolves names to addresses. While a name server is silent, the system's resolver takes many seconds, longer than any
-// connection attempt waits. If each attempt started its own lookup and cancelled it on timeout, such a name would never
-// be resolved. So a lookup is independent of its callers: it continues when they give up, later callers join it, and
-// its result is cached for the next time that the resolver is slow.
+// Resolves host names to addresses. If a name server doesn't respond, the system's resolver blocks for longer than any
+// connection attempt waits. If each attempt started its own lookup and cancelled it on timeout, the name would never be
+// resolved. So a lookup continues when its callers give up, and later callers join it. The result is cached, for use
+// when the resolver is slow again.
 //
 // The resolver can't be interrupted. Each lookup has its own thread, at most kLookupsMax at once. These threads are
 // never joined, not even at the end of the process.
@@ -40,9 +40,9 @@ class Names {
   Addresses Resolve(const void* caller, const std::string& host, Done done);
   // Drops the callbacks that `caller` passed to Resolve. None of them runs after Forget returns.
   void Forget(const void* caller);
-  // Records a successful connection to this address of `host`, which is tried first from now on.
+  // Call it after a successful connection to `address`. From now on, the results for `host` list this address first.
   void Prefer(const std::string& host, const std::string& address);
-  // Records that this address no longer responds.
+  // Undoes Prefer. Call it when `address` no longer responds.
   void Doubt(const std::string& host, const std::string& address);
   // Returns the address at which `host` was last reached; empty if there is none, or after Doubt.
   [[nodiscard]] std::string Preferred(const std::string& host) const;
@@ -52,7 +52,7 @@ class Names {
 
  private:
   struct State;
-  const std::shared_ptr<State> state_;  // the look-ups' threads share it
+  const std::shared_ptr<State> state_;  // shared with the lookup threads, which may outlive this object
 };
 
 }  // namespace quorate::net

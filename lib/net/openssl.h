@@ -1,6 +1,7 @@
 // File: net/openssl.h
 //
-// Only for .cc files of this module: owning pointers to OpenSSL's objects, and its errors as text.
+// Smart pointers for OpenSSL objects, and helpers for OpenSSL's error queue. Only this module's .cc files may include
+// this header.
 #ifndef QUORATE_NET_OPENSSL_H_
 #define QUORATE_NET_OPENSSL_H_
 
@@ -42,14 +43,15 @@ inline BioPtr BioReading(absl::string_view text) {
   return BioPtr(BIO_new_mem_buf(text.empty() ? "" : text.data(), static_cast<int>(text.size())));
 }
 
-// Returns the reason of this thread's oldest error, and clears them all.
+// Returns the text of the oldest error in this thread's OpenSSL error queue, and empties the queue.
 inline std::string TakeOpenSslError() {
   const char* const reason = ERR_reason_error_string(ERR_peek_error());
   ERR_clear_error();
   return reason == nullptr ? "OpenSSL gives no reason" : reason;
 }
 
-// Clears this thread's errors at the end of a scope, because the application may use OpenSSL too.
+// Empties this thread's OpenSSL error queue at the start and the end of a scope. The application may use OpenSSL too,
+// and shares the queue with quorate.
 struct ClearsOpenSslErrors {
   ClearsOpenSslErrors() { ERR_clear_error(); }
   ClearsOpenSslErrors(const ClearsOpenSslErrors&) = delete;

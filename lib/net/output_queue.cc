@@ -24,7 +24,8 @@ namespace {
 constexpr size_t kSlicesPerCall = 64;
 // A file that sendfile can't handle is read in parts of this size.
 constexpr uint64_t kReadBytes = 256u << 10;
-// The most that one TLS write encrypts. A stalled connection holds this much in addition to its slices.
+// The maximum number of bytes that are encrypted at once. A stalled connection buffers up to this much ciphertext in
+// addition to its queued slices.
 constexpr size_t kTlsBatchBytes = 8 * TlsSession::kRecordBytes;
 
 bool WouldBlock(int error) { return error == EAGAIN || error == EWOULDBLOCK; }
@@ -41,7 +42,7 @@ absl::StatusOr<size_t> SendSome(int socket, absl::string_view bytes, bool more_f
   }
 }
 
-// Reads the first `size` bytes of a slice that lies in a file.
+// Reads the first `size` bytes of a file-backed slice.
 absl::Status ReadStartOf(const BufferSlice& slice, size_t size, char* into) {
   const int file = slice.file->descriptor();
   size_t done = 0;
@@ -133,7 +134,8 @@ absl::StatusOr<uint64_t> OutputQueue::SendFile(int socket) {
   BufferSlice& slice = slices_.front();
   const int file = slice.file->descriptor();
   if (file < 0 || !platform::HasSendFile()) {
-    // A File that the application implements has no descriptor for sendfile, so its next part is read into memory.
+    // sendfile needs a descriptor, which a File implemented by the application lacks. Read the next part into memory
+    // and send it from there.
     const auto bytes = std::make_shared<std::string>();
     const absl::Status read = slice.file->ReadAt(slice.position, std::min(slice.length, kReadBytes), bytes.get());
     if (!read.ok()) return read;

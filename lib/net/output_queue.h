@@ -1,8 +1,9 @@
 // File: net/output_queue.h
 //
-// A socket's unwritten output, as buffer slices. One system call writes many in-memory slices. Slices in files go out
-// through sendfile, without a copy in this process. With TLS, both kinds are encrypted in batches of TLS records. The
-// next batch is encrypted only after the socket has accepted the previous batch.
+// Queues a socket's unwritten output as BufferSlices, each of which is a range of memory or of a file. In-memory slices
+// are gathered into one system call. File-backed slices go out through sendfile, without a copy in this process. With
+// TLS, both kinds are encrypted in batches of TLS records. The next batch is encrypted only after the socket has
+// accepted the previous batch.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_NET_OUTPUT_QUEUE_H_
@@ -32,12 +33,12 @@ class OutputQueue {
   // is written. After an error of the connection or of a file, the queue is unusable.
   absl::StatusOr<bool> WriteTo(int socket, TlsSession* tls = nullptr);
 
-  // Includes the bytes that are encrypted and not yet written.
+  // Returns the number of unwritten bytes, including bytes that are already encrypted.
   [[nodiscard]] uint64_t bytes() const { return bytes_ + encrypted_.size() - encrypted_written_; }
   // The part of bytes() that lies in memory.
   [[nodiscard]] uint64_t memory_bytes() const { return memory_bytes_ + encrypted_.size(); }
-  // Replaces the in-memory slices with copies, because a slice keeps its whole buffer alive. Afterwards the queue holds
-  // no more than memory_bytes(). Returns false if there was no memory for the copies.
+  // Replaces the in-memory slices with copies. Otherwise a small slice would keep alive the whole buffer that it points
+  // into. Afterwards the queue holds no more than memory_bytes(). Returns false if there was no memory for the copies.
   bool Detach();
   void Clear();
 

@@ -21,7 +21,7 @@ namespace quorate::net {
 // One part of a rule's replacement: literal text, followed by a capture group of the match.
 struct ReplacementPart {
   std::string text;
-  int group = -1;  // -1 if there is none
+  int group = -1;  // the capture group's number, or -1 if no group follows the text
 };
 
 namespace {
@@ -82,7 +82,7 @@ std::string FormatAttribute(const X509_NAME_ENTRY* entry) {
   return absl::StrCat(keyword, "=#", absl::BytesToHexString(TakeBytes(der, size).value_or("")));
 }
 
-// Consumes up to and including the next slash that no backslash precedes.
+// Consumes `text` through the next unescaped slash, and returns the part before that slash.
 std::optional<absl::string_view> ConsumeField(absl::string_view* text) {
   for (size_t i = 0; i < text->size(); ++i) {
     if ((*text)[i] == '\\') {
@@ -153,8 +153,9 @@ std::string ConsumeNamedClass(absl::string_view* regex, bool in_class) {
   return in_class ? posix : absl::StrCat("[", posix, "]");
 }
 
-// Translates Java's named groups and classes for RE2. Refuses intersections and nested classes, because RE2 would
-// silently read them as plain characters, and so match different subjects than Kafka does.
+// Translates a Java regex's named groups and character classes into RE2's syntax. Class intersections and nested
+// classes are refused. RE2 would silently read them as plain characters, and would match different subjects than Kafka
+// does.
 absl::StatusOr<std::string> ToRe2(absl::string_view regex) {
   std::string result;
   const auto copy = [&](size_t size) {
@@ -239,7 +240,7 @@ struct PrincipalMapper::Rule {
   absl::Status Parse(absl::string_view* text);
   [[nodiscard]] std::optional<std::string> Apply(absl::string_view subject) const;
 
-  std::unique_ptr<RE2> regex;  // null means DEFAULT
+  std::unique_ptr<RE2> regex;  // null for the rule DEFAULT, which keeps the subject unchanged
   std::vector<ReplacementPart> replacement;
   bool to_lower = false;
   bool to_upper = false;
@@ -270,7 +271,8 @@ absl::Status PrincipalMapper::Rule::Parse(absl::string_view* text) {
   return absl::OkStatus();
 }
 
-// Kafka tests for a whole match, and then calls Java's replaceAll, which searches again and may find several matches.
+// Mirrors Kafka, which first tests that the regex matches the whole subject, and then calls Java's replaceAll.
+// replaceAll searches again and may find several matches, so this function loops too.
 std::optional<std::string> PrincipalMapper::Rule::Apply(absl::string_view subject) const {
   if (regex == nullptr) return std::string(subject);
   const re2::StringPiece text(subject.empty() ? "" : subject.data(), subject.size());

@@ -1,8 +1,8 @@
 // File: net/principal_mapper.h
 //
-// Turns the subject of a certificate into a user's name, by ssl.principal.mapping.rules. Subjects and results are
-// spelt as Kafka spells them, so that its ACLs and super.users carry over. The rules are matched with RE2, which needs
-// only linear time and a bounded stack.
+// Turns the subject of a certificate into a user's name, by ssl.principal.mapping.rules. Subjects and user names are
+// formatted exactly as in Kafka, so that existing ACLs and super.users settings keep working. The rules are matched
+// with RE2, which needs only linear time and a bounded stack.
 //
 // A mapper is immutable, so any thread may use it.
 #ifndef QUORATE_NET_PRINCIPAL_MAPPER_H_
@@ -20,7 +20,7 @@ struct x509_st;
 
 namespace quorate::net {
 
-// The subject in Java's form of RFC 2253, last part first: "CN=Dave,OU=People,O=Example".
+// Returns the certificate's subject in RFC 2253 format, exactly as Java prints it: "CN=Dave,OU=People,O=Example".
 std::string SubjectOf(const x509_st* certificate);
 // Escapes and truncates a subject for a log line.
 std::string ShownSubject(absl::string_view subject);
@@ -31,7 +31,7 @@ class PrincipalMapper {
   static absl::StatusOr<std::shared_ptr<const PrincipalMapper>> Parse(absl::string_view rules);
   ~PrincipalMapper();
 
-  // The result of the first rule that matches the whole subject; nullopt if none does.
+  // Returns the user name from the first rule that matches the whole subject, or nullopt if no rule matches.
   [[nodiscard]] std::optional<std::string> Map(absl::string_view subject) const;
 
  private:

@@ -19,7 +19,7 @@ namespace quorate::net {
 namespace {
 
 constexpr absl::Duration kRelayStallMax = absl::Seconds(30);
-// On Close, the relay reads at most this many more times from the local socket.
+// Close forwards the bytes that still wait in the local socket, but stops after this many reads.
 constexpr int kLastReadsMax = 16;
 
 // Runs on its I/O thread.
@@ -41,7 +41,7 @@ class RelayImpl final : public Relay, public std::enable_shared_from_this<RelayI
   using Descriptor = asio::posix::stream_descriptor;
   struct Side {
     int fd = -1;
-    std::optional<Descriptor> watched;  // owns `fd` once it is open
+    std::optional<Descriptor> watched;  // takes ownership of `fd` in Begin
     std::shared_ptr<TlsSession> tls;
     OutputQueue output;
     Executor::TimerId stall_timer = Executor::kNoTimer;

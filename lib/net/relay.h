@@ -3,9 +3,9 @@
 // Copies bytes both ways between a connection, which may have TLS, and a plain local socket. This lets a library that
 // needs its own descriptor, such as gRPC, run behind quorate's TLS and connection limits.
 //
-// The relay reads from one side only after the other side has accepted the previous bytes, so it holds at most one
-// read's worth in each direction. It closes both sockets when either side closes, or when either side accepts no bytes
-// for 30 s.
+// The relay reads from one side only after the other side has accepted the previous bytes. So each direction buffers
+// the data of at most one read. The relay closes both sockets when either side closes, or when either side accepts no
+// bytes for 30 s.
 //
 // Thread-safe. Close every relay before its thread is destroyed.
 #ifndef QUORATE_NET_RELAY_H_
@@ -21,7 +21,7 @@
 
 namespace quorate::net {
 
-// Both run on the I/O thread, and may be null.
+// Both callbacks run on the I/O thread, and may be null.
 struct RelayCallbacks {
   // Sees the connection's bytes before they are passed on. An error closes the relay.
   absl::AnyInvocable<absl::Status(absl::string_view bytes)> inspect = {};
@@ -31,11 +31,11 @@ struct RelayCallbacks {
 
 class Relay {
  public:
-  // Owns both sockets, which are non-blocking.
+  // The relay takes ownership of both sockets. They must be non-blocking.
   static std::shared_ptr<Relay> Start(IoThread* thread, Connection connection, int local, RelayCallbacks callbacks);
   virtual ~Relay() = default;
-  // Closes both sockets soon. Bytes that the local side has written are still sent if the connection takes them at
-  // once.
+  // Closes both sockets soon. Pending bytes from the local socket are still forwarded, as far as the connection accepts
+  // them without blocking.
   virtual void Close() = 0;
 };
 

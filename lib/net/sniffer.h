@@ -3,8 +3,8 @@
 // Identifies a connection's protocol by its first bytes. A new protocol needs an enumerator here and a consumer in the
 // accept loop.
 //
-// A Kafka request begins with a four-byte length and a two-byte API key. Text and TLS can't be mistaken for that: read
-// as a length, their first four bytes are 350 MiB or more.
+// A Kafka request begins with a four-byte length and a two-byte API key. Text and TLS can't be mistaken for such a
+// request. Their first four bytes would mean a length of 350 MiB or more.
 //
 // The functions depend only on the bytes received so far, so any thread may call them.
 #ifndef QUORATE_NET_SNIFFER_H_
@@ -30,8 +30,8 @@ enum class WireProtocol : uint8_t {
 // This many bytes always suffice to decide.
 inline constexpr size_t kSniffBytesMax = 24;
 
-// The first bytes of quorate's own TCP protocol. One more byte (TcpPurpose) completes the preamble. An older release
-// that lacks this protocol closes the connection as soon as it sees the first byte.
+// The first bytes of quorate's own TCP protocol. One more byte (TcpPurpose) completes the preamble. A node whose
+// release predates this protocol closes the connection as soon as it sees the first byte.
 inline constexpr absl::string_view kTcpPreamble = "\x89QUORUM";
 
 WireProtocol Sniff(absl::string_view first_bytes);

@@ -17,15 +17,15 @@
 
 namespace quorate::net {
 
-// Returns a non-blocking socket that holds the port and refuses connections until Listen. kInUse if the port is taken.
-// It never sets SO_REUSEPORT, which would let two processes share a port unnoticed.
+// Returns a non-blocking socket that is bound to the port. The socket refuses connections until Listen is called. Fails
+// with kInUse if the port is taken. Bind never sets SO_REUSEPORT, which would let two processes share a port unnoticed.
 absl::StatusOr<int> Bind(const Endpoint& bind);
 // Sets SO_REUSEADDR, so that a restarted node gets its port back at once. `bind` is for the error message.
 absl::Status Listen(int fd, const Endpoint& bind);
 absl::StatusOr<uint16_t> LocalPort(int fd);
 
-// Sets TCP_NODELAY, because requests are small, and TCP keepalive after two idle minutes, because a peer may vanish
-// silently.
+// Sets TCP_NODELAY, because requests are small. Also enables TCP keepalive after two idle minutes, to detect a peer
+// that vanishes silently.
 void PrepareConnection(int fd);
 
 // Caps `connections` at half of the process's descriptor limit. The other half is for the log, snapshots and outgoing

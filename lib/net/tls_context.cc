@@ -63,8 +63,8 @@ std::set<std::string> AlternativeNamesOf(const X509* certificate) {
   return result;
 }
 
-// Returns a fingerprint of the key and certificate files. It changes when a file changes, and when a symlink gets a new
-// target, which is how Kubernetes updates a secret.
+// Returns a fingerprint of the key and certificate files. The fingerprint changes when a file changes or a symlink gets
+// a new target. Kubernetes updates a secret by retargeting a symlink.
 std::string StampOf(const TlsOptions& options) {
   std::string stamp;
   for (const std::string* path :
@@ -223,8 +223,8 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   return absl::OkStatus();
 }
 
-// Whether a node with these settings accepts its own certificate as a server's and, with client authentication, as a
-// client's.
+// Whether these settings accept their own certificate as a server certificate. If client authentication is on, they
+// must also accept it as a client certificate.
 bool TrustsItself(SSL_CTX* context, TlsClientAuth client_auth) {
   X509* const own = SSL_CTX_get0_certificate(context);
   STACK_OF(X509)* chain = nullptr;
@@ -365,7 +365,7 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewServerSession(bool ht
   if ((*loaded)->client_auth != TlsClientAuth::kNone) mode = SSL_VERIFY_PEER;
   if ((*loaded)->client_auth == TlsClientAuth::kRequired) mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   SSL_set_verify(ssl, mode, nullptr);
-  // OpenSSL refuses a client that asks for resumption unless this is set.
+  // Without a session id context, OpenSSL fails the handshake of a client that asks to resume a session.
   SSL_set_session_id_context(ssl, BytesOf("q"), 1);
   if (http2) SSL_set_ex_data(ssl, Http2Index(), ssl);
   return TlsSession::Make(ssl, (*loaded)->mapper);
@@ -400,7 +400,7 @@ absl::Status TlsContext::Reload(const TlsOptions& options) {
 }
 
 absl::Status TlsContext::ReloadLocked(const TlsOptions& options) {
-  // Take the stamp before loading, so that a change during the load is noticed later.
+  // Take the files' fingerprint before loading, so that a change during the load is noticed later.
   std::string stamp = StampOf(options);
   const auto previous = Current();
   const auto loaded = Load(options, previous.ok() ? previous->get() : nullptr);

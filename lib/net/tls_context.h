@@ -31,8 +31,8 @@ class TlsContext {
   // reported to `log_sink`.
   static absl::StatusOr<std::shared_ptr<TlsContext>> Create(const TlsOptions& options,
                                                             std::shared_ptr<LogSink> log_sink = nullptr);
-  // Like Create, for callers that can't fail. Returns null only for nullopt. If the options don't load, status() and
-  // every connection fail with the cause until the files are corrected.
+  // Like Create, for callers that can't return an error. Returns null only for nullopt. If the options can't be loaded,
+  // status() returns the error, and every connection fails until the files are corrected.
   static std::shared_ptr<TlsContext> Of(const std::optional<TlsOptions>& options,
                                         std::shared_ptr<LogSink> log_sink = nullptr);
 
@@ -44,9 +44,9 @@ class TlsContext {
   absl::StatusOr<std::shared_ptr<TlsSession>> NewServerSession(bool http2);
   absl::StatusOr<std::shared_ptr<TlsSession>> NewClientSession(const std::string& host, bool http2);
 
-  // Loads `options`, which may be the current ones. A failed reload changes nothing. It fails if the new certificate
-  // has expired. Unless the options allow it, it also fails if the certificate has a different subject or drops a host
-  // name.
+  // Loads `options`, which may be the current ones. A failed reload changes nothing. Reload refuses a new certificate
+  // that has expired. It also refuses one that changes the subject or drops a host name, unless `options` allows such
+  // changes.
   absl::Status Reload(const TlsOptions& options);
   // Returns what Reload would return, but changes nothing.
   [[nodiscard]] absl::Status CheckReload(const TlsOptions& options) const;
@@ -62,8 +62,8 @@ class TlsContext {
     absl::Time not_before = {};
     absl::Time not_after = {};
   };
-  // Returns up to two entries: the certificate of this side's chain that expires first, and the certificate in the
-  // trust store that expires last.
+  // Returns up to two entries. One describes the certificate that expires first in this side's own chain. The other
+  // describes the certificate that expires last in the trust store.
   [[nodiscard]] std::vector<Expiry> Expiries() const;
 
  private:

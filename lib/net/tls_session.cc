@@ -79,7 +79,8 @@ std::string DescribeReason(int reason, bool is_server) {
 
 }  // namespace
 
-// The functions that OpenSSL calls: the session's input and output, and the result of each certificate's check.
+// The functions that OpenSSL calls to read and write a session's bytes, and to report the result of each certificate
+// check.
 struct TlsCallbacks {
   static int Read(BIO* bio, char* into, size_t room, size_t* count) {
     auto* const session = static_cast<TlsSession*>(BIO_get_data(bio));
@@ -148,7 +149,7 @@ struct TlsCallbacks {
     return method;
   }
 
-  // Only records the failure; OpenSSL's verdict stays unchanged.
+  // Saves a readable description of a failed certificate check. It never overrides OpenSSL's verdict.
   static int OnVerified(int ok, X509_STORE_CTX* store) {
     if (ok == 1) return ok;
     auto* const ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
@@ -271,8 +272,8 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   if (!QUORATE_INVARIANT(room >= kReadRoomMin, "room=", room)) return absl::InternalError("no room for a TLS record");
   char* const buffer = ReadAheadBuffer();
   if (buffer == nullptr) return absl::ResourceExhaustedError("there is no memory for reading");
-  // Leave space for one more record. OpenSSL may hold a partial record from the last read, and its plaintext must fit
-  // too.
+  // Read one record's size less than the output can hold. OpenSSL may still have a partial record from the last read,
+  // and that record's plaintext must fit too.
   const ssize_t n = ::recv(socket, buffer, std::min(kReadAheadBytes, room - kRecordBytes), MSG_DONTWAIT);
   if (n < 0 && IsTemporary(errno)) return Received{};
   if (n < 0) return absl::UnavailableError(absl::StrCat("read: ", std::strerror(errno)));
@@ -285,8 +286,9 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   const absl::StatusOr<size_t> bytes = Decrypt(first, second);
   input_ = {};
   if (!bytes.ok()) return bytes.status();
-  // This call returns bytes, so the next Read must report the end. Shutting down the input makes the socket readable,
-  // so that the caller reads again even if the other side keeps the connection open.
+  // If data arrived together with close_notify, this call returns the data, and the next Read reports the end. Shutting
+  // down the input makes the socket readable. The caller then reads again, even if the other side keeps the connection
+  // open.
   if (ended_ && *bytes > 0) ::shutdown(socket, SHUT_RD);
   return Received{*bytes, ended_ && *bytes == 0};
 }

@@ -43,7 +43,8 @@ class TlsSession {
   // Call it before Handshake.
   void Unread(std::string bytes);
   enum class Step : uint8_t { kDone, kWantsRead, kWantsWrite };
-  // Continues as far as the socket allows. It reads a bounded number of bytes, and none beyond the handshake.
+  // Advances the handshake until the socket would block. It reads a bounded number of bytes, and never reads past the
+  // end of the handshake.
   absl::StatusOr<Step> Handshake(int socket);
   // Valid after the handshake; see Connection::principal.
   [[nodiscard]] const std::string& principal() const { return principal_; }
@@ -52,11 +53,12 @@ class TlsSession {
     size_t bytes = 0;    // if 0 and not `ended`, wait until the socket is readable
     bool ended = false;  // the other side has closed; `bytes` is 0 then
   };
-  // Fills `first`, then `second`. Together they have at least kReadRoomMin bytes.
+  // Reads from the socket and decrypts into `first`, then into `second`. Together the two buffers must have at least
+  // kReadRoomMin bytes.
   absl::StatusOr<Received> Read(int socket, absl::Span<char> first, absl::Span<char> second = {});
 
   // Encrypts `parts`, packed into full TLS records. The result is valid until this thread calls Encrypt again on any
-  // session. The caller must write all of it, in the order of the calls.
+  // session. The caller must write every result completely, and in the order of the Encrypt calls.
   absl::StatusOr<absl::string_view> Encrypt(absl::Span<const absl::string_view> parts);
   // Tries once to send close_notify. Call it only if all encrypted bytes were written.
   void SendCloseNotify(int socket);
@@ -77,8 +79,8 @@ class TlsSession {
   Mutex mutex_;
   ssl_st* const ssl_ QUORATE_PT_GUARDED_BY(mutex_);
   absl::Status failure_ QUORATE_GUARDED_BY(mutex_);
-  // OpenSSL's callbacks use the rest, inside calls that hold the lock.
-  int handshake_socket_ = -1;  // set inside Handshake
+  // OpenSSL's callbacks use the fields below. The callbacks run only while mutex_ is held.
+  int handshake_socket_ = -1;  // the socket while Handshake runs, otherwise -1
   size_t handshake_bytes_ = 0;
   int socket_error_ = 0;  // an errno; -1 means the end of the input
   std::string unread_;
