@@ -38,7 +38,8 @@ void PendingCalls::Expire(Instant now, const absl::Status& why) {
 }
 
 void PendingCalls::FailAll(const absl::Status& why) {
-  // Fail only the calls that exist now. If a callback starts another call, the checks before Add refuse it.
+  // Fail only the calls that exist now. A callback may try to start another call, but Calls refuses that call before it
+  // reaches this table.
   const uint64_t last = last_id_;
   while (!calls_.empty() && calls_.begin()->first <= last) Complete(calls_.begin()->first, why);
 }
@@ -50,7 +51,8 @@ Instant PendingCalls::NextDeadline() const {
 namespace {
 
 constexpr size_t kRecordFramingBytes = sizeof(uint32_t);
-// How many calls of each kind complete in one turn, before other events may run.
+// At most this many calls of each kind are completed in a row. The engine then handles other events before it
+// continues.
 constexpr size_t kEndsPerTurn = 256;
 
 absl::Status CheckTimeout(absl::Duration timeout) {
@@ -142,9 +144,10 @@ absl::Status Calls::Refusal() const {
                                         leader.id.value(), " does, in epoch ", context_.core->epoch().value()));
 }
 
-// Checks that all members can read the records of client sessions. Once a session exists, the check is skipped, because
-// a member that can't read such records is refused when it connects. From then on, a voter that is down doesn't block
-// sessions. A follower checks only its leader, so that it never forwards a session's proposal to an earlier release.
+// Checks that all members can read the records of client sessions. The check is skipped once a session exists, because
+// from then on a member that is too old is refused when it connects. So a voter that is down blocks only the first
+// session. A follower checks only its leader, so that it never forwards a session's proposal to a leader that runs an
+// older release.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;
@@ -314,7 +317,8 @@ void Calls::FinishRead(raft::ReadOutcome outcome) {
   }
 }
 
-// Call it after the core's effects are performed, because the core's own error for the same deadline is more precise.
+// Call this after the core's effects are performed. The core may have failed the same overdue calls, and its errors are
+// more precise.
 void Calls::ExpireCalls() {
   if (voter_changes_.empty() && transfers_.empty()) return;
   const absl::Status late =
@@ -328,7 +332,7 @@ void Calls::EndCalls(Offset applied_end) {
   bool more = proposals_.FinishSome(kEndsPerTurn);
   more |= reads_.FinishSome(kEndsPerTurn);
   more |= reads_.CompleteUpTo(applied_end, kEndsPerTurn);
-  if (more) context_.strand.Run([] {});  // continue after the events that arrived meanwhile
+  if (more) context_.strand.Run([] {});  // an empty task makes the engine call EndCalls again later
 }
 
 absl::Status Calls::UnknownFate(Reason reason, absl::string_view why) const {
@@ -359,7 +363,7 @@ void Calls::LeadershipLost() {
 void Calls::FailCalls(const absl::Status& refusal, absl::string_view why) {
   const Reason reason = ReasonOf(refusal);
   proposals_.Fail(refusal, UnknownFate(reason, why));
-  if (context_.stopped) proposals_.FinishSome(SIZE_MAX);  // The strand won't run again, so finish all now.
+  if (context_.stopped) proposals_.FinishSome(SIZE_MAX);  // EndCalls won't run again, so finish them all now.
   const absl::Status unknown = MakeError(reason, Outcome::kUnknown,
                                          absl::StrCat(why, " before the outcome was known; it may still take effect"));
   voter_changes_.FailAll(unknown);

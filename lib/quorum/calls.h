@@ -1,9 +1,10 @@
 // File: quorum/calls.h
 //
-// The application's calls, from validation to completion: proposals, read barriers, voter changes and transfers.
+// Validates, tracks and completes the application's calls: proposals, read barriers, voter changes and leadership
+// transfers.
 //
-// Group commit: a proposal is appended at once if no append is being written. Otherwise it waits for that append, and
-// goes into the next batch with all proposals that arrived meanwhile. There is no linger timer.
+// Group commit: a proposal is appended at once if no append is being written. Otherwise the proposal waits for that
+// append to finish, and goes into the next batch with all proposals that arrived meanwhile. There is no linger timer.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_CALLS_H_
@@ -46,8 +47,8 @@ class PendingCalls {
  public:
   static constexpr size_t kCallsMax = 1024;
 
-  // Returns the call's id for the core. Fails with kOverloaded if there are too many calls, and then leaves `done` with
-  // the caller.
+  // Takes over `done`, and returns an id by which the core reports the call's outcome. If there are too many calls, Add
+  // fails with kOverloaded and leaves `done` untouched.
   absl::StatusOr<uint64_t> Add(Instant deadline, CallDone* done);
   void Complete(uint64_t id, absl::Status result);
   // Fails the overdue calls with `why`.
@@ -74,8 +75,8 @@ class Calls {
   [[nodiscard]] absl::Status Refusal() const;  // returns why a call that needs the leader is refused now, or OK
   // `is_active`: this node leads, and has applied all records of earlier epochs.
   void Propose(Proposal&& proposal, ProposalDone&& done, bool is_active);
-  // Like Propose, in the present epoch; returns the base offset that the records will have. If the epoch ends first,
-  // `done` gets an error. An error returned here means that `done` never runs.
+  // Like Propose, but tied to the current epoch. Returns the base offset that the records will have. If the epoch ends
+  // first, `done` gets an error. An error returned here means that `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
   // The offset that the first record of the next ProposeOnStrand gets.
   [[nodiscard]] Offset NextOffset() const;
@@ -91,7 +92,8 @@ class Calls {
   // Completes a bounded number of the calls that have succeeded or failed by now.
   void EndCalls(Offset applied_end);
   void LeadershipLost();
-  // The node is stopping. Calls that may still take effect fail with `why`, the others with `refusal`.
+  // The node is stopping. Calls that may still take effect fail with an unknown outcome, and `why` goes into their
+  // error message. All other calls fail with `refusal`.
   void FailCalls(const absl::Status& refusal, absl::string_view why);
   void OnTime(Instant now);
   [[nodiscard]] Instant NextDeadline() const;

@@ -68,7 +68,8 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
 // Reads committed batches that are no longer in memory, as happens after a restart or with a slow state machine.
 void CommitFeed::ReadCommittedFromLog() {
   reading_committed_ = true;
-  // Hand out only batches below this offset. Later ones may be truncated and replaced before the read completes.
+  // Pass to the sink only batches below the current high watermark. Later batches may be truncated and replaced before
+  // the read completes.
   const Offset committed = context_.core->high_watermark();
   auto read = [this, committed, generation = feed_generation_](absl::StatusOr<std::vector<Batch>> batches) {
     context_.RunUnlessStopped([this, committed, generation, batches = std::move(batches)]() mutable {
@@ -111,7 +112,7 @@ void CommitFeed::WatchApply() {
   if (stalled == apply_stalled_) return;
   apply_stalled_ = stalled;
   context_.sink->ApplyStalled(stalled);
-  // A halted node applies nothing any more, and only completes calls.
+  // A halted node has stopped applying records, so the stall is neither logged nor reported to the core.
   if (!context_.fault.ok()) return;
   if (stalled) {
     context_.Log(LogLevel::kError, "quorum",

@@ -1,7 +1,8 @@
 // File: quorum/commit_feed.h
 //
-// Passes committed batches to the sink, a few chunks at a time, and a snapshot where the log begins with one. Detects a
-// stuck sink.
+// Passes committed batches to the CommitSink, which applies them to the state machine. The batches go in chunks, and
+// only a few chunks are in flight at a time. If the log begins with a snapshot, the sink gets the snapshot first. This
+// class also detects a sink that is stuck.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_COMMIT_FEED_H_
@@ -49,15 +50,15 @@ class CommitFeed {
   Calls& calls_;
 
   Offset handed_out_;  // everything below went to the sink
-  // Set if the high watermark lies inside a batch, which a correct leader never causes. That batch doesn't count as
-  // committed yet (F-N17).
+  // Holds the high watermark if that offset falls in the middle of a batch, which never happens under a correct leader.
+  // Such a batch doesn't count as committed yet (F-N17).
   Offset high_watermark_in_batch_ = kNoOffset;
   Offset applied_end_;
   int chunks_in_flight_ = 0;
   Instant apply_moved_at_;      // when the sink last started or finished a piece of work
-  bool apply_stalled_ = false;  // as last reported to the core and the sink
+  bool apply_stalled_ = false;  // the value that was last reported to the core and the sink
   bool reading_committed_ = false;
-  uint64_t feed_generation_ = 0;     // counts installs; reads from an earlier generation are dropped
+  uint64_t feed_generation_ = 0;     // incremented by Install, so that log reads begun earlier are dropped
   bool loading_ = false;             // the sink is loading a snapshot
   std::optional<LogPosition> load_;  // the snapshot to load next
 };

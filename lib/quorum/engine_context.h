@@ -42,10 +42,10 @@ struct CommittedChunk {
 
 // A sink's state at a moment between two batches, to be written out while the sink continues.
 struct CapturedState {
-  LogPosition position;                    // the state has all records before this; {0, 0} if none
+  LogPosition position;                    // the end of the applied records; {0, 0} if there are none
   int64_t append_time_ms = 0;              // the append time of the last applied batch
   std::unique_ptr<SnapshotSource> source;  // null if the sink takes no snapshots
-  uint64_t session_records = 0;            // the source begins with this many records of client sessions
+  uint64_t session_records = 0;            // how many of the source's first records describe client sessions
 };
 using CaptureDone = absl::AnyInvocable<void(absl::StatusOr<CapturedState>) &&>;
 
@@ -60,25 +60,27 @@ struct SnapshotToLoad {
 class CommitSink {
  public:
   virtual ~CommitSink() = default;
-  // Applies the chunk now or later; calls Engine::Applied(chunk.end()) when it is done, in order. Only
-  // a few chunks are handed out before that.
+  // Applies the chunk, now or later. The sink must call Engine::Applied(chunk.end()) for each chunk, in order. The
+  // engine lets only a few chunks be outstanding at a time.
   virtual void Commit(CommittedChunk chunk) = 0;
   // Captures the applied state, now or a little later. `done` runs once, on any thread. The engine retries a failure.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }
-  // The sink expects urgent work until this time. A scheduled snapshot is postponed until then, up to a limit.
+  // Returns the time until which the sink expects urgent work. A scheduled snapshot is postponed until then, up to a
+  // limit.
   [[nodiscard]] virtual Instant busy_until() const { return {}; }
-  // Starts replacing the state with a snapshot, after all earlier chunks; calls Engine::Loaded when it is done, or
-  // Halt. No chunk comes before that, and the next one begins at the snapshot's end (I-23). Fails if the sink can't
-  // load snapshots.
+  // Starts replacing the state with a snapshot, after all earlier chunks. The sink calls Engine::Loaded on success, or
+  // Engine::Halt on failure. No chunk arrives during the load. The next chunk begins at the snapshot's end (I-23).
+  // Fails if the sink can't load snapshots.
   virtual absl::Status Load(SnapshotToLoad snapshot) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("the log begins with a snapshot up to offset ", snapshot.position.end.value(),
                                   ", which nobody here knows how to load"));
   }
-  // The sink has spent longer than apply_stall on one chunk or load (true), or has recovered (false).
+  // Called with true when the sink has spent longer than timeouts.apply_stall on one chunk or snapshot. Called with
+  // false when the sink has recovered.
   virtual void ApplyStalled(bool stalled) { (void)stalled; }
-  // The newest leadership, after all chunks handed out before. `is_self` is set only once this node has applied the
-  // records of earlier epochs.
+  // Reports the newest leadership. The call is ordered after all earlier Commit calls. `is_self` is set only once this
+  // node has applied the records of earlier epochs.
   virtual void LeadershipChanged(const Leadership& leadership) = 0;
   // The node halted itself; nothing follows.
   virtual void Halted(const absl::Status& cause) = 0;
@@ -120,7 +122,7 @@ struct EngineContext {
   QuorumDependencies dependencies;
   CommitSink* const sink;
   absl::AnyInvocable<void(absl::Status)> halt;  // stops this node for good
-  std::unique_ptr<Executor> timer;              // runs timers, the strand's fallback and the fault callback
+  std::unique_ptr<Executor> timer;              // runs timers, the fault callback and leftover strand tasks
   Strand strand;
   std::unique_ptr<raft::Core> core;           // null before Start
   std::unique_ptr<SnapshotWorker> snapshots;  // null without a snapshot store

@@ -68,7 +68,7 @@ void Health::WatchVoters() {
   const std::vector<Voter>& voters = context_.core->voters();
   const bool at_start = std::exchange(voters_logged_, voters.size()) == 0;
   std::string advice;
-  // Operators expect a second voter to make the quorum safer, but a quorum of two needs both.
+  // Operators expect a second voter to make the quorum safer. But a quorum of two stops when either voter fails.
   if (voters.size() == 2)
     advice = "both must be alive from now on; a third one lets the quorum survive the loss of any";
   if (const std::string local = FindLocalAddress(voters, context_.options.self.id); !local.empty()) {

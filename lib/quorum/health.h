@@ -1,7 +1,7 @@
 // File: quorum/health.h
 //
-// Logs persistent trouble for operators: no leader, a slow disk, a fragile voter set, a refused replica. It decides
-// nothing.
+// Logs persistent trouble for operators: no leader, a slow disk, a fragile voter set, a refused replica. This class
+// only logs, and never changes the node's behavior.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_HEALTH_H_
@@ -21,7 +21,7 @@ class Health {
 
   // Explains why there is no leader: "no leader is known: …".
   [[nodiscard]] std::string NoLeaderText() const;
-  // `before`: the leadership as last reported to the sink.
+  // Logs that no leader is known. `before` is the leadership that the engine last reported to its CommitSink.
   void WatchLeaderless(const Leadership& before);
   void WatchDisk();
   void LogRefusedLife(const raft::RefusedLife& life);
@@ -36,7 +36,7 @@ class Health {
   EngineContext& context_;
   PeerLinks& peers_;
 
-  size_t voters_logged_ = 0;  // the number of voters as last logged
+  size_t voters_logged_ = 0;  // the number of voters when WatchVoters last ran
   LastingCondition leaderless_;
   LastingCondition slow_disk_;
   LastingCondition refused_incarnations_;

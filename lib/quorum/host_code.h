@@ -1,8 +1,8 @@
 // File: quorum/host_code.h
 //
 // Runs the application's code, and tracks which of its functions run on which thread. An exception from that code
-// becomes a status (F-H01). Shutdown waits for all application code to return. It uses this class to detect that it
-// would wait for its own thread, and to name the code that is still running after a timeout.
+// becomes a status (F-H01). Shutdown waits for all application code to return. This class lets Shutdown detect a call
+// from inside such code, which would wait for itself. After a timeout, this class names the code that is still running.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_HOST_CODE_H_
@@ -26,7 +26,8 @@ namespace quorate::quorum {
 
 class HostCode {
  public:
-  // Runs `call` and returns its status. `what` names the code on demand, for example "a read's completion".
+  // Runs `call` and returns its status. `what` is called only for messages, and returns a description of the code, such
+  // as "a read's completion".
   absl::Status Run(absl::FunctionRef<std::string()> what, absl::FunctionRef<absl::Status()> call,
                    Reason reason = Reason::kHalted) {
     const Running running(this, what);
@@ -61,7 +62,7 @@ class HostCode {
   }
 
  private:
-  // One call, on its thread's stack.
+  // Registers one call into application code for as long as the call runs. It lives on the calling thread's stack.
   struct Running {
     Running(HostCode* code, absl::FunctionRef<std::string()> what) : what(what), code(code) {
       const std::lock_guard<std::mutex> lock(code->mutex_);
@@ -82,7 +83,7 @@ class HostCode {
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;
-  std::vector<const Running*> running_;  // guarded by mutex_; a few at most
+  std::vector<const Running*> running_;  // guarded by mutex_; holds only a few entries
 };
 
 }  // namespace quorate::quorum

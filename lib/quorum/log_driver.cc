@@ -58,7 +58,7 @@ void LogDriver::ResetLog(LogPosition start, uint64_t generation) {
     context_.RunUnlessStopped([this, start, generation, reset = std::move(reset)] {
       if (!reset.ok()) return context_.halt(reset);
       context_.core->LogDurable(context_.Now(), start.end, generation);
-      // older snapshots are obsolete now that the log starts after them.
+      // the log now begins at `start`, so snapshots that end before `start` are obsolete.
       if (context_.snapshots != nullptr) context_.snapshots->RemoveOlderThan(start);
     });
   });

@@ -1,7 +1,7 @@
 // File: quorum/log_driver.h
 //
-// Performs the reads and writes that the Raft core requests, on the log and on the election state, and reports their
-// results to the core. A failed write halts the node.
+// Performs the Raft core's I/O on the log and on the stored election state, and reports each result back to the core. A
+// failed write halts the node.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_LOG_DRIVER_H_
@@ -30,7 +30,7 @@ class LogDriver {
 
   EngineContext& context_;
 
-  int appends_in_flight_ = 0;  // appends, as leader or follower, that aren't durable yet
+  int appends_in_flight_ = 0;  // the number of appends that aren't durable yet
 };
 
 }  // namespace quorate::quorum

@@ -40,7 +40,8 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
 }
 
 void PeerLinks::OnMessage(Message message) {
-  // Messages are the most frequent event, so use Enter, which allocates nothing on an idle strand.
+  // Messages are the most frequent event, so use Strand::Enter. It allocates nothing if no other engine task is
+  // running.
   context_.strand.Enter([this, message = std::move(message)] {
     if (context_.runs()) context_.core->Receive(context_.Now(), message);
   });
@@ -101,7 +102,7 @@ HostVersion PeerLinks::FindLowestHostVersion() const {
     }
   };
   look_at(context_.core->voters());
-  // Also check the last committed voters, because an uncommitted change may be undone.
+  // Also check the last committed voter set. An uncommitted change may be rolled back, which brings those voters back.
   if (const std::vector<Voter>* committed = context_.core->committed_voters()) look_at(*committed);
   return lowest;
 }

@@ -25,11 +25,12 @@
 
 namespace quorate::quorum {
 
-// The versions that each peer can read, as it announced them when it connected: the level of the feature
-// quorate.version, and the version of the application's own records (quorate/host_version.h).
+// Stores two versions that each peer announces when it connects. One is the peer's highest supported level of the
+// feature quorate.version. The other is the newest version of the application's records that the peer can read
+// (quorate/host_version.h).
 //
-// A level of quorate.version may be raised when all members support it. From then on a member that doesn't support it
-// is refused, because that member would halt at the first record that it can't read (fault F-P12). The versions of the
+// A level of quorate.version may be raised when all members support it. From then on, a member that lacks this level is
+// refused. It would otherwise halt at the first record that it can't read (fault F-P12). The versions of the
 // application's records ("host versions") are only stored; the application gives them their meaning.
 //
 // Thread-safe.
@@ -44,9 +45,9 @@ class PeerVersions {
 
   // Records the peer's versions. Fails if the peer is too old to be a member of this cluster.
   absl::Status Introduce(const PeerIntroduction& who);
-  // 0 for a peer that hasn't introduced itself yet.
+  // Returns the peer's level of quorate.version, or 0 if the peer hasn't announced it yet.
   [[nodiscard]] int16_t Of(NodeId peer) const;
-  // nullopt for a peer that hasn't introduced itself yet.
+  // Returns the peer's host version, or nullopt if the peer hasn't announced it yet.
   [[nodiscard]] std::optional<int32_t> HostVersionOf(NodeId peer) const;
 
  private:

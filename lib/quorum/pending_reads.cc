@@ -15,7 +15,7 @@ void PendingReads::Add(Instant deadline, ReadDone done) {
                   absl::StrCat("the queue of reads is full (limit ", limits::kPendingReadsMax, ")")));
   }
   const uint64_t id = ++last_id_;
-  // Hint at the end: the newest read has the highest id, and usually the latest deadline.
+  // The new read has the highest id and usually the latest deadline, so pass end() as the insertion hint.
   by_deadline_.emplace_hint(by_deadline_.end(), deadline, id);
   reads_.emplace_hint(reads_.end(), id, Read{deadline, std::move(done)});
 }
@@ -41,8 +41,8 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset) {
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
   probes_.erase(found);
-  // This confirmation also covers earlier reads, so it replaces earlier confirmations that wait for the same or a
-  // higher offset.
+  // This confirmation also covers all earlier reads. An earlier confirmation with the same or a higher offset is
+  // therefore redundant, and is dropped.
   while (!confirmed_.empty() && (confirmed_.back().offset >= offset || confirmed_.size() >= kConfirmedMax)) {
     confirmed_.pop_back();
   }

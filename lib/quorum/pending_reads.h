@@ -1,14 +1,16 @@
-// Linearizable reads that wait first for the quorum's confirmation, and then for the state machine.
+// Tracks linearizable reads. Each read waits until the quorum confirms a read offset, and then until the state machine
+// has applied the log up to that offset.
 //
 // All waiting reads share one request to the core, called a *probe*. A probe covers every read that had arrived when it
-// was sent (M-28). So one number, the id of the newest such read, identifies them all, and the cost doesn't grow with
-// the number of callers. Few probes are in flight at a time; at the limit, new reads wait for a probe to end.
+// was sent (M-28). So a probe stores only the id of its newest read, and its cost doesn't grow with the number of
+// callers. Few probes are in flight at a time; at the limit, new reads wait for a probe to end.
 //
 // A probe that is refused for lack of a leader is followed by a single retry after retry_backoff. So ten thousand
 // readers that wait out an election cost no more probes than one reader.
 //
-// Each read completes exactly once, with whichever comes first: the offset, its deadline, or the node's stop. Reads
-// that are due together complete a few at a time, so that they never hold up the strand, on which this node also votes.
+// Each read completes exactly once: it succeeds, its deadline passes, or the node stops. Reads that become ready
+// together complete a few at a time. Otherwise they would block the engine's strand (its serial executor), which also
+// handles elections.
 //
 // The table belongs to the engine's strand.
 #ifndef QUORATE_QUORUM_PENDING_READS_H_
@@ -64,7 +66,8 @@ class PendingReads {
 
  private:
   static constexpr size_t kProbesMax = 32;
-  // The limit on confirmations that wait for the state machine. Further ones are merged, which only delays some reads.
+  // The limit on confirmations that wait for the state machine. At the limit, a new confirmation absorbs the previous
+  // one. Some reads then wait longer, but stay correct.
   static constexpr size_t kConfirmedMax = 1024;
 
   struct Read {
@@ -84,9 +87,9 @@ class PendingReads {
 
   uint64_t last_id_ = 0;
   uint64_t last_probe_ = 0;
-  std::map<uint64_t, Read> reads_;  // the oldest first
+  std::map<uint64_t, Read> reads_;  // keyed by read id, so the oldest read is first
   std::set<std::pair<Instant, uint64_t>> by_deadline_;
-  std::deque<Probe> probes_;            // `up_to` ascends
+  std::deque<Probe> probes_;            // ordered by ascending `up_to`
   std::deque<Confirmation> confirmed_;  // `up_to` and `offset` ascend
   uint64_t failed_through_ = 0;
   absl::Status failed_why_;

@@ -1,6 +1,6 @@
 // A new quorum is formed by appending one control batch to a surviving replica's log, in an epoch far ahead of the old
-// quorum's. The gap fences the old quorum: a replica that has records halts when it hears of an epoch that far ahead
-// (raft/epoch_gaps.h).
+// quorum's. This gap in the epochs fences the old quorum. Any replica with a non-empty log halts when it sees an epoch
+// that far ahead of its own (raft/epoch_gaps.h).
 #include "quorate/quorum_recovery.h"
 
 #include <algorithm>
@@ -102,8 +102,8 @@ class StoppedReplica {
     return epoch;
   }
 
-  // Makes this replica join the new quorum of `epoch` with an empty log. It keeps its records until ResetLog, so if an
-  // earlier step is interrupted, the epoch gap still fences it.
+  // Makes this replica join the new quorum of `epoch` with an empty log. The old records are removed late, by ResetLog.
+  // If the process crashes before that step, the replica still has records, so the epoch gap still fences it.
   absl::StatusOr<std::string> Rejoin(Epoch epoch) {
     if (int64_t{epoch.value()} - stored_.epoch.value() < raft::kLeftBehindEpochGap ||
         epoch.value() > raft::kEpochJumpMax) {
@@ -139,7 +139,8 @@ class StoppedReplica {
   }
 
  private:
-  // The other voters are listed as removed by node id alone, so that a static voter can rejoin with any directory id.
+  // Returns a voter set that has only this replica. The other voters are listed as removed, each by its node id without
+  // a directory id. This lets a static voter rejoin with any directory id.
   raft::VotersRecord SoleVoter() const {
     raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
     std::erase(record.removed, stored_.replica);
@@ -160,7 +161,8 @@ class StoppedReplica {
     return Await<absl::Status>([&](auto done) { log_->ResetTo(start, std::move(done)); });
   }
 
-  // Copies the metadata log into a complete data directory. A broker's partitions aren't copied.
+  // Copies the metadata log and its companion files, so that `to` is a usable data directory. A broker's partitions
+  // aren't copied.
   absl::Status CopyLog(const std::vector<std::string>& names, const std::string& to) const {
     absl::Status status = options_.files->CreateDirectories(to);
     for (const std::string& name : names) {

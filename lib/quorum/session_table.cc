@@ -11,11 +11,13 @@
 namespace quorate::quorum {
 namespace {
 
-// Each snapshot record begins with one of these tags. The records of a session's proposals follow the session's record.
+// Each snapshot record begins with one of these tags. A session is stored as one kSessionTag record, followed by one
+// kAppliedTag record for each of its proposals.
 constexpr uint8_t kSessionTag = 0;
 constexpr uint8_t kAppliedTag = 1;
 
-// Counts each result's string object as well as its bytes, so that many empty results also reach the limit.
+// Returns the size of the results. Each result is charged a fixed overhead, so that many empty results also reach the
+// memory limit.
 size_t ResultBytesOf(const Proposed& response) {
   constexpr size_t kStringBytes = 32;
   size_t bytes = 0;
@@ -73,7 +75,8 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
 void SessionTable::Remember(const ProposalId& id, const Proposed& response) {
   const bool fits = ResultBytesOf(response) <= limits::kSessionResultBytesMax;
   Keep(&sessions_.at(id.session.offset), id.sequence, fits ? response : Proposed{response.base_offset, response.epoch});
-  // The current session never expires here: it is the newest, and one session alone stays below the limit.
+  // This loop never expires the proposal's own session, which is the most recently used. One session alone can't exceed
+  // the limit.
   while (proposals_ > limits::kSessionProposalsMax && sessions_.size() > 1) ExpireOldest();
   while (result_bytes_ > limits::kSessionResultsBytesMax) DropResults(with_results_.begin()->second);
 }

@@ -1,12 +1,13 @@
 // File: quorum/session_table.h
 //
-// The client sessions of a quorum, and the proposals that they have applied (quorate/client_session.h).
+// Tracks a quorum's client sessions and their applied proposals, so that a retried proposal isn't applied twice
+// (quorate/client_session.h).
 //
-// The log alone determines the table (M-30). The size of a result decides only whether that result is kept, never which
-// sessions expire. Otherwise, if a state machine's results differed between members, the members would apply different
-// records.
+// The table is computed from the log alone (M-30). The size of a result decides whether that result is kept, but never
+// causes a session to expire. Result sizes may differ between members. If they affected expiry, members would disagree
+// about which proposals to apply.
 //
-// Only the apply thread uses it.
+// Only the apply thread uses the table.
 #ifndef QUORATE_QUORUM_SESSION_TABLE_H_
 #define QUORATE_QUORUM_SESSION_TABLE_H_
 
@@ -29,7 +30,7 @@ namespace quorate::quorum {
 
 class SessionTable {
  public:
-  // Expires the least recently used sessions beyond `sessions_max`.
+  // Adds a session. If there are then more than `sessions_max` sessions, the least recently used ones expire.
   void Open(SessionId id, uint32_t sessions_max);
   // Checks the proposal that the log has at `offset`. Returns nullopt if it is new; the caller then applies it and
   // calls Remember. Otherwise the caller skips the proposal, and responds with the returned value.
@@ -50,7 +51,7 @@ class SessionTable {
     SessionId id = {};
     Offset last_used = {};
     uint64_t settled_below = 0;
-    std::map<uint64_t, Proposed> applied = {};  // by sequence; DropResults may empty `results`
+    std::map<uint64_t, Proposed> applied = {};  // keyed by sequence number; DropResults may empty `results`
   };
 
   Session* Add(Session session);
@@ -59,9 +60,9 @@ class SessionTable {
   void ForgetBelow(Session* session, uint64_t sequence);
   void ExpireOldest();
 
-  std::map<Offset, Session> sessions_;        // by SessionId::offset
-  std::map<Offset, Session*> by_last_use_;    // by Session::last_used
-  std::map<Offset, Proposed*> with_results_;  // by base offset, so the oldest is first
+  std::map<Offset, Session> sessions_;        // keyed by SessionId::offset
+  std::map<Offset, Session*> by_last_use_;    // keyed by Session::last_used
+  std::map<Offset, Proposed*> with_results_;  // keyed by base offset, so the oldest is first
   size_t proposals_ = 0;
   size_t result_bytes_ = 0;
 };
@@ -70,8 +71,8 @@ class SessionTable {
 //
 // Encodes the proposals of client sessions for the log (docs/internals/formats/records.md).
 //
-// The proposals are stored in control batches, so that a release without sessions halts when it reads them instead of
-// passing them to its state machine. Each of the application's records gets a prefix and keeps its own offset.
+// The proposals are stored in control batches. A release that predates sessions halts on such a batch, instead of
+// passing the records to its state machine. Each of the application's records gets a prefix and keeps its own offset.
 //
 // The functions keep no state, so any thread may call them.
 
@@ -87,7 +88,7 @@ inline constexpr size_t kProposalIdBytes = 32;
 struct LoggedProposal {
   Offset offset = {};
   std::optional<ProposalId> id = {};
-  std::vector<absl::string_view> records = {};  // without prefixes; none if it opens a session
+  std::vector<absl::string_view> records = {};  // prefixes are stripped; empty if the proposal opens a session
   uint32_t sessions_max = 0;                    // set only if the proposal opens a session
 };
 

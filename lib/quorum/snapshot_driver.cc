@@ -24,8 +24,8 @@ bool SnapshotDriver::MayTakeSnapshot() const {
 }
 
 void SnapshotDriver::AdvanceSnapshots() {
-  // Treat a download as active for a while after each request, because the follower's disk may be slow to write the
-  // chunk.
+  // Postpone the next scheduled snapshot while a follower downloads a snapshot from this node. The download counts as
+  // active for a while after each request, because the follower's disk may be slow to write the chunk.
   const std::optional<Instant> asked_at = context_.core->snapshot_asked_at();
   const Instant serving =
       asked_at.has_value() ? *asked_at + kServingFetches * context_.options.timeouts.fetch : Instant();
@@ -93,8 +93,8 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   context_.Log(LogLevel::kInfo, "snapshot",
                absl::StrCat("event=snapshot_taken end=", written->id.end.value(), " epoch=", written->id.epoch.value(),
                             " bytes=", written->bytes));
-  // Keep the log back to the previous snapshot. If the new snapshot turns out corrupt, the previous one and the log
-  // give the same state (F-D03).
+  // Keep the log back to the previous snapshot. If the new snapshot turns out corrupt, the state can be rebuilt from
+  // the previous snapshot and the log (F-D03).
   const LogPosition previous = context_.core->snapshot();
   context_.core->SnapshotTaken(context_.Now(), *written, previous);
   if (previous.end > Offset()) log_.TrimLog(previous);
@@ -157,8 +157,8 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   }
 }
 
-// Verifies this node's snapshot after a follower has downloaded all of it and then started the download again. That
-// means that the follower found the snapshot corrupt, and the cause may be on either node's disk (F-D03).
+// Verifies this node's snapshot. It is called when a follower downloads the whole snapshot and then starts over, which
+// means that the follower found it corrupt. The cause may be on either node's disk (F-D03).
 void SnapshotDriver::CheckSnapshot(LogPosition id) {
   context_.snapshots->Check(id, [this, id](absl::Status found) {
     context_.RunUnlessStopped([this, id, found = std::move(found)] {

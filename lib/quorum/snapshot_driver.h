@@ -1,7 +1,8 @@
 // File: quorum/snapshot_driver.h
 //
-// Takes snapshots of the state machine (the CommitSink), and carries out the Raft core's effects on snapshots.
-// snapshot_worker.h does the file I/O, and snapshot_schedule.h decides when a snapshot is due.
+// Takes snapshots of the state machine (the CommitSink), and performs the snapshot reads, writes and installs that the
+// Raft core requests. The file I/O is in snapshot_worker.h. SnapshotSchedule (snapshot_schedule.h) decides when a
+// snapshot is due.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_SNAPSHOT_DRIVER_H_
@@ -39,7 +40,7 @@ class SnapshotDriver {
   LogDriver& log_;
   CommitFeed& feed_;
 
-  Offset capture_end_;  // the end of the snapshot being taken; INT64_MAX while that is unknown
+  Offset capture_end_;  // the end offset of the snapshot being taken; INT64_MAX until the state is captured
   LastingCondition failing_snapshots_;
   LastingCondition refused_snapshots_;
   LastingCondition overtaken_downloads_;
