@@ -25,14 +25,14 @@ constexpr ChannelLimits PeerChannelLimits(absl::Duration connect_timeout) {
   return {limits::kPeerMessageBytesMax, limits::kPeerMessageBytesMax, connect_timeout};
 }
 
-// Lets gRPC skip the flush if another frame follows at once.
+// `more_behind` means that another frame is queued. The hint then lets gRPC buffer this frame instead of flushing it.
 grpc::WriteOptions HintFor(bool more_behind) {
   grpc::WriteOptions options;
   if (more_behind) options.set_buffer_hint();
   return options;
 }
 
-// Queues `frame`. Sets `*write` if the caller must write it.
+// Queues `frame`. Sets `*write` if no write is in flight, in which case the caller must start one.
 SendResult Enqueue(const PeerFrame& frame, Queue* queue, bool* write) {
   switch (queue->Add(WireBuffer(frame), frame.size())) {
     case Queue::Added::kWrite:

@@ -27,7 +27,8 @@ constexpr size_t kHttp2FrameHeaderBytes = 9;
 constexpr uint8_t kHeadersFrame = 1;
 constexpr uint8_t kContinuationFrame = 9;
 constexpr uint8_t kEndHeadersFlag = 4;
-// The limit is above gRPC's own, so that a header that is merely large fails only its call, not the connection.
+// This limit is above gRPC's own metadata limit. A slightly oversized header therefore fails only its own call, inside
+// gRPC. Only a far larger header closes the connection.
 constexpr size_t kHeaderBlockBytesMax = 4 * limits::kRpcMetadataBytesMax;
 constexpr int kDescriptorsPerRelay = 3;
 constexpr int kRelaysMin = 16;
@@ -124,7 +125,7 @@ std::optional<GrpcCaller> GrpcRelays::Find(const std::string& peer) const {
 }
 
 void GrpcRelays::Stop() {
-  std::unique_ptr<net::IoThread> thread;  // joined without the lock, which the relays take when they close
+  std::unique_ptr<net::IoThread> thread;  // joined after unlocking, because a relay locks mutex_ as it closes
   const MutexLock lock(mutex_);
   for (const auto& [key, entry] : entries_) entry.relay->Close();
   thread = std::move(thread_);
@@ -158,7 +159,8 @@ absl::StatusOr<std::shared_ptr<net::IoThread>> TunnelThread() {
 
 }  // namespace
 
-// The I/O thread's callbacks keep this state alive. It doesn't own the thread, because a thread can't join itself.
+// The I/O thread's callbacks keep this state alive. State must not own the thread. A callback may destroy State, and
+// the thread would then join itself.
 struct GrpcTunnel::State : std::enable_shared_from_this<State> {
   void OnDialled(net::IoThread* thread, net::Dialled dialled, int local);
   void FailLocked(absl::string_view why) QUORATE_REQUIRES(mutex) {
@@ -196,8 +198,8 @@ void GrpcTunnel::State::OnDialled(net::IoThread* thread, net::Dialled dialled, i
     const MutexLock closing(self->mutex);
     self->closed = true;
     self->relay = nullptr;
-    // Count this as a failure to connect: with TLS 1.3, a server refuses a certificate only after the client's
-    // handshake has finished.
+    // Count a TLS error before the server's first data as a failure to connect. With TLS 1.3, a server refuses the
+    // client's certificate only after the client's handshake has finished.
     if (absl::IsUnauthenticated(why) && !self->server_spoke) self->FailLocked(why.message());
   };
   relay = net::Relay::Start(thread, std::move(dialled.connection), local, std::move(callbacks));

@@ -1,11 +1,11 @@
 // File: transport/grpc_relays.h
 //
 // Passes a listener's HTTP/2 connections to gRPC through socket pairs (lib/net/relay.h). A relay decrypts TLS, because
-// gRPC's own TLS can't share a port with other protocols. It also closes a connection whose header is too long, because
-// gRPC 1.51 parses an endless header in quadratic time.
+// gRPC's own TLS can't share a port with other protocols. The relay also closes a connection whose HTTP/2 header block
+// is too long, because gRPC 1.51 takes quadratic time to parse such a block.
 //
 // gRPC identifies a relayed connection only by the name of the socket pair's other end. So each pair gets a unique
-// name, under which Find looks up the real caller.
+// name. Find maps that name back to the real caller.
 //
 // Thread-safe. The relays share one I/O thread, which starts with the first connection.
 #ifndef QUORATE_LIB_TRANSPORT_GRPC_RELAYS_H_
@@ -99,7 +99,8 @@ class GrpcTunnel {
   GrpcTunnel& operator=(const GrpcTunnel&) = delete;
 
   [[nodiscard]] bool closed() const;
-  // Returns why no request reached the server, or OK if a request may have reached it.
+  // Returns the error if the tunnel failed to connect, which proves that no request reached the server. Otherwise
+  // returns OK.
   [[nodiscard]] absl::Status failure() const;
 
  private:

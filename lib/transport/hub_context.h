@@ -1,7 +1,7 @@
 // File: transport/hub_context.h
 //
-// The state that both directions of a peer transport share (peer_hub.h, peer_dialer.h): this node's identity, the
-// message handler, the log, and the counters.
+// The state that PeerHub (peer_hub.h) shares with PeerDialer (peer_dialer.h). It consists of this node's identity, the
+// message handler, the log sink and the counters.
 //
 // Thread-safe once the transport has been started.
 #ifndef QUORATE_TRANSPORT_HUB_CONTEXT_H_
@@ -28,7 +28,7 @@ struct HubOptions {
   absl::Duration connect_timeout = {};
   std::shared_ptr<LogSink> log_sink = {};
   PeerAuthorizer authorize_peer = {};
-  absl::Status problem = {};  // an error in the other options; Start returns it
+  absl::Status problem = {};  // set if the options are invalid; the transport's Start returns it
 };
 
 template <typename Options>

@@ -17,14 +17,16 @@ namespace {
 
 // The backoff after a peer refuses this node. A quick retry wouldn't help, because an operator has to act.
 constexpr absl::Duration kRefusalBackoff = absl::Seconds(2);
-// The backoff after dialling this node itself. A bootstrap list usually names the node too, and that won't change.
+// The backoff after dialling this node itself. A bootstrap list usually includes the node's own address, and a retry
+// would only reach this node again.
 constexpr absl::Duration kOurselvesBackoff = absl::Seconds(30);
 // If a DNS lookup takes longer than this, the dialer uses the name's cached addresses, if there are any.
 constexpr absl::Duration kNameTimeout = absl::Milliseconds(250);
 // A stream that lasted this long was healthy, so its loss triggers an immediate reconnect.
 constexpr absl::Duration kProvenAfter = absl::Milliseconds(100);
 
-// Jitters the attempts of several nodes without a random source: a factor of 80 to 120 %.
+// Returns a factor from 0.8 to 1.2 for the backoff, so that nodes don't retry in step. It hashes its arguments, and so
+// needs no random source.
 double Spread(NodeId a, NodeId b, uint32_t attempt) {
   uint32_t mix =
       static_cast<uint32_t>(a.value()) * 2654435761u ^ static_cast<uint32_t>(b.value()) * 40503u ^ attempt * 97u;
@@ -63,7 +65,7 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.next_attempt = net::MonotonicNow();
     link.unreachable = false;
     link.loss_reported = false;
-    if (std::exchange(link.detour, false)) ReportLost(peer, &link);  // report the detour's end as a lost stream
+    if (std::exchange(link.detour, false)) ReportLost(peer, &link);  // stop borrowing another link's stream
     old = link.stream;                                               // cancelling it schedules the next attempt
     Wake();
   }
@@ -208,8 +210,8 @@ Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* w
   return link->attempt_deadline;
 }
 
-// Prefers a fresh lookup, because a peer that moved has another address. If the lookup is slow, uses the cached
-// addresses.
+// Starts a new round through the peer's addresses. A fresh DNS lookup is preferred, because the peer may have moved. If
+// the lookup is slow, the cached addresses are used.
 Instant PeerDialer::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
   using Question = Link::Question;
   link->refusal_backoff = absl::InfiniteDuration();
@@ -287,8 +289,9 @@ PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
   return nullptr;
 }
 
-// A link borrows another link's stream (a detour) only once its own address is unreachable, not as soon as it breaks.
-// If the peer died, the other streams to it are about to break, too.
+// A detour means that a link borrows another link's stream to the same peer. A link takes a detour only after its own
+// address has proved unreachable. A broken stream alone isn't enough: if the peer died, the other streams to it are
+// about to break too.
 void PeerDialer::UpdateDetours() {
   for (auto& [id, link] : links_) {
     const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;

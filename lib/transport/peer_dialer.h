@@ -1,6 +1,7 @@
 // File: transport/peer_dialer.h
 //
-// The outbound links: when to dial, how long to wait, and what to report.
+// Keeps an outbound connection (a "link") to each peer. The dialer decides when to dial and how long to wait, and
+// reports connects and disconnects to the PeerHandler.
 //
 // Outbound links are a small state machine each, stepped by one thread ("quorate-dial"):
 //
@@ -10,17 +11,18 @@
 // (lib/net/names.h). The peer is unreachable only when all addresses have failed.
 //
 // Peers move. A quorum that restarts at other addresses has the old addresses in its log, and the new addresses in its
-// bootstrap servers. So a link whose own address fails takes a detour: it uses the stream of any other link whose
+// bootstrap servers. So a link whose own address fails takes a "detour". It uses the stream of any other link whose
 // remote end introduced itself as the wanted peer.
 //
-// Each attempt makes a new channel, hence a new connection without inherited backoff, and the old one is destroyed on
-// this thread, where it is safe (lib/transport/grpc_channel.h). The first attempt after the loss of a long-lived stream
-// is made at once; later ones back off up to the cap. A hello from a peer proves that it is alive, so a link that waits
-// for that peer retries at once. Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
+// Each attempt makes a new gRPC channel, so that it doesn't inherit gRPC's own backoff. The old channel is destroyed on
+// the dialer's thread, because gRPC's threads must not destroy it (lib/transport/grpc_channel.h). The first attempt
+// after the loss of a long-lived stream is made at once. Later attempts back off, up to reconnect_backoff_max. An
+// inbound stream's hello (its first message) proves that the peer is alive, so the link to that peer retries at once.
+// Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
 //
 // If a peer declines the preferred protocol, the dialer tries the fallback at once, without notifying the handler.
 //
-// Reports to the handler go through a queue, so that it sees connects and disconnects in order.
+// Reports go through a queue, so that the handler sees connects and disconnects in order.
 //
 // Thread-safe. The lock is held for look-ups only, never while writing or calling the handler.
 #ifndef QUORATE_TRANSPORT_PEER_DIALER_H_
@@ -169,7 +171,7 @@ class PeerDialer {
   void DialLoop();
   void Do(const Work& work);
   void OnNameResolved(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& answer);
-  // The next five need mutex_ held. The first three return the time of the next check.
+  // The next five methods need mutex_ held. Each returned Instant is the time at which the dialer must check again.
   Instant CollectWork(Instant now, Work* work);
   Instant AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work);
   Instant BeginRound(NodeId peer, Link* link, Instant now, Work* work);
@@ -194,7 +196,7 @@ class PeerDialer {
   }
 
   HubContext& context_;
-  net::Names* const names_;  // never called with mutex_ held: it calls back under its own lock
+  net::Names* const names_;  // never call it with mutex_ held; its callbacks hold its lock and take mutex_
   const bool has_fallback_;
   MakeStream make_stream_;
   std::thread thread_;

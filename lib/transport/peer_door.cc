@@ -72,7 +72,8 @@ std::shared_ptr<PeerHub> PeerDoor::HubFor(const Hello& hello) const {
     const TransportIdentity& who = hub->identity();
     int fit = 0;
     if (who.cluster_id == hello.who.cluster_id) {
-      // If a port serves two members of one cluster, a hello without a target goes to the member that didn't send it.
+      // One port may serve two members of a cluster. If the hello names no target node, prefer the member that isn't
+      // the sender.
       const bool meant = hello.intended > kNoNode ? who.self.id == hello.intended : who.self.id != hello.who.self.id;
       fit = meant ? 2 : 1;
     }

@@ -26,18 +26,18 @@ class PeerDoor {
   // Whether any hub was ever added.
   [[nodiscard]] bool IsInUse() const;
 
-  // Takes a new stream. Returns false if too many streams wait or the listener is stopping.
+  // Takes a new stream. Returns false if too many streams are waiting for their hello, or if the listener is stopping.
   bool Enter(const std::shared_ptr<InboundStream>& stream);
-  // Closes the streams that haven't sent their hello in time, and those whose peers are no longer authorized.
+  // Closes each stream whose hello is overdue, or whose peer is no longer authorized.
   void EndOverdue(Instant now);
   // Ends all streams that came through this door. Call it when the listener stops.
   void Close();
 
   // -- For the streams --
-  // Returns the hub that serves this hello, or null if none is running. If no hub's cluster matches, returns any hub,
-  // which then reports the mismatch.
+  // Returns the hub that serves this hello, or null if none is running. If no hub belongs to the hello's cluster, an
+  // arbitrary hub is returned. That hub then reports the wrong cluster id.
   [[nodiscard]] std::shared_ptr<PeerHub> HubFor(const Hello& hello) const;
-  // Hands the stream over; the door no longer owns it.
+  // Passes ownership of the stream to the caller. Returns null if PeerDoor doesn't own the stream.
   std::shared_ptr<InboundStream> Release(InboundStream* stream);
 
  private:

@@ -1,5 +1,5 @@
-// The Transport that applications see. It delegates to a PeerHub, but owns the StreamOpeners itself. A stream may drop
-// the last reference to the hub on an opener's thread, and an opener can't be destroyed on its own thread.
+// The Transport that applications see. It delegates to a PeerHub. The hub must not own the StreamOpeners, because a
+// stream may destroy the hub on an opener's thread. An opener can't be destroyed on its own thread.
 #include <memory>
 #include <utility>
 

@@ -27,12 +27,12 @@ struct DialSecurity {
   std::shared_ptr<net::TlsContext> tls = {};
   std::shared_ptr<const security::SaslLogin> login = {};
 };
-// Thread-safe, and doesn't block.
+// Returns the security settings for dialling `to`. The function must be thread-safe and must not block.
 using SecurityOf = std::function<DialSecurity(const Endpoint& to)>;
 
 class StreamOpener {
  public:
-  // Destroy it after its last stream has ended, and not on a thread of its streams.
+  // Destroy an opener only after its last stream has ended. Never destroy it on a thread that runs its streams.
   virtual ~StreamOpener() = default;
   // Call it once, before Make.
   virtual absl::Status Start() = 0;
@@ -49,10 +49,10 @@ struct PeerTransportParts {
   HubOptions options = {};
   std::vector<std::shared_ptr<PeerDoor>> doors = {};  // one for each port on which peers reach this transport
   std::unique_ptr<StreamOpener> opener = {};
-  // The dialer tries this at once when a peer declines the protocol of `opener`. Every later attempt begins with
+  // The dialer tries `fallback` at once when a peer declines the protocol of `opener`. Every later attempt begins with
   // `opener` again.
   std::unique_ptr<StreamOpener> fallback = {};
-  net::Names* names = net::Names::System();  // outlives the transport
+  net::Names* names = net::Names::System();  // the DNS resolver; must outlive the transport
 };
 std::unique_ptr<GrpcTransport> NewPeerTransport(PeerTransportParts parts);
 

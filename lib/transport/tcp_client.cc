@@ -13,12 +13,13 @@
 namespace quorate::transport {
 namespace {
 
-// The client pings after 1 to 2 s of silence, and closes the connection 2 s later. It counts liveness checks instead of
-// measuring elapsed time, so that a pause of this process isn't blamed on the server.
+// The client pings after 1 to 2 s of silence, and closes the connection 2 s later. The client counts liveness checks
+// instead of measuring elapsed time. Otherwise a pause of this process would look like a silent server.
 constexpr absl::Duration kLivenessInterval = absl::Seconds(1);
 constexpr int kSilentChecksUntilPing = 1;
 constexpr int kSilentChecksUntilClose = 3;
-// A client that only receives must ping too, or the server closes the connection as silent.
+// The client also pings while data keeps arriving. Otherwise the server might hear nothing from it, and would close the
+// connection.
 constexpr int kChecksBetweenPingsMax = 5;
 constexpr absl::Duration kReloginAfterMin = absl::Milliseconds(100);
 

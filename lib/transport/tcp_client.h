@@ -25,7 +25,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
  public:
   struct Target {
     Endpoint endpoint = {};
-    std::string address = {};  // the host's address to dial; if empty, each is tried in turn
+    std::string address = {};  // the IP address to dial; if empty, all of the host's addresses are tried
     TcpPurpose purpose = TcpPurpose::kPeer;
     DialSecurity security = {};
   };
@@ -40,8 +40,8 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
     virtual void OnReady() = 0;
     // Return false for an unexpected frame; the connection then ends.
     virtual bool OnFrame(FrameType type, net::Frame body) = 0;
-    // Runs once, as the last call. Unless `cause` is kRefused, `why` has the reason kUnreachable and, before OnReady,
-    // the outcome kNotApplied.
+    // Runs once, as the last call. For every cause except kRefused, `why` has the reason kUnreachable. Its outcome is
+    // kNotApplied if OnReady hasn't run.
     virtual void OnEnd(Cause cause, absl::Status why) = 0;
 
    protected:
@@ -52,7 +52,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   TcpClient(net::IoThread* thread, Target target, User* user)
       : thread_(thread), target_(std::move(target)), user_(user) {}
 
-  // Call it once. `timeout` covers everything up to OnReady.
+  // Call it once. `timeout` limits the total time for dialling, the TLS handshake and the login.
   void Start(absl::Duration timeout);
   // Any thread may call it, even before Start.
   void Close(std::string why);
@@ -94,7 +94,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   Executor::TimerId timer_ = Executor::kNoTimer;  // the connect timeout; once ready_, the next liveness check
   Executor::TimerId login_timer_ = Executor::kNoTimer;
   Cause cause_ = Cause::kBroken;
-  absl::Status why_;  // not OK once it is closing
+  absl::Status why_;  // why the connection is closing; OK while it is open
 };
 
 }  // namespace quorate::transport

@@ -13,7 +13,7 @@ namespace quorate::transport {
 namespace {
 
 constexpr size_t kFrameLengthBytes = 4;
-// Below this size a copy is cheaper than another slice.
+// Payloads of at least this size are shared through their own BufferSlice. Smaller payloads are cheaper to copy.
 constexpr size_t kShareFromBytes = 512;
 
 // Returns a buffer that holds the frame's header. The caller will append `body_bytes_here` bytes of the body to it.
@@ -45,7 +45,7 @@ uint32_t WireMillis(absl::Duration duration) {
   return static_cast<uint32_t>(std::clamp<int64_t>(millis, 1, UINT32_MAX));
 }
 
-// A long message is cut, so that an error fits into the smallest frame limit.
+// Truncates a long error message, so that the frame stays within kEarlyFrameBytesMax.
 std::string EncodeError(const absl::Status& error) {
   constexpr size_t kErrorTextBytesMax = 4096;
   if (error.message().size() <= kErrorTextBytesMax) return EncodeStatus(error);

@@ -1,7 +1,7 @@
 // File: transport/tcp_frames.h
 //
-// The frames of quorate's own protocol between nodes. After the preamble (lib/net/sniffer.h), each has a big-endian
-// length of four bytes, a type byte, and a body whose numbers are little-endian.
+// The frames of quorate's own protocol between nodes. After the preamble (lib/net/sniffer.h), each frame has a
+// four-byte big-endian length, a type byte, and a body. Numbers in the body are little-endian.
 //
 //   type       from    body
 //   kOpen      client  u8 newest version, u8 length and name of the SASL mechanism (empty: none), its first token
@@ -15,7 +15,8 @@
 //   kResponse  server  u64 id, the payload
 //   kError     server  u64 id, a status
 //
-// The client sends nothing but kOpen and kLogin before the first kAccept. A decoded body points into its input.
+// Until the first kAccept, the client may send only kOpen and kLogin. The string views in a decoded body point into the
+// decoder's input.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_FRAMES_H_
@@ -54,7 +55,8 @@ enum class FrameType : uint8_t {
 };
 
 inline constexpr size_t kMethodBytesMax = 1024;
-// The limit on a frame's size until the login is accepted. On a peer stream it applies until the hello is accepted.
+// The limit on a frame's size until the login is accepted. On a peer stream, the limit stays until the first kMessage
+// (the hello) is accepted too.
 inline constexpr size_t kEarlyFrameBytesMax = 16u << 10;
 constexpr size_t FrameBytesMax(TcpPurpose purpose) {
   constexpr size_t kHeaderBytesMax = 16;

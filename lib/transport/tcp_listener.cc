@@ -1,4 +1,5 @@
-// The public factories of quorate::tcp: a port without gRPC, the transport and the RPC client.
+// Implements the public factory functions of the library quorate::tcp. They create the listener, the transport and the
+// RPC client that work without gRPC.
 #include "transport/tcp_listener.h"
 
 #include <algorithm>

@@ -1,7 +1,8 @@
 // File: transport/tcp_peer_stream.h
 //
-// Peer streams (peer_stream.h) on TCP connections. The sender writes with one system call, and the I/O thread that
-// reads a message runs the handler. A received frame is copied once at most, and its batches share its buffer.
+// Implements peer streams (peer_stream.h) on TCP connections. A message is sent with one system call. The I/O thread
+// that reads a message also runs the handler. A received frame is copied at most once, and the decoded batches point
+// into the frame's buffer.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_PEER_STREAM_H_
 #define QUORATE_LIB_TRANSPORT_TCP_PEER_STREAM_H_
 
@@ -21,7 +22,8 @@ class TcpInboundStream final : public InboundStream {
                    std::string principal);
 
   void Cancel() override;
-  // The next two run on the I/O thread. If OnMessage fails, the caller must end the connection with that error.
+  // OnMessage and OnClosed run on the I/O thread. If OnMessage fails, the caller must end the connection with that
+  // error.
   absl::Status OnMessage(net::Frame body);
   void OnClosed();
 

@@ -53,7 +53,8 @@ class TcpRpcClient final : public RpcClient {
   };
   class Channel;
 
-  // Counts the request against the client's limits until Finish, and fails if it exceeds them.
+  // Counts the request against the client's limits on calls and bytes, until Finish is called. Fails if the request
+  // would exceed a limit.
   absl::Status Admit(Request* request);
   void Finish(Request request, absl::StatusOr<std::string> result);
 
@@ -82,11 +83,11 @@ class TcpRpcClient final : public RpcClient {
   size_t bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;  // no channel is left, and the fallback gets no further call
 
-  const std::unique_ptr<net::IoThread> thread_;  // the last member: it is joined first
+  const std::unique_ptr<net::IoThread> thread_;  // declared last, so the thread is joined first
 };
 
-// One connection and its calls. Calls are sent only once the server has accepted the connection. If the connection
-// fails before that, none of them was applied.
+// One connection and its calls. Calls are sent only once the server has accepted the connection. So if the connection
+// fails earlier, the server has received none of the calls.
 class TcpRpcClient::Channel final : private TcpClient::User {
  public:
   Channel(TcpRpcClient* owner, const Endpoint& to)
@@ -99,7 +100,8 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
 
   void Add(Request request) {
-    // Check the stream's backlog too, because it may still hold the requests of calls that have timed out.
+    // Limit the stream's unsent bytes too. A call that has timed out no longer counts in Admit, but its request may
+    // still be queued in the stream.
     if (ready_ && client_->stream().unsent_bytes() > kClientBytesMax) {
       return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                                          absl::StrCat(address_, " doesn't read its requests")));
@@ -149,7 +151,7 @@ class TcpRpcClient::Channel final : private TcpClient::User {
     std::optional<ResponseBody> response = DecodeResponse(type, body.bytes);
     if (!response.has_value()) return false;
     std::optional<Request> request = Take(response->id);
-    if (!request.has_value()) return true;  // it has timed out
+    if (!request.has_value()) return true;  // the call has already timed out
     if (const absl::Status error = response->result.status(); !error.ok() && !DetailOf(error).has_value()) {
       response->result =
           absl::Status(error.code(), absl::StrCat(address_, " refused ", request->method, ": ", error.message()));
@@ -195,7 +197,7 @@ TcpRpcClient::~TcpRpcClient() {
   RelockableLock lock(mutex_);
   while (!stopped_) changed_.Wait(mutex_);
   lock.Unlock();
-  fallback_ = nullptr;  // ends its calls
+  fallback_ = nullptr;  // destroying the fallback ends the calls that it still has
   lock.Lock();
   while (calls_ > 0) changed_.Wait(mutex_);
 }

@@ -62,7 +62,7 @@ class TcpServer::Session final : public net::FrameReceiver, public std::enable_s
   TcpServer& server_;
   Lane& lane_;
   const TcpPurpose purpose_;
-  TcpServedCalls::Caller caller_;  // only its principal changes, on the I/O thread
+  TcpServedCalls::Caller caller_;  // constant, except that the I/O thread sets `principal` at login
   std::atomic<int64_t> deadline_;  // the time by which the next login must succeed
   std::atomic<bool> accepted_{false};
   std::atomic<bool> got_frame_{false};  // a whole frame has arrived since the last tick
@@ -101,7 +101,8 @@ absl::Status TcpServer::Session::Handle(FrameType type, net::Frame body, net::Bu
     if (stream().unsent_bytes() == 0) stream().Send(EncodeFrame(FrameType::kPong));
     return absl::OkStatus();
   }
-  // Limit the size of login frames and the backlog of their responses, even when an accepted client logs in again.
+  // Only login frames are valid from here on. Limit their size and the backlog of unsent responses. The limits also
+  // apply when an accepted client renews its login.
   if (body.bytes.size() > kEarlyFrameBytesMax || stream().unsent_bytes() > kLoginBacklogBytesMax)
     return UnexpectedFrame();
   if (type == FrameType::kOpen && exchange_ == nullptr) return OnOpen(body.bytes);
@@ -189,8 +190,8 @@ void TcpServer::Session::Tick(Instant now) {
   silent_ticks_ = has_received || has_sent || is_held_up ? 0 : silent_ticks_ + 1;
   if (silent_ticks_ >= kSilentTicksUntilClose)
     return stream().Close(absl::DeadlineExceededError("the client is silent"));
-  // Send an unsolicited pong to show that this node is alive: the client's ping may be stuck behind a long handler or a
-  // large frame.
+  // Send an unsolicited pong, so that the client doesn't consider this node dead. The client's ping may be stuck behind
+  // a long handler or a large frame.
   const bool got_frame = got_frame_.exchange(false, std::memory_order_relaxed);
   if (unsent == 0 && (is_held_up || (has_received && !got_frame))) stream().Send(EncodeFrame(FrameType::kPong));
 }
@@ -313,7 +314,8 @@ void TcpServer::Log(const std::string& kind, absl::string_view address, absl::st
 
 namespace {
 
-// Caps a connection's unsent responses. Reading pauses while responses wait, but calls in flight may still add more.
+// Caps a connection's unsent responses. The server stops reading requests while responses are unsent. That alone is no
+// bound, because calls in flight still add their responses.
 constexpr uint64_t kUnsentResponseBytesMax = 8 * limits::kRpcMessageBytesMax;
 
 }  // namespace
@@ -364,7 +366,7 @@ void TcpServedCalls::Begin(const Caller& caller, const RequestBody& request, net
 }
 
 void TcpServedCalls::Complete(const net::FrameStream* stream, uint64_t serial, absl::StatusOr<std::string> result) {
-  Entries::node_type call;  // released without the lock, because freeing its budget may wake readers
+  Entries::node_type call;  // destroyed after unlocking, because freeing its budget may resume reads
   {
     const MutexLock lock(mutex_);
     const auto entries = calls_.find(stream);

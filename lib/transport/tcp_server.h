@@ -4,7 +4,8 @@
 // liveness checks. After the login, a connection carries either a peer stream or RPC calls. The two kinds run on
 // separate threads, so that a slow call doesn't delay a commit. Each thread starts with its first connection.
 //
-// The port's accept loop calls OnConnection and Tick. Start that loop after the setters, and stop it before BeginStop.
+// The port's accept loop calls OnConnection and Tick. Call Handle, RequireLogin and Disable before that loop starts.
+// Stop the loop before calling BeginStop.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_SERVER_H_
 #define QUORATE_LIB_TRANSPORT_TCP_SERVER_H_
 
@@ -54,8 +55,8 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
 
   // Call it before the first request arrives. `handler` must outlive all connections.
   void Handle(std::string method, RpcHandler* handler) { handlers_[std::move(method)] = handler; }
-  // Runs the handler, or responds with an error. `share` is the request's part of budget(), and is held until the call
-  // ends.
+  // Runs the handler, or responds with an error. `share` is the memory that the request reserved from budget(). It is
+  // released when the call ends.
   void Begin(const Caller& caller, const RequestBody& request, net::BudgetShare share);
   void OnClosed(const net::FrameStream* stream);
   void EndOverdue(Instant now);
@@ -74,12 +75,12 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
     Instant deadline = {};
     net::BudgetShare share = {};
   };
-  using Entries = std::map<uint64_t, Entry>;  // by serial number, which is never reused
+  using Entries = std::map<uint64_t, Entry>;  // keyed by a serial number, which is never reused
 
   void Complete(const net::FrameStream* stream, uint64_t serial, absl::StatusOr<std::string> result);
 
   const absl::Duration timeout_max_;
-  absl::flat_hash_map<std::string, RpcHandler*> handlers_;  // calls hold views into the keys
+  absl::flat_hash_map<std::string, RpcHandler*> handlers_;  // each RpcRequest's method name points into a key
   net::ByteBudget budget_{size_t{256} << 20};
   std::atomic<bool> refusing_{false};
 
@@ -108,7 +109,8 @@ class TcpServer {
   void Handle(std::string method, RpcHandler* handler) { calls_->Handle(std::move(method), handler); }
   // Requires a SASL login. The port then refuses gRPC, which doesn't support SASL.
   void RequireLogin(Login login) { login_ = std::move(login); }
-  // Makes the server close connections at once, as a release without this protocol does.
+  // Makes the server close every new connection at once. Clients then see the same behavior as from a release that
+  // predates this protocol.
   void Disable() { enabled_ = false; }
   [[nodiscard]] bool requires_login() const { return login_.accounts != nullptr; }
   // Null on a plain port.
