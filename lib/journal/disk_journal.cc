@@ -101,7 +101,8 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   purger_ = std::make_unique<JournalPurger>(options_, purger);
   purger_->Start();
   settler_->Wake();
-  // Without flushes, a crash may lose acknowledged writes. So erase the stored broker epoch before any such write.
+  // Without flushes, a crash may lose acknowledged writes. A stored broker epoch promises that no write was lost, so
+  // erase the epoch before the first write.
   if (state.must_revoke_epoch || (options_.flush == FlushMode::kNone && last_broker_epoch_.has_value())) {
     DiskJournal::SetBrokerEpoch(kNoEpoch, [](const absl::Status&) {});
   }
@@ -114,7 +115,8 @@ DiskJournal::~DiskJournal() {
 bool DiskJournal::Close() {
   is_closed_ = true;
   queue_.Stop();
-  // Other threads check these flags and post under the catalog's lock, so none of them uses the executor after this.
+  // Other threads hold the catalog's lock while they check the stop flags and post to settle_executor_. Setting the
+  // flags under that lock ensures that no thread posts afterwards.
   catalog_.With([this](const Catalog& /*catalog*/) {
     settler_->Stop();
     compactor_->Stop();
@@ -278,7 +280,8 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
 
 void DiskJournal::Settle(absl::Duration limit, Done done) {
   if (options_.flush == FlushMode::kNone) {
-    // This flushes all acknowledged writes, and no more follow, so the broker epoch can be stored again.
+    // Settle flushes all acknowledged writes, and no further writes follow. It is therefore safe to store the broker
+    // epoch again.
     WriteBrokerEpoch(broker_epoch_, [](const absl::Status& /*status*/) {});
   }
   SettleAll(limit, std::move(done), /*is_last=*/true);
@@ -297,8 +300,8 @@ void DiskJournal::SettleAll(absl::Duration limit, Done done, bool is_last) {
 
 // ---- Strays ----
 
-// Renames the partitions' directories to "-stray". Their batches are first copied from the journal to the segments, so
-// that each directory is complete, and recovery after a crash writes nothing into it.
+// Adds the suffix "-stray" to the partitions' directories. The partitions' batches are first copied from the journal to
+// the segments. Each directory is then complete, and recovery after a crash has nothing to write into it.
 void DiskJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
   constexpr absl::Duration kSettleMax = absl::Seconds(5);
   Done settled = [this, keys = std::move(keys), done = std::move(done)](absl::Status status) mutable {
@@ -409,8 +412,8 @@ void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   if (absl::Status refusal = queue_.BeginImport(key); !refusal.ok()) {
     return queue_.Push(ChangeCall{key, std::nullopt, std::move(done), std::move(refusal)});
   }
-  // The settler's thread removes unlisted files from partition directories. Move the segments in on that same thread,
-  // to avoid a race with it.
+  // The settler's thread deletes the files in partition directories that the catalog doesn't list. Move the imported
+  // segments on that same thread, so that the move can't race with such a deletion.
   settle_executor_->Post([this, key, log, done = std::move(done)]() mutable {
     absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, key, log);
     ChangeCall call{key, std::nullopt, std::move(done), change.status(), /*imports=*/true};

@@ -1,9 +1,9 @@
 // File: journal/disk_journal.h
 //
-// The Journal of one data directory. Each call is checked and queued (wal/write_queue.h), and the thread
-// `quorate-journal` writes it (wal/write_loop.h). Other threads work on batches that are already durable. The thread
-// `quorate-settle` (the settler) copies them into the partitions' segments. The `quorate-read` threads read batches
-// that are no longer in memory; each serves one queue of reads, called a lane (segments/log_reader.h).
+// The Journal (the shared write-ahead log) of one data directory. Each call is checked and queued (wal/write_queue.h).
+// The thread `quorate-journal` writes the queued calls to disk (wal/write_loop.h). The thread `quorate-settle` (the
+// settler) then copies the durable batches into the partitions' segments. The `quorate-read` threads read batches that
+// are no longer in memory. Each of these threads serves one queue of reads, called a lane (segments/log_reader.h).
 #ifndef QUORATE_JOURNAL_DISK_JOURNAL_H_
 #define QUORATE_JOURNAL_DISK_JOURNAL_H_
 
@@ -84,8 +84,8 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool is_offline() const { return loop_.is_offline(); }
   // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const { return queue_.Knows(key); }
-  // Stops the threads and completes all calls, as the destructor would. After Close the destructor completes no calls,
-  // so later calls need another Close. Returns whether any calls were still pending.
+  // Stops the threads and completes all pending calls. Returns true if there were any. The destructor calls Close only
+  // if it hasn't been called yet. If you make further calls after Close, call Close again to complete them.
   bool Close();
 
  private:
@@ -93,13 +93,15 @@ class DiskJournal final : public Journal {
 
   DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments> segments, RecoveredJournal state);
 
-  // OK unless the disk, the settler or a partition's directory can't take these batches.
+  // Returns an error if the disk is full, the settler is stuck with a full journal, or a partition's directory is
+  // unusable.
   [[nodiscard]] absl::Status FindObstacle(const std::vector<PartitionAppend>& appends) const;
-  // Returns OK unless the writer is offline or stuck. Such an error also blocks the partitions that may use the disk
-  // reserve.
+  // Returns an error if the writer is offline or stuck. Unlike low disk space, this blocks all appends, including those
+  // of partitions that may use the reserved disk space.
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
-  // Stops all direct writes, so that their partitions settle too, and then calls Settler::SettleAll.
+  // Stops direct writes (appends that bypass the journal), so that the settler handles every partition. Then calls
+  // Settler::SettleAll.
   void SettleAll(absl::Duration limit, Done done, bool is_last);
 
   // Calls `done` with the result of `work` on the lane's thread.
@@ -111,7 +113,8 @@ class DiskJournal final : public Journal {
 
   Compactor::Hooks CompactorHooks();
   void SaveDamage(const PartitionKey& key);
-  // On the settler's thread: renames the directory of a partition that has settled.
+  // Renames the partition's directory. Fails if the partition still has data in the journal. Runs on the settler's
+  // thread.
   absl::Status MoveAside(const PartitionKey& key);
 
   const JournalOptions options_;
@@ -121,7 +124,7 @@ class DiskJournal final : public Journal {
   SharedCatalog catalog_;
 
   WriteQueue queue_;
-  std::atomic<int64_t> broker_epoch_{kNoEpoch};  // from SetBrokerEpoch
+  std::atomic<int64_t> broker_epoch_{kNoEpoch};  // the last value passed to SetBrokerEpoch
   const std::unique_ptr<FreeSpace> space_;
 
   DamageTracker damage_;

@@ -19,7 +19,7 @@
 
 namespace quorate::journal {
 
-// `problem` is a clause: "a batch's checksum is wrong".
+// `problem` completes the error message. Example: "a batch's checksum is wrong".
 inline absl::Status CorruptionError(absl::string_view path, uint64_t offset, absl::string_view problem) {
   return MakeError(Reason::kCorruption, Outcome::kNotApplied,
                    absl::StrCat(path, " is damaged at byte ", offset, ": ", problem));
@@ -49,7 +49,7 @@ inline absl::Status InvalidError(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
-// Treats a missing file as success, because a removal may have completed before a crash.
+// Turns a "not found" error into OK. Use it when deleting a file, which may already have been deleted before a crash.
 inline absl::Status UnlessMissing(absl::Status status) { return absl::IsNotFound(status) ? absl::OkStatus() : status; }
 
 }  // namespace quorate::journal

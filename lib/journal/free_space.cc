@@ -14,7 +14,8 @@ namespace {
 constexpr absl::Duration kCheckInterval = absl::Milliseconds(200);
 constexpr uint64_t kMetadataBytes = 1u << 20;  // the file system's own overhead
 constexpr uint64_t kCopies = 2;                // a record is written to the journal and to its segment
-// The part of the reserve that only the metadata log, the catalog and deletions may use.
+// The last part of the reserved disk space is kept for the metadata log, the catalog and deletions. This constant caps
+// the size of that part.
 constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 
 }  // namespace
@@ -24,7 +25,7 @@ void FreeSpace::Refresh() {
   {
     const MutexLock lock(mutex_);
     if (now < next_check_) return;
-    next_check_ = now + kCheckInterval;  // other threads use the known values meanwhile
+    next_check_ = now + kCheckInterval;  // until then, all threads use the cached values
   }
   const absl::StatusOr<uint64_t> free = options_.files->FreeBytes(options_.path);
   const uint64_t unsettled = catalog_->With([](const Catalog& catalog) { return catalog.unsettled_bytes; });
@@ -73,7 +74,7 @@ bool FreeSpace::Borrow(uint64_t bytes) {
   Refresh();
   const MutexLock lock(mutex_);
   if (free_ < Expected() + options_.reserve_bytes / 2 + bytes) return false;
-  taken_ += bytes / kCopies;  // Expected multiplies by kCopies, but compaction writes its output only once
+  taken_ += bytes / kCopies;  // Expected() multiplies taken_ by kCopies, but compaction writes its output only once
   return true;
 }
 

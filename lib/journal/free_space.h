@@ -5,7 +5,8 @@
 // leaves space to copy the journal's batches to their segments and to record deletions. Writes resume automatically
 // once there is more space (F-D10).
 //
-// Thread-safe. It queries the file system a few times a second at most, and counts the bytes taken in between.
+// Thread-safe. It queries the file system at most a few times a second. Between queries, it estimates the free space
+// from the bytes that callers report.
 #ifndef QUORATE_JOURNAL_FREE_SPACE_H_
 #define QUORATE_JOURNAL_FREE_SPACE_H_
 
@@ -33,18 +34,18 @@ class FreeSpace {
   // `options` and `catalog` must outlive this object.
   FreeSpace(const JournalOptions& options, const SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
   State Check();
-  // Counts bytes of records that are about to be written.
+  // Reports that `bytes` of records are about to be written.
   void Take(uint64_t bytes);
   // Whether `bytes` can be written in addition to the accepted records, without using the reserve.
   bool HasFreeSpaceFor(uint64_t bytes);
-  // Reserves space for a compaction's output. Fails if that would use more than half of the reserve. Compaction may use
-  // the reserve because it frees more than it borrows, and may be the only way out of a full disk.
+  // Sets space aside for a compaction's output. Fails if that would use more than half of the reserve. Compaction may
+  // use the reserve, because it frees more than it borrows and may be the only way out of a full disk.
   bool Borrow(uint64_t bytes);
   void GiveBack(uint64_t bytes);  // call after deleting the files that used the borrowed bytes
 
   void AllowReserve(const PartitionKey& key);
-  // Whether the partition may use the reserve, and enough of it is left. New batches (`is_new`) need more free space
-  // than batches that already have offsets, so that a batch that was admitted can also be written.
+  // Returns true if the partition may use the reserve, and enough of the reserve is left. A new batch (`is_new`) needs
+  // more free space than a batch that already has offsets. That margin lets every admitted batch be written.
   bool HasReserveFor(const PartitionKey& key, bool is_new = false);
 
  private:
@@ -58,7 +59,8 @@ class FreeSpace {
   uint64_t free_ QUORATE_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t unsettled_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t taken_ QUORATE_GUARDED_BY(mutex_) = 0;  // record bytes accepted since the last check
-  // Record bytes accepted between the last two checks. They may not have been written yet at the last check.
+  // Record bytes accepted between the last two checks. The last check may have come before they were written, so they
+  // are still subtracted from its result.
   uint64_t taken_before_ QUORATE_GUARDED_BY(mutex_) = 0;
   State state_ QUORATE_GUARDED_BY(mutex_) = State::kEnough;
 

@@ -1,9 +1,10 @@
 // File: journal/journal.h
 //
 // Stores the records of all partitions of one data directory in a shared write-ahead log, the journal. One flush makes
-// an append durable, however many partitions it covers. Later the batches "settle": they are copied into the
-// partitions' segments, in Kafka's format. A busy partition's batches go straight to its segments. The journal stores
-// bytes, offsets and epochs. Leadership, the ISR and the checks of producers are up to the `partition` module.
+// an append durable, however many partitions it covers. Later the batches "settle": a background writer, the settler,
+// copies them into the partitions' segments, in Kafka's format. A busy partition's batches go straight to its segments.
+// The journal stores bytes, offsets and epochs. Leadership, the ISR and producer validation are up to the `partition`
+// module.
 //
 //   auto journal = Journal::Open(options);                    // recovers after a crash
 //   for (const KnownPartition& known : (*journal)->Partitions()) …
@@ -44,7 +45,8 @@
 
 namespace quorate::journal {
 
-// A topic that is recreated under its old name has another id, so it shares nothing with the old one.
+// Identifies a partition. A topic that is recreated under its old name gets a new id, so it shares nothing with the old
+// topic.
 struct PartitionKey {
   Uuid topic;
   int32_t partition = 0;
@@ -55,7 +57,8 @@ struct PartitionKey {
   }
 };
 
-// Where the first record of a leader epoch is, or would be.
+// `start` is the offset of the leader epoch's first record. If the epoch has no record yet, it is the offset that the
+// first record will get.
 struct EpochStart {
   Epoch epoch;
   Offset start;
@@ -68,7 +71,7 @@ struct PartitionAppend {
   // set their final base offsets and leader epochs. The first offset is the log end offset, or above it (compacted logs
   // have gaps).
   std::vector<BufferSlice> batches;
-  Offset high_watermark;  // the caller's current value; the stored value is a lower bound
+  Offset high_watermark;  // the caller's current high watermark; the stored copy may lag behind it
   // If set, the append is refused unless the partition ends here. This prevents a gap after a refused append.
   Offset previous_end = kNoOffset;
 };
@@ -91,7 +94,8 @@ struct PartitionState {
   // Names the corrupt file and position, or is empty if no damage is known. The rest of the log can still be read.
   std::string damage;
   // The offsets that can't be read: sorted, disjoint, between start and end. A range is removed when its offsets leave
-  // the log, when they are repaired, or when the scrubber finds them intact again.
+  // the log or are repaired. It is also removed if the scrubber, which verifies segments in the background, finds it
+  // intact.
   std::vector<OffsetRange> damaged = {};
 };
 
@@ -116,7 +120,7 @@ struct UnlistedPartition {
 
 struct DirectoryState {
   std::string path;
-  absl::Status status = absl::OkStatus();  // why it is offline
+  absl::Status status = absl::OkStatus();  // why the directory is offline; OK if it is online
   std::vector<KnownPartition> partitions = {};
 };
 
@@ -152,7 +156,8 @@ struct CompactionLimits {
   absl::Duration max_lag = absl::InfiniteDuration();     // max.compaction.lag.ms
   absl::Duration delete_retention = absl::Hours(24);     // delete.retention.ms
   absl::Duration producer_expiration = absl::Hours(24);  // producer.id.expiration.ms
-  // Keeps all transaction markers, because another replica may have a transaction's records and still lack its marker.
+  // If set, compaction keeps all transaction markers. Another replica may have a transaction's records but not yet its
+  // marker.
   bool keeps_markers = false;
   // Called before each step of the compaction, on the settler's thread and without a lock held. Returning false cancels
   // the rest of the pass. If the function is null, every step is permitted.
@@ -164,10 +169,11 @@ enum class FlushMode {
   kNone,     // a change completes when it is written; on disk within a second (Kafka's way)
 };
 
-// From this level of quorate.version on, no node can be downgraded to release 0.2. So the journal may write damage
-// frames and use several directories, neither of which that release supports.
+// From this level of quorate.version on, no node can be downgraded to release 0.2. The journal may then use two
+// features that release 0.2 lacks: entries that describe damaged offsets, and several data directories.
 inline constexpr int16_t kQuorateVersionJournal = 3;
-// From this level on, the journal may hold extent frames.
+// From this level on, busy partitions may write straight to their segments. The journal then holds "extent" entries
+// that point to those batches.
 inline constexpr int16_t kQuorateVersionDirectWrites = 6;
 
 struct JournalOptions {
@@ -224,8 +230,9 @@ class Journal {
   using StateDone = absl::AnyInvocable<void(absl::StatusOr<PartitionState>) &&>;
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<BufferSlice>>) &&>;
 
-  // Blocks while it reads the newest catalog and replays the journal after it. A kCorruption error names the file and
-  // offset; the directory must then be formatted and rejoin as a new replica.
+  // Blocks while it reads the newest catalog (a checkpoint of all partitions) and replays the rest of the journal. A
+  // kCorruption error names the file and offset. After that error, the directory must be formatted and rejoin as a new
+  // replica.
   static absl::StatusOr<std::unique_ptr<Journal>> Open(JournalOptions options);
   // Opens one journal over several directories (routing_journal.h). Callbacks are ordered only within a directory.
   static absl::StatusOr<std::unique_ptr<Journal>> OpenAll(std::vector<JournalOptions> directories);
@@ -241,8 +248,8 @@ class Journal {
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
   // Whether the partition's directory has failed. That lasts until the next start.
   [[nodiscard]] virtual bool IsOffline(PartitionKey key) const = 0;
-  // Returns the offsets that can't be read (see PartitionState::damaged). A range is listed before a Read reports it.
-  // An unknown partition has none.
+  // Returns the offsets that can't be read (see PartitionState::damaged). By the time a Read reports damage, the range
+  // is already in this list. The list is empty for an unknown partition.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
   // Returns the last epoch that SetBrokerEpoch stored. Returns nullopt if this directory may have lost acknowledged
   // data; known damaged ranges don't count as such a loss.
@@ -263,8 +270,8 @@ class Journal {
   // and when a follower takes its leader's log start offset. An offset below the current start changes nothing. An
   // offset above the end fails with kInvalidArgument; see Reset.
   virtual void AdvanceLogStart(PartitionKey key, Offset start, Done done) = 0;
-  // Truncates the log and returns its new end. That is `offset`, or the beginning of the batch or damaged range that
-  // holds `offset`. The high watermark and the leader epochs are truncated too.
+  // Truncates the log and returns its new end. The new end is `offset`, rounded down to the beginning of the batch or
+  // damaged range that holds it. The high watermark and the leader epochs are truncated too.
   virtual void Truncate(PartitionKey key, Offset offset, OffsetDone done) = 0;
   // Empties the partition: start, high watermark and end become `offset`.
   virtual void Reset(PartitionKey key, Offset offset, Done done) = 0;
@@ -275,8 +282,8 @@ class Journal {
   virtual void SetQuorateVersion(int16_t level) = 0;
   // Completes when all earlier changes are on disk, also with FlushMode::kNone.
   virtual void Flush(Done done) = 0;
-  // Cheap, so call it whenever the high watermark rises. The value is on disk within a second or so, and with the next
-  // append anyway.
+  // This call is cheap, so make it whenever the high watermark rises. The value reaches the disk with the next append
+  // or after about a second, whichever comes first.
   virtual void RaiseWatermark(PartitionKey key, Offset high_watermark) = 0;
 
   // Drops the oldest segments that are beyond the limits and below the high watermark (K-L33). Returns the log start
@@ -292,10 +299,12 @@ class Journal {
   // Replaces the damaged offsets in `range` with another replica's batches, which must be in memory and already
   // checked. Offsets of `range` that no batch covers become a gap. Records outside the damage stay. `done` gets the
   // offset at which the caller should continue, and may run out of call order. After kOverloaded, try again in a
-  // moment. A segment's damage is cleared as soon as its part of the range is completely filled. If the calls stop
-  // before that, the part that was filled is cleared soon after the last call.
+  // moment.
+  // A segment stops counting as damaged as soon as all of its offsets in `range` are repaired. If the caller stops
+  // earlier, the offsets repaired so far stop counting as damaged soon after the last call.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
-  // Imports a copy of another broker's segments as the log of a partition that never had a record, all or nothing.
+  // Atomically makes a copy of another broker's segments the partition's log. The partition must never have had a
+  // record.
   virtual void Import(PartitionKey key, const CopiedLog& log, Done done) = 0;
 
   // ---- Reading. A read returns whole batches: at least one, and then as many as fit into `max_bytes`. The first batch
@@ -330,7 +339,7 @@ class Journal {
 
   // Lets appends to this partition continue on a full disk, until the reserve is nearly used up. This isn't persisted.
   virtual void AllowReserve(PartitionKey key) = 0;
-  // CheckAppend for one partition, which may be allowed to use the reserve.
+  // Like CheckAppend, but for one partition. Takes AllowReserve into account.
   [[nodiscard]] virtual absl::Status CheckAppendTo(PartitionKey key) const = 0;
 
   // ---- Strays ----
@@ -342,8 +351,8 @@ class Journal {
   virtual void SweepStrays(StrayVisitor is_due, Done done) = 0;
 
   // ---- Graceful shutdown ----
-  // Settles as much as it can within `limit`, so that the next start has little to read and Kafka can use the
-  // directory. Call it after all other calls; then destroy the journal.
+  // Copies as many batches to the segments as it can within `limit`. The next start then has little to replay, and
+  // Kafka can use the directory. Call it after all other calls; then destroy the journal.
   virtual void Settle(absl::Duration limit, Done done) = 0;
 };
 

@@ -57,7 +57,7 @@ std::string StrayDirectoryName(absl::string_view topic, const PartitionKey& key,
 }
 
 std::optional<PartitionKey> ParseStrayDirectoryName(absl::string_view name) {
-  constexpr size_t kHalf = 16;  // hexadecimal digits of half an id
+  constexpr size_t kHalf = 16;  // number of hexadecimal digits in one half of a topic id
   if (!absl::EndsWith(name, kStraySuffix)) return std::nullopt;
   name.remove_suffix(kStraySuffix.size());
   const size_t dot = name.rfind('.');

@@ -35,18 +35,19 @@ std::string JoinPath(absl::string_view directory, absl::string_view name);
 
 std::string SegmentName(uint64_t position);
 std::string CatalogName(uint64_t position);
-// nullopt for any other name.
+// Both return the POSITION in the name, or nullopt if the name has another form.
 std::optional<uint64_t> ParseSegmentName(absl::string_view name);
 std::optional<uint64_t> ParseCatalogName(absl::string_view name);
 
 std::string PartitionDirectoryName(absl::string_view topic, int32_t partition);
 std::string RemovedDirectoryName(absl::string_view topic, const PartitionKey& key);
-// `copy` numbers the directories of a partition that is set aside more than once. It starts at 0.
+// A partition can become a stray more than once. `copy` counts from 0, and keeps the directory names distinct.
 std::string StrayDirectoryName(absl::string_view topic, const PartitionKey& key, int copy);
 std::optional<PartitionKey> ParseStrayDirectoryName(absl::string_view name);
 // "00000000000000000042.log"
 std::string OffsetFileName(Offset offset, absl::string_view suffix);
-// "00000000000000000042.log.7.cleaned": a compaction's output, until it replaces the old segment.
+// Returns a name like "00000000000000000042.log.7.cleaned". A compaction's output has this name until it replaces the
+// old segment.
 std::string CleanedFileName(Offset offset, absl::string_view suffix, uint64_t pass);
 std::optional<Offset> ParseOffsetFileName(absl::string_view name, absl::string_view suffix);
 

@@ -58,7 +58,8 @@ bool ApplyPlacementLine(absl::string_view line, Placement* placement) {
 
 }  // namespace
 
-// A torn last line counts as damage, because it looks the same as a durable line that was corrupted later.
+// An incomplete last line makes the whole file count as damaged. A torn write can't be told apart from a durable line
+// that was corrupted later.
 std::optional<Placement> ReadPlacement(FileSystem* files, const std::string& directory) {
   const absl::StatusOr<std::unique_ptr<File>> file = files->Open(JoinPath(directory, kPlacementName), OpenMode::kRead);
   const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->Size() : file.status();
@@ -132,7 +133,7 @@ void PlacementFile::AppendLocked(const std::string& line) {
 
 void PlacementFile::ScheduleLocked() {
   if (executor_ == nullptr || std::exchange(scheduled_, true)) return;
-  executor_->Post([this] { Write().IgnoreError(); });  // the waiters get the error
+  executor_->Post([this] { Write().IgnoreError(); });  // Write() passes any error to the WhenStored callbacks
 }
 
 absl::Status PlacementFile::Write() {

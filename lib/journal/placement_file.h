@@ -1,9 +1,9 @@
 // File: journal/placement_file.h
 //
 // The placement file records which data directory holds each partition. It is stored in the metadata directory
-// (docs/internals/formats/journal.md). A starting node reads it only if a data directory is unavailable. Without it,
-// the node would recreate that directory's partitions, empty, in another directory. Each start rewrites the file from
-// the journals.
+// (docs/internals/formats/journal.md). A starting node reads the file only if a data directory is unavailable. Without
+// the file, the node would recreate that directory's partitions, empty, in another directory. Each start rewrites the
+// file from the contents of the data directories.
 //
 // A missing file is safe, because the node then starts only if all its directories are available. So if a write fails,
 // the file is deleted instead of being left out of date.
@@ -31,9 +31,10 @@ struct Placement {
     DirectoryId directory;
     std::string topic;
   };
-  std::map<std::string, DirectoryId> directories = {};  // by path
+  std::map<std::string, DirectoryId> directories = {};  // the id of each data directory, keyed by path
   std::map<PartitionKey, Partition> partitions = {};
-  // If a journal has a later broker epoch, this file is stale: a release that doesn't maintain it has run since.
+  // If a data directory stores a later broker epoch than this, the file is stale. That happens when the node has since
+  // run a release that doesn't maintain the file.
   int64_t broker_epoch = -1;
 };
 
@@ -81,7 +82,7 @@ class PlacementFile {
   Mutex mutex_;
   Placement placement_ QUORATE_GUARDED_BY(mutex_);
   std::string unwritten_ QUORATE_GUARDED_BY(mutex_);
-  size_t appended_lines_ QUORATE_GUARDED_BY(mutex_) = 0;  // since the file was replaced
+  size_t appended_lines_ QUORATE_GUARDED_BY(mutex_) = 0;  // lines appended since the file was last rewritten
   std::set<PartitionKey> added_ QUORATE_GUARDED_BY(mutex_);
   std::set<PartitionKey> writing_ QUORATE_GUARDED_BY(mutex_);
   std::vector<Journal::Done> waiters_ QUORATE_GUARDED_BY(mutex_);

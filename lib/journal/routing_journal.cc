@@ -87,8 +87,8 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
       return opened.status();
     }
   }
-  // Put directories with partitions first. Until quorate.version rules out a downgrade to release 0.2, new partitions
-  // go to the first directory, because that release finds its records only if they are all in one directory.
+  // Move the directories that hold partitions to the front. While a downgrade to release 0.2 is still possible, all new
+  // partitions go to the first directory. Release 0.2 finds the records only if they are all in one directory.
   std::stable_partition(routing->journals_.begin(), routing->journals_.end(),
                         [](const auto& journal) { return !journal->Partitions().empty(); });
   if (absl::Status status = routing->FindRoutes(); !status.ok()) return status;
@@ -111,7 +111,7 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
   return routing;
 }
 
-// A callback of one journal may call another, so all are closed before any is destroyed.
+// One journal's callback may call another journal. Close all journals before destroying any of them.
 RoutingJournal::~RoutingJournal() {
   if (placement_ != nullptr) placement_->Close();
   for (const auto& journal : journals_) journal->Close();
@@ -139,8 +139,8 @@ absl::Status RoutingJournal::FindRoutes() {
                                        journals_[i]->path(), ": take the outdated directory out of log.dirs"));
     }
   }
-  // Remove empty duplicates. They arise when a crash comes before the placement file lists a new log, and a later start
-  // creates the log again in another directory.
+  // Remove empty duplicates. A duplicate arises if the node crashes before the placement file lists a new log. A later
+  // start may then create that log again in another directory.
   for (const auto& [key, index] : unused) {
     if (routes_.emplace(key, index).second) continue;
     --counts_[index];
@@ -157,11 +157,13 @@ absl::Status RoutingJournal::FindAbsent(const std::optional<Placement>& stored) 
     const auto listed = stored->directories.find(directory.path);
     if (listed == stored->directories.end()) return directory.cause;
     directory.id = listed->second;
-    // The listed directory is open under another path. So mount points have changed, and the missing disk is unknown.
+    // If a directory with this id is open under another path, the mount points have changed. The placement file then
+    // can't tell which disk is missing.
     if (std::ranges::any_of(ids_, [&](const auto& open) { return open.second == directory.id; }))
       return directory.cause;
     for (const auto& [key, partition] : stored->partitions) {
-      // Trust the placement file even if an open directory has the partition too: that copy is older.
+      // Trust the placement file even if an open directory also has the partition. The open directory's copy is
+      // outdated.
       if (partition.directory == directory.id) absent_[key] = {i, partition.topic};
     }
   }
@@ -269,7 +271,8 @@ void RoutingJournal::Create(PartitionKey key, std::string topic, Done done) {
   });
 }
 
-// The route stays until the removal is durable. Otherwise a crash could leave the partition in two directories.
+// Forgets the partition's directory only once the removal is durable. Otherwise the partition could be recreated
+// elsewhere, and a crash could leave it in two directories.
 void RoutingJournal::ForgetIfRemoved(const PartitionKey& key) {
   const MutexLock lock(mutex_);
   const auto route = routes_.find(key);

@@ -27,27 +27,27 @@
 
 namespace quorate::journal {
 
-// Whether the error comes from a disk, its mount or its permissions, and not from a shortage or from the files'
-// contents.
+// Returns true if the error comes from a disk, its mount or its permissions. Returns false for a missing or corrupt
+// file, and for a lack of space, memory or file descriptors.
 bool IsDiskFailure(const absl::Status& error);
 
 struct UnavailableDirectory {
   std::string path;
   absl::Status cause;
-  DirectoryId id = {};  // Open takes it from the placement file
+  DirectoryId id = {};  // Open fills this in from the placement file
 };
 
 struct RoutingOptions {
   std::string placement_path = {};  // the placement file's directory; empty if there is no such file
-  // If set, Open tolerates any unavailable directory except the one with this id. If unset, it tolerates none.
+  // The id of the one directory that must be available. If unset, Open requires all directories to be available.
   std::optional<DirectoryId> required = {};
   std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already failed to use
 };
 
 class RoutingJournal final : public Journal {
  public:
-  // Fails with an unavailable directory's error if that directory's partitions are unknown, or if no directory is
-  // usable.
+  // Fails if no directory is usable. Also fails if a directory is unavailable and the placement file can't tell which
+  // partitions it holds. The returned error is the unavailable directory's error.
   static absl::StatusOr<std::unique_ptr<RoutingJournal>> Open(std::vector<JournalOptions> directories,
                                                               RoutingOptions options);
   ~RoutingJournal() override;
@@ -142,9 +142,9 @@ class RoutingJournal final : public Journal {
   [[nodiscard]] std::optional<size_t> RouteOf(const PartitionKey& key) const;
   // The partition's journal. For an unknown partition, returns any online journal, which then refuses the call.
   [[nodiscard]] DiskJournal* Of(const PartitionKey& key) const;
-  [[nodiscard]] size_t CountPlaces() const;  // returns N, where new partitions may go to the first N directories
+  [[nodiscard]] size_t CountPlaces() const;  // the number of journals, from the first, that take new partitions
   void ForgetIfRemoved(const PartitionKey& key);
-  // Sweeps one directory after the other, so that `is_due` never runs concurrently.
+  // Calls SweepStrays on one directory at a time, so that `is_due` never runs concurrently.
   void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);
 
   // These five are constant after Open.

@@ -54,7 +54,7 @@ void ProducerIdPool::OnBlock(absl::StatusOr<ProducerIdBlock> block) {
     if (has_some) next_ = *block;
     waiting.swap(waiting_);
   }
-  // After a failure, no block is requested until the next producer comes.
+  // After a failure, the pool doesn't retry by itself. The next call to Next() requests a block again.
   for (Done& done : waiting) {
     if (has_some) {
       Next(std::move(done));

@@ -1,11 +1,11 @@
 // File: broker/serve/producer_id_pool.h
 //
-// Hands out ids to idempotent producers. The ids come in blocks, which the controller commits first (K-I9). The next
-// block is requested before the current one is used up, so that producers hardly ever wait for the controller. While
-// there is no id, a limited number of requests wait. If no block arrives, they get COORDINATOR_LOAD_IN_PROGRESS, and
-// clients retry.
+// Hands out ids to idempotent producers. The controller allocates the ids in blocks, and commits each block before the
+// pool may use it (K-I9). The pool requests the next block early, so that producers hardly ever wait for the
+// controller. If the pool is empty, up to kWaitingMax producers wait for a block. If the request for that block fails,
+// they get COORDINATOR_LOAD_IN_PROGRESS and retry.
 //
-// Thread-safe. The source is called without the lock held.
+// Thread-safe. The pool doesn't hold its lock when it calls the ProducerIdSource.
 #ifndef QUORATE_BROKER_SERVE_PRODUCER_ID_POOL_H_
 #define QUORATE_BROKER_SERVE_PRODUCER_ID_POOL_H_
 
@@ -21,7 +21,7 @@ namespace quorate::broker {
 
 class ProducerIdPool : public std::enable_shared_from_this<ProducerIdPool> {
  public:
-  // Runs once: with an id, or with Kafka's error and -1.
+  // Called once. On failure, `error` is a Kafka error code and `id` is -1.
   using Done = absl::AnyInvocable<void(wire::ErrorCode error, int64_t id) &&>;
 
   // `source` must stay valid until the last response arrives.
@@ -35,7 +35,7 @@ class ProducerIdPool : public std::enable_shared_from_this<ProducerIdPool> {
 
  private:
   static constexpr size_t kWaitingMax = 10'000;
-  static constexpr int32_t kLow = 100;  // with fewer ids left, the next block is requested
+  static constexpr int32_t kLow = 100;  // the next block is requested when fewer ids than this are left
 
   void RequestBlock();  // requests a block, if one is needed and none is in flight
   void OnBlock(absl::StatusOr<ProducerIdBlock> block);

@@ -43,7 +43,8 @@ void Catalog::ApplyExtent(const FrameHeader& frame, const Extent& extent) {
   if (log == nullptr) return;
   unsettled_bytes -= log->RunBytes();
   log->Extend(extent, frame.high_watermark);
-  // A segment has rolled. Queue the partition, so that the settler records when the old segment was closed.
+  // A segment has rolled. Queue the partition for the settler, the background writer that maintains the segments. The
+  // settler records when the old segment was closed.
   if (extent.segments.size() > 1) Queue(frame.key, log, frame.position);
 }
 
@@ -108,9 +109,9 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
       break;
   }
   if (log->generation != generation) log->generation = ++generations_;
-  // After this frame was staged, the settler may have switched the partition to direct writes without deleting the
-  // files that this change makes obsolete. Clearing settled_before stops the direct writes, and makes the settler
-  // delete those files.
+  // The settler may have switched the partition to direct writes while this frame was waiting to be written. In that
+  // case, the files that this change makes obsolete still exist. Clearing settled_before stops the direct writes, and
+  // makes the settler delete those files.
   const bool cuts = change.type == Change::Type::kTruncate || change.type == Change::Type::kReset ||
                     change.type == Change::Type::kImport;
   if (cuts && log->direct) log->settled_before = false;
@@ -199,12 +200,12 @@ void Catalog::QueueAll() {
 
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
   if (std::exchange(log->queued, true)) return;
-  // A partition with nothing in the journal is queued at the current position, so its later batches stay protected from
-  // purging.
+  // A partition with no data in the journal is queued at the current position. This keeps the journal from purging
+  // batches that the partition appends while it is queued.
   if (position == UINT64_MAX) position = applied;
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });
-  unsettled.insert(next, Unsettled{key, position});  // nearly always the last
+  unsettled.insert(next, Unsettled{key, position});  // nearly always inserts at the end
 }
 
 void Catalog::Requeue(const PartitionKey& key, PartitionLog* log) {

@@ -1,9 +1,10 @@
 // File: journal/catalog/catalog.h
 //
 // The catalog is a data directory's manifest. It holds the durable state of every partition: its segments, offsets and
-// epochs. The journal (the write-ahead log that the partitions share) consists of frames, and its writer applies each
-// group of frames to the catalog once the group is on disk. Recovery applies the same frames with the same code, and so
-// reaches the same state.
+// epochs.
+// The partitions share one write-ahead log, the journal, whose entries are called frames. Once a group of frames is on
+// disk, the journal's writer applies the group to the catalog. Recovery applies the same frames with the same code, and
+// so reaches the same state.
 //
 // Catalog isn't thread-safe; SharedCatalog is.
 #ifndef QUORATE_JOURNAL_CATALOG_CATALOG_H_
@@ -41,8 +42,8 @@ struct Watermark {
 
 class Catalog {
  public:
-  // A partition that waits for the settler to copy its batches from the journal to its segments. It has had data in the
-  // journal since `position`.
+  // A partition whose batches have yet to be copied from the journal to its segments. A background writer, the settler,
+  // does the copying. The partition needs the journal from `position` on.
   struct Unsettled {
     PartitionKey key;
     uint64_t position = 0;
@@ -60,10 +61,11 @@ class Catalog {
   // Applies a frame during recovery. False if its body is malformed.
   bool Replay(const FrameHeader& frame, absl::string_view body);
 
-  // Call after a replay: queues all partitions that have data in the journal for the settler.
+  // Call after a replay. Finds every partition that has data in the journal, and adds it to `unsettled`.
   void QueueAll();
   void Queue(const PartitionKey& key, PartitionLog* log, uint64_t position);
-  // Queues the partition at its oldest position, even if it is already queued at a later one.
+  // Queues the partition at the oldest journal position that it needs, even if it is already queued at a later
+  // position.
   void Requeue(const PartitionKey& key, PartitionLog* log);
   // Returns the lowest journal position that a queued partition still needs.
   [[nodiscard]] uint64_t OldestNeeded() const;
@@ -71,10 +73,10 @@ class Catalog {
   std::map<PartitionKey, PartitionLog> partitions;
   std::vector<Removal> removals;           // oldest first
   std::deque<Unsettled> unsettled;         // oldest first
-  std::set<PartitionKey> direct_requests;  // partitions that request direct writes; settled first
+  std::set<PartitionKey> direct_requests;  // partitions that want to bypass the journal; the settler takes them first
   std::optional<int64_t> broker_epoch;
-  uint64_t applied = 0;          // frames below this position have had their effect
-  uint64_t appends = 0;          // counts frames with batches or extents since startup
+  uint64_t applied = 0;          // all frames below this journal position have been applied
+  uint64_t appends = 0;          // number of batch frames and extent frames applied since startup
   uint64_t unsettled_bytes = 0;  // size of the batches that are in the journal but in no segment yet
 
  private:
@@ -105,12 +107,12 @@ class SharedCatalog {
   Catalog catalog_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// These describe the bodies of producer-snapshot frames and watermark frames.
+// The body of a producer-snapshot frame is an 8-byte offset, followed by the snapshot.
 inline constexpr size_t kSnapshotHeadBytes = 8;
 inline constexpr size_t kProducerSnapshotBytesMax = 1u << 20;
 std::string EncodeWatermarks(const std::vector<Watermark>& watermarks);
 
-// Returns nullopt if the batches aren't whole, or their offsets don't rise.
+// Returns nullopt if a batch is incomplete, or if the offsets don't increase from batch to batch.
 std::optional<BatchesSummary> Summarize(absl::Span<const absl::string_view> parts);
 
 }  // namespace quorate::journal

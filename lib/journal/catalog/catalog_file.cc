@@ -36,7 +36,8 @@ void AppendKey(EntryType type, const PartitionKey& key, absl::string_view topic,
   out->append(topic.data(), topic.size());
 }
 
-// Reads a count and that many elements. It stops at the end of the bytes, so a corrupt count can't exhaust memory.
+// Reads a count, and then that many elements. Reading stops at the end of the input, so a corrupt count can't exhaust
+// memory.
 template <typename T, typename F>
 bool TakeList(ByteReader* reader, std::vector<T>* out, F take) {
   const auto count = reader->Take<uint32_t>();
@@ -80,7 +81,7 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
   return reader->ok() && log->start <= log->high_watermark && log->high_watermark <= log->end;
 }
 
-// `as_of`: the journal position up to which the entry is complete.
+// The entry reflects all journal frames below the position `as_of`.
 void AppendPartition(const PartitionKey& key, const PartitionLog& log, uint64_t as_of, std::string* out) {
   AppendKey(EntryType::kPartition, key, log.topic, out);
   AppendLittleEndian(as_of, out);
@@ -147,7 +148,7 @@ constexpr size_t kHeaderSumAt = CatalogHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kBlockHeadBytes = 8;           // u32 length, u32 CRC-32C
 constexpr size_t kBlockTargetBytes = 1u << 20;  // a block ends once its entries reach this size
 constexpr size_t kBlockBytesMax = 1u << 28;
-constexpr int kEntriesPerSlice = 256;  // kept small, because the journal's writer waits while a slice is copied
+constexpr int kEntriesPerSlice = 256;  // kept small, because TakeSlice's caller holds a lock that the writer needs
 
 std::string EncodeHeader(const CatalogHeader& header, DirectoryId id) {
   std::string out;
@@ -165,7 +166,7 @@ std::string EncodeHeader(const CatalogHeader& header, DirectoryId id) {
   return out;
 }
 
-// Writes consecutive blocks.
+// Writes the catalog's entries to the file, in checksummed blocks.
 class BlockWriter {
  public:
   explicit BlockWriter(File* file) : file_(file) {}
@@ -201,7 +202,7 @@ void AddNeeds(const PartitionLog& log, WrittenCatalog* written) {
   }
 }
 
-// Appends up to kEntriesPerSlice entries that follow `*last`. False when there are no more.
+// Appends to `out` up to kEntriesPerSlice partitions that follow the key `*last`. Returns false when none are left.
 bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, WrittenCatalog* written, std::string* out) {
   auto next = last->has_value() ? catalog.partitions.upper_bound(**last) : catalog.partitions.begin();
   for (int i = 0; i < kEntriesPerSlice && next != catalog.partitions.end(); ++i, ++next) {

@@ -1,8 +1,9 @@
 // File: journal/catalog/catalog_file.h
 //
 // Reads and writes the catalog file (docs/internals/formats/catalog.md), a checkpoint of every partition's state.
-// Recovery reads the file, and then replays the journal from `replay_from` on. The file is written a few entries at a
-// time while the journal keeps growing, so each entry records the journal position up to which it is complete.
+// Recovery reads the file, and then replays the journal (the shared write-ahead log) from `replay_from` on. The journal
+// keeps growing while the file is written. Each partition's entry therefore stores the journal position at which the
+// entry was taken.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_
@@ -36,12 +37,14 @@ struct WrittenCatalog {
   uint64_t replay_from = 0;
   uint64_t needs_from = 0;  // the catalog needs all of the journal from here on
   uint64_t bytes = 0;
-  // The sorted journal positions of data that can't be copied to its partition's directory. The journal segments that
-  // hold these positions are kept too. The file's header records only the lowest needed position.
+  // Sorted journal positions of data that must stay in the journal, because its partition's directory is unusable. The
+  // journal segments that hold this data are kept even if they lie below `needs_from`. The file's header stores only
+  // the minimum of `needs_from` and these positions.
   std::vector<uint64_t> pinned = {};
 };
 
-// Writes the catalog durably to a new file in `directory`. `durable_end` is called when all entries are written.
+// Writes the catalog durably to a new file in `directory`. After the last entry, calls `durable_end` to get the
+// header's `complete_to`.
 absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string& directory, DirectoryId id,
                                             SharedCatalog* catalog, absl::FunctionRef<uint64_t()> durable_end);
 

@@ -1,8 +1,9 @@
 // File: journal/catalog/change.h
 //
-// The body of a `change` frame in the journal. Such a frame records any change to a partition other than new batches or
-// a producer snapshot. One struct serves all types of change, because the writer and recovery apply them with the same
-// code. The comment beside each type lists the fields that it uses.
+// The body of a `change` frame, which is an entry in the journal (the shared write-ahead log). Such a frame describes
+// any change to a partition other than new batches or a producer snapshot. One struct serves all types of change,
+// because the journal's writer and recovery apply them with the same code. The comment beside each type lists the
+// fields that the type uses.
 //
 // These types only hold data; any thread may use them.
 #ifndef QUORATE_JOURNAL_CATALOG_CHANGE_H_
@@ -28,10 +29,10 @@ struct Change {
     kTruncate = 5,         // offset: the new end; segment_base and segment_bytes if a segment is truncated
     kReset = 6,            // offset
     kBrokerEpoch = 7,      // offset: the broker epoch; this type has no partition
-    kReplace = 8,          // segment: replaces the segments from its base up to `offset`; cleaned_to. After a repair,
-                           // segment_base: the first repaired offset; segment_bytes: the number of repaired offsets
+    kReplace = 8,          // `segment` replaces the segments from its base up to `offset`. Also uses cleaned_to.
+                           // A repair also sets segment_base (first repaired offset) and segment_bytes (offset count).
     kImport = 9,           // segments; start; offset: the log end; epoch: the epoch of all batches
-    kDamage = 10,          // damage; only recovery applies it, since a running catalog already has the ranges
+    kDamage = 10,          // damage. Only recovery applies it; a running broker has already marked the ranges.
   };
   Type type = Type::kCreate;
   Epoch epoch;

@@ -27,7 +27,8 @@ bool AddRange(OffsetRange range, std::vector<OffsetRange>* ranges) {
   auto first = std::find_if(ranges->begin(), ranges->end(), [&](const auto& one) { return one.end >= range.begin; });
   if (first != ranges->end() && first->begin <= range.begin && first->end >= range.end) return false;
   auto last = std::find_if(first, ranges->end(), [&](const auto& one) { return one.begin > range.end; });
-  // Once the list is full, widen a neighbouring range to cover the new one, although that includes intact offsets.
+  // If the list is full, widen a neighbouring range to cover the new range. The intact offsets between the two then
+  // count as damaged.
   if (first == last && ranges->size() >= kRangesMax) {
     if (first == ranges->end()) --first;
     last = first + 1;

@@ -1,6 +1,7 @@
 // File: journal/catalog/damaged_ranges.h
 //
-// Sorted, disjoint ranges of damaged offsets, and their form in a catalog (docs/internals/formats/catalog.md).
+// Maintains a sorted list of disjoint ranges of damaged offsets. Also converts the list to and from the text that the
+// catalog, a data directory's manifest, stores (docs/internals/formats/catalog.md).
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_JOURNAL_CATALOG_DAMAGED_RANGES_H_
@@ -23,7 +24,8 @@ const OffsetRange* NextRange(const std::vector<OffsetRange>& ranges, Offset offs
 // Returns a text such as "[2-3,7-9] description". The catalog has little space for this text, so only the first ranges
 // are stored. The scrubber, which verifies segments in the background, finds the others again.
 std::string EncodeDamage(const std::vector<OffsetRange>& ranges, absl::string_view description);
-// Adds the text's ranges to `ranges`, and returns its description. A text without ranges is returned whole.
+// Parses the output of EncodeDamage: adds the ranges to `ranges`, and returns the description. If `text` lists no
+// ranges, all of it is the description.
 std::string DecodeDamage(absl::string_view text, std::vector<OffsetRange>* ranges);
 
 }  // namespace quorate::journal

@@ -15,7 +15,7 @@ namespace {
 
 constexpr uint32_t kSyncedExtentFlag = 1;
 constexpr uint32_t kFirstExtentFlag = 2;
-constexpr size_t kUsualExtentBytes = 104;  // with one epoch and one segment
+constexpr size_t kUsualExtentBytes = 104;  // encoded size of an extent with one epoch and one segment
 
 bool HasBatchesOf(const Extent& extent, absl::string_view bytes) {
   if (bytes.size() != extent.batches.bytes) return false;

@@ -1,7 +1,8 @@
 // File: journal/catalog/extent.h
 //
-// The body of an `extent` frame, and recovery's check of it. The frame stands for batches that bypassed the journal and
-// were written straight to their partition's segments (segments/direct_writer.h).
+// Large appends can bypass the journal (the shared write-ahead log) and go straight to their partition's segments
+// (segments/direct_writer.h). The journal then gets only an `extent` frame, which describes the batches. This file
+// defines that frame's body, and the check that recovery runs on it.
 #ifndef QUORATE_JOURNAL_CATALOG_EXTENT_H_
 #define QUORATE_JOURNAL_CATALOG_EXTENT_H_
 
@@ -22,11 +23,11 @@
 namespace quorate::journal {
 
 struct Extent {
-  // True if the batches were durable before the frame was written. If false, they all lie at the end of the last
-  // segment.
+  // True if the batches were durable before the frame was written. If false, all of the batches are at the end of the
+  // last segment.
   bool is_synced = false;
-  // True for the first extent after batches that went through the journal. No frame records that the settler has copied
-  // those batches to the segments, so this extent's `segments` lists the whole log.
+  // True for the first extent after batches that went through the journal. Those batches have since been copied to the
+  // segments, but no frame says so. This extent's `segments` therefore lists the whole log.
   bool is_first = false;
   uint32_t checksum = 0;  // see ExtendExtentChecksum
   BatchesSummary batches;
@@ -36,7 +37,7 @@ struct Extent {
   [[nodiscard]] bool IsInOneSegment() const { return segments.back().base <= batches.first; }
 };
 
-// Extends `checksum` with the batch's header up to and including its CRC, which covers the rest of the batch.
+// Extends `checksum` with the batch's header, up to and including the CRC field. That CRC covers the rest of the batch.
 uint32_t ExtendExtentChecksum(uint32_t checksum, const wire::Batch& batch);
 
 std::string EncodeExtent(const Extent& extent);
@@ -47,16 +48,16 @@ class ExtentVerifier {
  public:
   explicit ExtentVerifier(FileSystem* files) : files_(files) {}
 
-  // Fails with kCorruption if the segment in `directory` lacks the extent's batches, which must all lie in one segment.
-  // If `rewrites` is set, intact batches are written again, because a failed sync may have left them in the page cache
-  // but not on the disk (F-D09).
+  // Checks that the segment in `directory` holds the extent's batches, and fails with kCorruption if not. Requires
+  // extent.IsInOneSegment(). If `rewrites` is set, intact batches are written again, because a failed sync may have
+  // left them in the page cache but not on the disk (F-D09).
   absl::Status Verify(const std::string& directory, const Extent& extent, bool rewrites);
   // Makes the rewritten batches durable.
   absl::Status Sync();
 
  private:
   FileSystem* const files_;
-  std::map<std::string, std::unique_ptr<File>> rewritten_;  // by path
+  std::map<std::string, std::unique_ptr<File>> rewritten_;  // the files that Sync() must sync, keyed by path
   std::string bytes_;
 };
 

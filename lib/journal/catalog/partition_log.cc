@@ -23,7 +23,8 @@ void CheckInvariants(const PartitionLog& log) {
                     " begins_at=", log.epochs.back().start.value(), " end=", log.end.value());
   QUORATE_INVARIANT(log.runs.empty() || log.runs.back().last < log.end, "last_run=", log.runs.back().last.value(),
                     " end=", log.end.value());
-  // A record is in a segment or in the journal, never in both: it would be read twice.
+  // No record is listed both in a segment and in a run (batches still in the journal). Otherwise it would be read
+  // twice.
   QUORATE_INVARIANT(log.runs.empty() || log.segments.empty() || log.segments.back().base <= log.runs.front().first,
                     "file=", log.segments.back().base.value(), " run=", log.runs.front().first.value());
   QUORATE_COSTLY_INVARIANT(std::is_sorted(log.segments.begin(), log.segments.end(),
@@ -40,7 +41,8 @@ void CheckInvariants(const PartitionLog& log) {
 }  // namespace
 
 void PartitionLog::Append(const BatchesSummary& batches, uint64_t position, Offset watermark) {
-  // The last batch in the journal may have a damaged offset count. The next batch shows where it really ends.
+  // Corruption may have inflated the last offset of the previous batch. The new batch's first offset shows where the
+  // previous batch really ends.
   if (batches.first < end && !damaged.empty() && !runs.empty() && runs.back().first < batches.first) {
     runs.back().last = batches.first - 1;
     RemoveRange({batches.first, end}, &damaged);
@@ -109,7 +111,8 @@ void PartitionLog::AdvanceLogStart(Offset offset) {
   const auto first_run = std::find_if(runs.begin(), runs.end(), [&](const Run& run) { return run.last >= start; });
   if (first_run != runs.begin()) {
     runs.erase(runs.begin(), first_run);
-    // Before a crash, the dropped runs may have been copied to a segment that this catalog doesn't list.
+    // Before a crash, the dropped runs may have been copied to a segment that this catalog doesn't list. A sweep
+    // deletes such unlisted files.
     sweep = true;
     ++generation;
   }
@@ -138,7 +141,8 @@ void PartitionLog::Truncate(const Change& change) {
     segments.back().bytes = change.segment_bytes;
     roll = truncate_later = true;
   }
-  // Sweep even if only runs are dropped: before a crash they may have reached a segment that this catalog doesn't list.
+  // Request a sweep of unlisted files even if only runs are dropped. Before a crash, those runs may have been copied to
+  // a segment that this catalog doesn't list.
   sweep = true;
   ClearDamage({new_end, end});
   std::erase_if(runs, [&](const Run& run) { return run.first >= new_end; });
@@ -205,7 +209,7 @@ bool PartitionLog::MarkDamaged(OffsetRange range, absl::string_view description)
 bool PartitionLog::ClearDamage(OffsetRange range) {
   if (!RemoveRange(range, &damaged)) return false;
   if (damaged.empty()) damage.clear();
-  // Compaction skips all segments up to the damage, so they may still have duplicate keys. Mark them as dirty.
+  // Compaction has skipped all segments up to the damage, so they may still have duplicate keys. Mark them as dirty.
   cleaned_to = std::min(cleaned_to, start);
   pass = 0;
   return true;
@@ -218,8 +222,9 @@ void PartitionLog::AddSnapshot(const ProducerSnapshot& snapshot) {
 }
 
 void PartitionLog::DropUselessSnapshots() {
-  // After a truncation, the newest producer snapshot below the new log end saves reading the whole log, so keep the
-  // last snapshot of each segment. Of the snapshots below the log start offset, only the newest can be useful.
+  // After a truncation, producer state is rebuilt from the newest snapshot below the new log end. Keep the last
+  // snapshot of each segment, so that the rebuild needn't read the whole log. Of the snapshots below the log start
+  // offset, only the newest can be useful.
   constexpr size_t kNewest = 2;
   std::vector<ProducerSnapshot> kept;
   for (size_t i = 0; i < snapshots.size(); ++i) {
@@ -230,8 +235,7 @@ void PartitionLog::DropUselessSnapshots() {
                               [](Offset offset, const LogSegment& segment) { return offset < segment.base; });
     };
     const bool last_of_segment = i + 1 == snapshots.size() || segment_of(snapshots[i]) != segment_of(snapshots[i + 1]);
-    // A truncation never goes below the high watermark, so keep the last snapshot at or below it, and the next
-    // snapshot.
+    // A truncation never goes below the high watermark. Keep the snapshot on either side of the high watermark.
     const bool at_watermark = (i == 0 || snapshots[i - 1].offset <= high_watermark) &&
                               (i + 1 == snapshots.size() || snapshots[i + 1].offset > high_watermark);
     if (!below_start && (newest || last_of_segment || at_watermark)) {

@@ -3,8 +3,9 @@
 // The durable state of one partition: offsets, epochs, segments, and the batches that are still in the journal. Every
 // change is a method here, so that recovery, which replays the journal, reaches the same state as before the restart.
 //
-// The settler copies batches from the journal to the segments; they have then "settled". A sweep removes the files and
-// bytes in the partition's directory that this state doesn't list.
+// The journal is the write-ahead log that all partitions share. A background writer, the settler, copies batches from
+// the journal to the segments. A batch that has been copied has "settled". A "sweep" cleans the partition's directory
+// of all files and bytes that this state doesn't list.
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_JOURNAL_CATALOG_PARTITION_LOG_H_
@@ -29,8 +30,8 @@ struct Run {
   uint64_t position = 0;  // journal position of the first byte
   uint64_t bytes = 0;
   Offset first;
-  Offset last;                    // batches above it were truncated, but `bytes` still includes them
-  int64_t newest_ms = INT64_MAX;  // in memory only: an upper bound on its timestamps; INT64_MAX: unknown
+  Offset last;                    // a truncation lowers `last`, but leaves `bytes` unchanged
+  int64_t newest_ms = INT64_MAX;  // upper bound on the batches' timestamps, or INT64_MAX if unknown; not persisted
   friend bool operator==(const Run& a, const Run& b) {
     return a.position == b.position && a.bytes == b.bytes && a.first == b.first && a.last == b.last;
   }
@@ -67,21 +68,21 @@ struct PartitionLog {
   bool sweep = false;  // the directory needs a sweep: it may hold files or bytes that this entry doesn't list
   std::string damage;  // describes the corruption, with file and offset; empty if none is known
   std::vector<OffsetRange> damaged;  // the offsets that can't be read; sorted and disjoint
-  Offset cleaned_to;                 // compaction left no duplicate keys below this
+  Offset cleaned_to;                 // compaction left no duplicate keys below this offset
   // Set if the leader epoch has decreased from one batch to the next. `epochs` then no longer gives each batch's epoch.
   bool epochs_fell = false;
 
   // ---- In memory only ----
-  uint64_t generation = 0;      // changes when segments, or runs that may be settling, are removed
-  bool settled_before = false;  // settled since startup, so the last segment has no leftover bytes from a crash
+  uint64_t generation = 0;      // changes when segments or runs are removed, which invalidates a copy in progress
+  bool settled_before = false;  // has settled since startup, so the last segment has no leftover bytes from a crash
   bool roll = false;            // the next batch that settles starts a new segment
-  bool truncate_later = false;  // a segment has excess bytes, which a reader may still be reading
-  bool truncating = false;      // a pending truncation refers to the batches' location, so they must not settle
-  bool queued = false;          // waits for the settler
-  bool unusable = false;        // the settler couldn't use its directory last time (UnusableDirectories)
+  bool truncate_later = false;  // a segment file has yet to be truncated; a reader may still be using the excess
+  bool truncating = false;      // a truncation in flight refers to where the batches are now, so they must not settle
+  bool queued = false;          // the partition is in the settler's queue
+  bool unusable = false;        // the settler's last attempt to use the directory failed (UnusableDirectories)
   uint64_t pass = 0;            // identifies the running compaction or repair; a truncation resets it to 0
   bool wants_direct = false;    // the DirectWriter waits for the settler to hand over the active segment
-  bool direct = false;          // the DirectWriter owns the active segment, those after it, and the runs
+  bool direct = false;          // the DirectWriter, not the settler, manages the runs and the active and later segments
 
   // ---- Changes ----
   void Append(const BatchesSummary& batches, uint64_t position, Offset watermark);
@@ -99,17 +100,18 @@ struct PartitionLog {
   bool ClearDamage(OffsetRange range);
 
   // ---- Queries ----
-  // Whether the log never had a record. None of its leader epochs matters then.
+  // Returns true if the log has never had a record. The leader epochs of such a log don't matter.
   [[nodiscard]] bool IsUnused() const { return end == Offset(0) && segments.empty() && runs.empty(); }
   // Returns the log's parts on disk, oldest first.
   [[nodiscard]] std::vector<LogPart> Parts() const;
   [[nodiscard]] uint64_t TotalBytes() const;
-  [[nodiscard]] uint64_t RunBytes() const;              // the part that is in the journal
+  [[nodiscard]] uint64_t RunBytes() const;              // size of the batches that are still in the journal
   [[nodiscard]] Offset SegmentEnd(size_t index) const;  // the offset after the segment's last batch, or a little above
-  [[nodiscard]] uint64_t OldestPosition() const;        // the oldest journal position that it needs; UINT64_MAX: none
+  [[nodiscard]] uint64_t OldestPosition() const;        // the oldest journal position still needed, or UINT64_MAX
   [[nodiscard]] Offset UndamagedEnd() const { return damaged.empty() ? end : damaged.front().begin; }
   [[nodiscard]] Epoch LastBatchEpoch() const;  // returns -1 if there is no batch
-  // The bounds of the last segment that begins at or below `offset`, or else of the first. Requires a segment.
+  // Returns the bounds of the last segment that begins at or below `offset`. If all segments begin above `offset`, uses
+  // the first segment. The log must have at least one segment.
   [[nodiscard]] SegmentBounds BoundsAt(Offset offset) const;
   // The newest producer snapshot at or below the end, or null if there is none.
   [[nodiscard]] const ProducerSnapshot* NewestSnapshot() const;

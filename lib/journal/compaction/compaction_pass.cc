@@ -67,7 +67,7 @@ bool CompactionSurvey::IsLastOfProducer(const wire::BatchHeader& batch, int64_t 
 namespace {
 
 constexpr size_t kKeyBlockBytes = 64u << 10;
-constexpr size_t kEntryBytes = 40;  // per key in the table
+constexpr size_t kEntryBytes = 40;  // estimated size of one entry in KeyMap's hash table
 
 }  // namespace
 
@@ -137,7 +137,7 @@ absl::StatusOr<std::optional<wire::Batch>> CompactionPass::NextBatch() {
       scanner_ = nullptr;
     } else if ((*item)->batch.has_value()) {
       return (*item)->batch;
-    } else if ((*item)->offsets.end > job_.log_start) {  // damage below the start is dropped
+    } else if ((*item)->offsets.end > job_.log_start) {  // damage below the log start offset is ignored
       damaged_ = (*item)->offsets;
       return CorruptionError(path_, (*item)->position, (*item)->problem);
     }
@@ -176,7 +176,8 @@ void CompactionPass::EndPhase() {
     while (next_segment_ < job_.log.size() && EndOf(next_segment_) <= job_.cleaned_to) ++next_segment_;
     return;
   }
-  // Copy only if some keys were read. The first segment may begin above `cleaned_to`, after damage or retention.
+  // Copy only if the key phase covered some offsets. That phase starts at `cleaned_to` or at the first segment,
+  // whichever is later. Damage or retention can leave the first segment above `cleaned_to`.
   phase_ = keys_end_ > std::max(job_.cleaned_to, job_.log.front().base) ? Phase::kCopy : Phase::kDone;
 }
 
@@ -228,7 +229,8 @@ absl::Status CompactionPass::BeginGroup() {
   options.directory = job_.directory;
   options.limits.segment_bytes = INT32_MAX;
   options.limits.segment_age = absl::InfiniteDuration();
-  // With a topic's denser index interval, the merged segment's index could fill up too early.
+  // Put a lower bound on the topic's index interval. A smaller interval could fill the index before the merged segment
+  // is complete.
   options.limits.index_interval_bytes = std::max(job_.segment_limits.index_interval_bytes, kIndexIntervalMin);
   options.now_ms = job_.now_ms;
   options.pass = job_.number;
@@ -240,11 +242,12 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
   CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
-  // A partial pass must not drop tombstones or markers. It pretends that the time is 0, so that no delete horizon has
-  // passed. It adds the real time to the retention, so that new horizons are the same as in a full pass.
+  // A partial pass omits earlier segments, which may hold older values, so it must not drop tombstones or markers. The
+  // pass pretends that the time is 0, so that no delete horizon has passed. It adds the real time to the retention, so
+  // that new horizons are the same as in a full pass.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
-  // Keep a batch in the first segment after damage, because that segment's base offset marks where the damage ends.
+  // The first segment after a damaged range must not become empty, because its base offset marks where the damage ends.
   const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->segments().front().bytes == 0;
   const bool holds_end = job_.has_last_segment && Offset(header.next_offset()) == job_.end;
   const bool keep = holds_border || holds_end || survey_.IsLastOfProducer(header, since_ms);
@@ -272,7 +275,7 @@ absl::Status CompactionPass::Copy(const wire::Batch& batch) {
 absl::StatusOr<CompactionPass::Progress> CompactionPass::EndGroup() {
   QUORATE_INVARIANT(segments_end_ > group_begin_ && segments_end_ <= job_.log.size(), "files=", group_begin_, " to ",
                     segments_end_, " of=", job_.log.size());
-  // One segment replaces the group, so any records in a second one would be lost.
+  // Exactly one new segment replaces the group of old segments. Records in a second new segment would be lost.
   const size_t written = writer_->segments().size();
   if (!QUORATE_INVARIANT(written == 1, "written=", written)) {
     return MakeError(Reason::kHalted, Outcome::kNotApplied, "a compaction wrote more than one segment");

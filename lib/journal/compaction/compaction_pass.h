@@ -1,9 +1,9 @@
 // File: journal/compaction/compaction_pass.h
 //
-// One compaction pass over a partition's segments, which keeps the newest record of each key (K-L40 to K-L46). It reads
-// the segments three times: to survey transactions and producers, to find the newest offset of each key, and to copy
-// the retained records into new segments beside the old ones. Each new segment replaces a group of old segments. The
-// replacement takes effect only when the caller writes the corresponding Change to the journal.
+// One compaction pass over a partition's segments. The pass keeps the newest record of each key (K-L40 to K-L46), and
+// reads the segments three times. The first read surveys transactions and producers. The second finds the newest offset
+// of each key. The third copies the retained records into new segments. Each new segment replaces a group of old
+// segments, but only once the caller has written the corresponding Change to the journal.
 //
 // Not thread-safe. It works in steps of a few milliseconds and blocks only for the disk.
 #ifndef QUORATE_JOURNAL_COMPACTION_COMPACTION_PASS_H_
@@ -54,11 +54,12 @@ struct CleaningTimes {
 bool VisitRecords(const wire::Batch& batch, absl::FunctionRef<void(const wire::RecordView&, int64_t offset)> visit);
 
 // Drops expired tombstones, and the records for which `is_newest` is false. Set `keep_empty` for a batch that carries
-// producer state, so that it stays even without records. A batch whose records can't be read stays as it is.
+// producer state, so that the batch is kept even without records. A batch whose records can't be read is left
+// unchanged. If the result is kChanged, `out` holds the new batch.
 BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::string_view key, int64_t offset)> is_newest,
                      bool keep_empty, const CleaningTimes& times, std::string* out);
-// Cleans the marker of a transaction that has no records left. The marker first gets a delete horizon, and is dropped
-// once that has passed, unless `keep` is set.
+// Cleans the marker of a transaction that has no records left. The first pass gives the marker a delete horizon. A pass
+// that runs after the horizon drops the marker, unless `keep` is set.
 BatchFate CleanMarker(const wire::Batch& marker, bool keep, const CleaningTimes& times, std::string* out);
 // Returns a copy of the batch without its records.
 std::string EmptyBatch(const wire::Batch& batch);
@@ -81,8 +82,8 @@ class CompactionSurvey {
   // Returns the first offset of the oldest transaction that has no marker in the surveyed range, or `end` if there is
   // none.
   [[nodiscard]] Offset FirstUnknown(Offset end) const;
-  // Whether this batch holds the state of a producer that wrote since `since_ms` (K-L44): it is the producer's last
-  // data batch, or its last marker if there is no data.
+  // Returns true if the producer has written since `since_ms` and this batch holds its state (K-L44). The state is in
+  // the producer's last data batch or, if it has no data batch, in its last marker.
   [[nodiscard]] bool IsLastOfProducer(const wire::BatchHeader& batch, int64_t since_ms) const;
 
  private:
@@ -107,7 +108,7 @@ class KeyMap {
 
   // Offsets must be ascending.
   void Put(absl::string_view key, int64_t offset);
-  // Whether the map knows no newer record of this key.
+  // Returns true unless the map holds a higher offset for this key.
   [[nodiscard]] bool IsNewest(absl::string_view key, int64_t offset) const;
   // Whether the memory limit is reached, so that the caller should stop soon.
   [[nodiscard]] bool full() const { return bytes_ >= bytes_max_; }
@@ -115,7 +116,7 @@ class KeyMap {
  private:
   const size_t bytes_max_;
   size_t bytes_ = 0;
-  std::deque<std::string> blocks_;  // hold the keys
+  std::deque<std::string> blocks_;  // storage for the keys, which offsets_ points into
   absl::flat_hash_map<absl::string_view, int64_t> offsets_;
 };
 
@@ -127,7 +128,7 @@ class CompactionPass {
     std::string directory;        // the partition's directory
     std::vector<LogSegment> log;  // the segments that may be compacted, oldest first
     Offset end;                   // end offset of the last segment in `log`
-    Offset cleaned_to;            // below this no key occurs twice
+    Offset cleaned_to;            // no key occurs twice below this offset
     Offset log_start;
     std::vector<EpochStart> epochs;  // empty if unknown
     // Set if `log` omits earlier segments. They may hold older values of a key, so no tombstone or marker may be
@@ -138,7 +139,7 @@ class CompactionPass {
     CompactionLimits limits;
     int64_t now_ms = 0;
     size_t keys_bytes_max = 0;
-    bool has_last_segment = false;  // `log` includes the last segment; its last batch stays, so readers reach the end
+    bool has_last_segment = false;  // `log` includes the last segment. Its last batch is kept, to mark the log end.
     bool merges = true;             // if false, segments are compacted one by one, which needs the least space
     std::function<bool(uint64_t bytes)> borrow_space;  // reserves disk space for the new segments
     std::function<void(uint64_t bytes)> give_space_back;
@@ -191,7 +192,7 @@ class CompactionPass {
 
   size_t group_begin_ = 0;
   std::unique_ptr<LogWriter> writer_;
-  bool is_out_of_space_ = false;  // if set, the rest of the group is only read: an unchanged group needs no space
+  bool is_out_of_space_ = false;  // if set, the group's rest is only read, and the pass fails if it has changes
   bool differs_ = false;          // something in the group was changed or dropped
   absl::flat_hash_set<int64_t> open_data_;  // producers whose current transaction has retained records
   Change change_;

@@ -72,7 +72,7 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
   const uint64_t catalogs = hooks_.catalogs_written();
   return catalog_->With([&](const Catalog& catalog) -> std::optional<Candidate> {
     const PartitionLog* log = catalog.Find(key);
-    if (log == nullptr || log->pass != 0) return std::nullopt;  // a segment is being repaired
+    if (log == nullptr || log->pass != 0) return std::nullopt;  // a nonzero `pass` means that a repair is running
     const Offset end = std::min(log->high_watermark, limits.last_stable);
     Candidate found;
     found.known = true;
@@ -115,7 +115,7 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
 }
 
 void Compactor::CloseLastSegment(const PartitionKey& key) {
-  if (hooks_.is_settling(key)) return;  // the settler's round would reopen the segment
+  if (hooks_.is_settling(key)) return;  // batches now being copied from the journal would reopen the segment
   const uint64_t catalogs = hooks_.catalogs_written();
   catalog_->With([&](Catalog& catalog) {
     PartitionLog* log = catalog.Find(key);
@@ -165,7 +165,7 @@ void Compactor::Begin() {
   pass_ = std::make_unique<CompactionPass>(std::move(best->job));
 }
 
-// False if the pass was cancelled, by a truncation or by the deletion of the log's oldest segments.
+// Returns false if the pass was cancelled. A truncation cancels it, and so does the deletion of the oldest segments.
 bool Compactor::IsCurrent() const {
   return catalog_->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(key_);
@@ -175,7 +175,7 @@ bool Compactor::IsCurrent() const {
 
 void Compactor::WriteChange() {
   hooks_.write(key_, pass_->change(), [this](const absl::Status& status) {
-    catalog_->With([&](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
+    catalog_->With([&](const Catalog& /*catalog*/) {  // while this lock is held, Close can't destroy the executor
       if (!stopping_) executor_->Post([this, status] { OnWritten(status); });
     });
   });
@@ -198,7 +198,7 @@ void Compactor::Finish(const absl::Status& status) {
     log->pass = 0;
     return log->generation;
   });
-  // Segments that were deleted during the pass aren't a failure.
+  // A cancelled pass may have failed only because its segments were deleted, so report success.
   const absl::Status result = current ? status : absl::OkStatus();
   if (ReasonOf(result) == Reason::kCorruption) hooks_.damaged(key_, generation, damaged, result);
   Complete(key_, result);

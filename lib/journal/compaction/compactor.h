@@ -1,9 +1,10 @@
 // File: journal/compaction/compactor.h
 //
 // Chooses the partition to compact next, and replaces the old segments with the result (K-L40, K-L47). Passes run one
-// at a time, the dirtiest log first. They take turns in small steps with the settler, which copies batches from the
-// journal to the segments. Recovery may start from either of the two catalog files (checkpoints) on disk. A pass
-// touches only segments that both files list, so that recovery never replays a compacted batch from the journal.
+// at a time, the dirtiest log first. A pass runs in small steps, because it shares a thread with the settler. The
+// settler copies batches from the journal (the shared write-ahead log) to the segments.
+// Recovery may start from either of the two catalog files (checkpoints) on disk. A pass touches only segments that both
+// files list, so that recovery never replays a compacted batch from the journal.
 //
 // On a full disk, appends are refused, so the active segment would never roll. A pass then compacts that segment too,
 // and ignores the minimum dirty ratio.
@@ -32,15 +33,15 @@ namespace quorate::journal {
 class Compactor {
  public:
   struct Hooks {
-    std::function<uint64_t()> catalogs_written;                        // counted since startup
+    std::function<uint64_t()> catalogs_written;                        // catalog files written since startup
     std::function<void()> want_catalogs;                               // requests two new catalogs soon
     std::function<SegmentLimits(const PartitionKey&)> segment_limits;  // as set by SetSegmentLimits
-    std::function<bool(uint64_t bytes)> has_free_space;                // on the disk
+    std::function<bool(uint64_t bytes)> has_free_space;                // whether the disk has `bytes` to spare
     std::function<bool(uint64_t bytes)> borrow_space;                  // reserves disk space for a pass's output
     std::function<void(uint64_t bytes)> give_space_back;
     std::function<bool()> is_disk_full;  // whether appends are refused for lack of space
     std::function<bool(const PartitionKey&)> is_settling;
-    std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // into the journal
+    std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // writes the change to the journal
     std::function<void(const PartitionKey&, uint64_t generation, OffsetRange, const absl::Status&)> damaged;
     BadBlocks* bad_blocks = nullptr;
   };
@@ -61,8 +62,8 @@ class Compactor {
   };
   struct Candidate {
     CompactionPass::Job job;
-    double dirty = 0;    // the share of its bytes that isn't compacted yet
-    bool known = false;  // both catalogs on disk list its segments
+    double dirty = 0;    // the fraction of the job's bytes that isn't compacted yet
+    bool known = false;  // both catalog files on disk list the job's dirty segments
   };
 
   void Schedule(absl::Duration delay);

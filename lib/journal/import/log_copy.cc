@@ -43,7 +43,7 @@ class LogScanner {
   absl::StatusOr<std::optional<wire::Batch>> Next();
   // Whether only zeros follow the last batch returned.
   bool IsAtZeroTail();
-  [[nodiscard]] uint64_t position() const { return position_; }  // after the last batch returned
+  [[nodiscard]] uint64_t position() const { return position_; }  // the file position after the last batch returned
 
  private:
   absl::Status Fill(uint64_t wanted);
@@ -95,8 +95,8 @@ bool LogScanner::IsAtZeroTail() {
   return true;
 }
 
-// Imported producer ids are shifted above any id that a cluster hands out. The shift is an addition and not a flag bit,
-// so that ids stay distinct when a log is imported a second time.
+// Imported producer ids are shifted above any id that a cluster hands out. The shift is added to the id, rather than
+// set as a flag bit. Ids therefore stay distinct when a log with shifted ids is imported again.
 constexpr int64_t kImportedIdShift = int64_t{1} << 48;
 
 void ShiftProducerId(const wire::Batch& batch, char* copy) {
@@ -127,7 +127,7 @@ class Copier {
     }
     out_.end = std::max(end_, sources_.back().base);
     out_.start = std::clamp(out_.start, sources_.front().base, out_.end);
-    if (out_.start == out_.end) out_.segments.clear();  // all of it was deleted
+    if (out_.start == out_.end) out_.segments.clear();  // the source log has no undeleted records
     if (job_.on_progress) job_.on_progress(all_bytes_, all_bytes_);
     if (absl::Status status = job_.files->SyncDirectory(out_.directory); !status.ok()) return status;
     return std::move(out_);
@@ -147,7 +147,7 @@ class Copier {
   uint64_t all_bytes_ = 0;
   uint64_t reported_bytes_ = 0;
   Offset end_;          // end offset of the batches copied so far
-  int32_t epoch_ = -1;  // the source's leader epoch of the last batch
+  int32_t epoch_ = -1;  // leader epoch that the last copied batch had in the source
   CopiedLog out_;
 };
 
@@ -176,11 +176,11 @@ absl::Status Copier::FindFiles() {
                                      " is no partition's directory: it has no file like 00000000000000000000.log. "
                                      "Name the directory TOPIC-PARTITION in log.dirs of the Kafka broker"));
   }
-  return absl::OkStatus();  // the names are sorted, and so are the numbers in them
+  return absl::OkStatus();  // List() sorts the zero-padded names, so sources_ is in offset order
 }
 
-// Kafka keeps its checkpoint files beside the partitions' directories. Returns 0 if there is no entry for this
-// partition.
+// Returns this partition's offset in Kafka's checkpoint file `name`, or 0 if there is no entry. Kafka keeps these files
+// in the parent of the partition's directory.
 absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
   absl::string_view directory = job_.from;
   while (absl::EndsWith(directory, "/")) directory.remove_suffix(1);
@@ -201,7 +201,7 @@ absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
   return Offset(0);
 }
 
-// The log start offset may lie inside a segment.
+// Takes the log start offset from Kafka's checkpoint file, because that offset may lie inside a segment.
 absl::Status Copier::FindStart() {
   const absl::StatusOr<Offset> start = ReadCheckpoint(kStartsName);
   if (!start.ok()) return start.status();
@@ -209,8 +209,9 @@ absl::Status Copier::FindStart() {
   return absl::OkStatus();
 }
 
-// Whether zeros at the end of `source` are harmless: a crash leaves preallocated zeros in the active segment. They are
-// damage if the next segment's base offset, or Kafka's high-watermark checkpoint, shows that offsets are missing.
+// Returns true if zeros at the end of `source` are harmless. A crash can leave preallocated zeros in the active
+// segment. The zeros count as damage if offsets are missing, judging by the next segment's base offset or Kafka's
+// high-watermark checkpoint.
 bool Copier::MayEndInZeros(const LogSegment& source) const {
   if (&source != &sources_.back()) return (&source + 1)->base == end_;
   const absl::StatusOr<Offset> committed = ReadCheckpoint(kWatermarksName);

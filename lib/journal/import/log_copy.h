@@ -4,9 +4,9 @@
 // Every batch is checked: its checksum, its offsets, its leader epoch. The copy has the same batches in the same
 // segments, with new indexes, in a directory that belongs to no partition yet. After a crash the copy starts over.
 //
-// The source's leader epochs belong to another cluster, and mean nothing here. In the copy all batches have epoch 0, so
-// that this cluster's leaders continue above it. The producer ids belong to the other cluster too. The copy adds 2^48
-// to them, so that no producer of this cluster is mistaken for the writer of an imported batch.
+// The source's leader epochs belong to another cluster, and mean nothing here. In the copy, all batches have epoch 0,
+// so that this cluster's leaders never write a lower epoch. The producer ids belong to the other cluster too. The copy
+// adds 2^48 to them, so that no producer of this cluster is mistaken for the writer of an imported batch.
 //
 //   absl::StatusOr<CopiedLog> copy = CopyLog(job);
 //   if (copy.ok()) journal->Import(key, *copy, done);
@@ -44,7 +44,7 @@ struct LogCopy {
 struct CopiedLog {
   std::string directory;
   std::vector<LogSegment> segments;
-  Offset start;  // records below it were deleted, though their batch may still be there
+  Offset start;  // the log start offset; the segments may still hold deleted records below it
   Offset end;
   uint64_t batches = 0;
   uint64_t bytes = 0;
@@ -56,12 +56,12 @@ absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
 // Removes whatever CopyLog left behind, whether or not it was imported. Returns OK if there is nothing to remove.
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 
-// PlaceCopy moves a copied log into the directory of the partition that imports it. There the segments have temporary
-// names, as a compaction's output does, and no catalog lists them. The caller then writes one Change to the journal,
-// which makes them the partition's log. A crash before that write leaves an empty partition, and the files are deleted
-// by the next sweep (the settler's cleanup of unlisted files).
+// PlaceCopy moves a copied log into the directory of the partition that imports it. At first, the segments have
+// temporary names and aren't part of the partition's log. The caller then writes one Change to the journal, which makes
+// the segments the partition's log. A crash before that write leaves an empty partition. The next sweep (a cleanup of
+// files that belong to no log) then deletes the segments.
 //
-// Calls block, and run on the settler's thread.
+// Calls block. They run on the thread `quorate-settle`, which also does the sweeps.
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";
 // The pass number in the temporary names of imported segments. No compaction pass has this number.
 inline constexpr uint64_t kImportPass = 1;

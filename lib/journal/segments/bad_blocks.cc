@@ -56,7 +56,8 @@ bool BadBlocks::IsLost(File* file, const std::string& path, uint64_t position, u
     std::string ignored;
     return ErrnoOf(file->ReadAt(at, bytes, &ignored)) == EIO;
   };
-  // Retry the reads after the probe write, because the disk may have recovered just before that write.
+  // Retry the reads only after DiskWorks() has succeeded. The earlier failures may have been an outage of the whole
+  // disk that has just ended.
   if (suspect.has_value() && DiskWorks() && fails(suspect->position, suspect->length)) return fails(position, length);
   SetSuspect(path, {position, length, now});
   return false;
@@ -72,7 +73,7 @@ void BadBlocks::SetSuspect(const std::string& path, Suspect suspect) {
   const MutexLock lock(mutex_);
   suspects_[path] = suspect;
   if (suspects_.size() <= kSuspectsMax) return;
-  // The oldest suspect most likely belongs to a deleted file.
+  // The map is full. Evict the oldest entry, which most likely belongs to a deleted file.
   suspects_.erase(std::min_element(suspects_.begin(), suspects_.end(),
                                    [](const auto& a, const auto& b) { return a.second.since < b.second.since; }));
 }

@@ -1,6 +1,6 @@
 // File: journal/segments/bad_blocks.h
 //
-// Distinguishes a block that the device has lost from a transient read error. Wrongly declaring a block lost loses
+// Distinguishes a block that the device has lost from a transient read error. A wrong verdict of "lost" destroys
 // records, because consumers skip damaged offsets, and repairs and truncations drop them. So EIO counts as damage only
 // if the same bytes keep failing while a synced write to the same disk succeeds.
 //
@@ -34,15 +34,15 @@ class BadBlocks {
                     std::string* out);
 
  private:
-  // A file's first failed read. The file's other failing blocks share this start time, so that they don't each have to
-  // wait for kLostAfter.
+  // The range and time of a file's first failed read. `since` applies to all failing blocks of the file, so that the
+  // kLostAfter wait happens only once per file.
   struct Suspect {
     uint64_t position = 0;
     uint64_t length = 0;
     Instant since;
   };
 
-  // A successful read that covers the file's suspect range clears it.
+  // Reads from the file. If the read succeeds and covers the range of the file's Suspect, removes that Suspect.
   absl::Status TryRead(File* file, const std::string& path, uint64_t position, uint64_t length, std::string* out);
   // Whether the bytes of a read that has just failed count as lost.
   bool IsLost(File* file, const std::string& path, uint64_t position, uint64_t length);
@@ -52,7 +52,7 @@ class BadBlocks {
 
   const JournalOptions& options_;
   mutable Mutex mutex_;
-  std::map<std::string, Suspect> suspects_ QUORATE_GUARDED_BY(mutex_);  // by path
+  std::map<std::string, Suspect> suspects_ QUORATE_GUARDED_BY(mutex_);  // keyed by file path
 };
 
 }  // namespace quorate::journal

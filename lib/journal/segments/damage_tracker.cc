@@ -33,7 +33,7 @@ void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRa
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr || log->generation != generation) return std::nullopt;
     // ClearDamage would cancel a running compaction, whose new segments could then be deleted as unlisted files. So
-    // leave the range for the scrubber's next pass.
+    // leave the range marked. The scrubber, which verifies segments in the background, clears it on its next pass.
     if (log->pass != 0 || !log->ClearDamage(range)) return std::nullopt;
     return PartitionDirectoryName(log->topic, key.partition);
   });
@@ -76,7 +76,8 @@ bool DamageTracker::CheckOwner(const PartitionKey& key) {
   const PartitionDirectories directories(options_.files, options_.path);
   const absl::StatusOr<Uuid> foreign = directories.ForeignTopic(key, topic);
   if (!foreign.ok() || foreign->is_zero()) return foreign.ok();
-  // On its next visit, the settler then renames the directory to "-stray" before it touches any file.
+  // Clearing settled_before makes the settler (the background writer of segments) check the directory again. The
+  // settler then renames the directory to "-stray" before it touches any file.
   catalog_->With([&](Catalog& catalog) {
     if (PartitionLog* log = catalog.Find(key)) log->settled_before = false;
   });

@@ -1,7 +1,8 @@
 // File: journal/segments/damage_tracker.h
 //
-// Records in the catalog which offsets are damaged. The readers, the settler, the compactor and the scrubber all report
-// the damage that they find here. Each change is logged and reported once.
+// Keeps the list of damaged offsets in the catalog (the data directory's manifest) up to date. All code that reads
+// stored batches reports damage to this class. Each change to the list is logged once, and reported once through
+// JournalOptions::on_damage.
 //
 // Thread-safe.
 #ifndef QUORATE_JOURNAL_SEGMENTS_DAMAGE_TRACKER_H_
@@ -25,8 +26,8 @@ class DamageTracker {
   DamageTracker(const JournalOptions& options, SharedCatalog* catalog, std::function<void(const PartitionKey&)> save)
       : options_(options), catalog_(catalog), save_(std::move(save)), bad_blocks_(options) {}
 
-  // Both do nothing if the partition's PartitionLog::generation no longer equals `generation`, because the caller may
-  // then have examined bytes that have since left the log.
+  // `generation` is the PartitionLog::generation that the caller saw before it examined the bytes. If the generation
+  // has changed since, both methods do nothing, because those bytes may have left the log.
   void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
   void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
   // Marks the offsets of missing segment files as damaged. Blocks for the disk.
@@ -38,7 +39,8 @@ class DamageTracker {
 
  private:
   void Report(const PartitionKey& key) const;
-  // Whether the whole data directory has vanished, as after an unmount. Its records may return, so they aren't damaged.
+  // Returns true if the whole data directory has vanished, as after an unmount. The records may come back with the next
+  // mount, so they must not be marked as damaged.
   bool IsDataDirectoryGone(const PartitionKey& key);
 
   const JournalOptions& options_;

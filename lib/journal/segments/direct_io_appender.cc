@@ -9,8 +9,8 @@
 namespace quorate::journal {
 namespace {
 
-// Space is preallocated to double a file's size. The extra space is at most kAllocateAheadBytesMax, and at most the
-// free space divided by kFreeSpaceDivisor, so that preallocation doesn't use up a small volume's reserve.
+// Each preallocation tries to double the file's size. The extra space is limited to kAllocateAheadBytesMax. It is also
+// limited to the free space divided by kFreeSpaceDivisor, so that preallocation doesn't fill a small volume.
 constexpr uint64_t kAllocateAheadBytesMax = 16u << 20;
 constexpr uint64_t kFreeSpaceDivisor = 1024;
 
@@ -24,7 +24,8 @@ absl::Status DirectIoQueue::Flush() {
 }
 
 absl::StatusOr<absl::Span<char>> DirectIoQueue::Reserve(const File* file) {
-  // Two writes to one file may share a block, and the writes of one flush have no order.
+  // Flush first if `file` already has a queued write. The two writes may share a block, and one flush may perform its
+  // writes in any order.
   const bool is_queued =
       std::any_of(writes_.begin(), writes_.end(), [&](const DirectIo::Write& write) { return write.file == file; });
   if (is_queued || used_bytes_ == io_->buffer().size()) {
@@ -59,7 +60,7 @@ absl::Status DirectIoAppender::AllocateUpTo(uint64_t needed) {
       allocates_ahead_ ? std::min({end_, kAllocateAheadBytesMax, queue_->FreeDiskBytes() / kFreeSpaceDivisor}) : 0;
   uint64_t target = RoundUp(needed + ahead, DirectIo::kBlockBytes);
   absl::Status status = queue_->io().Allocate(file_, allocated_, target - allocated_);
-  if (!status.ok() && target > needed) {  // a quota or the limit on a file's size may still allow the needed part
+  if (!status.ok() && target > needed) {  // a quota or file size limit may still allow the smaller size
     target = needed;
     status = queue_->io().Allocate(file_, allocated_, target - allocated_);
   }

@@ -6,7 +6,7 @@
 // written.
 //
 // While an appender is attached, its file is therefore longer than its data. Detach() truncates the file. After a
-// crash, the settler (settler.h) truncates it.
+// crash, the background writer of segments (settler.h) truncates the file instead.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_DIRECT_IO_APPENDER_H_
@@ -27,11 +27,11 @@
 
 namespace quorate::journal {
 
-// After a segment was read, writes go through the page cache for this long. A consumer that is behind then finds the
-// newer batches in memory.
+// After a read from a segment, writes use the page cache instead of direct I/O for this long. A lagging consumer then
+// finds the newer batches in memory.
 inline constexpr absl::Duration kPageCacheTime = absl::Seconds(10);
 
-// The writes that wait in the buffer, at most one per file.
+// Holds the writes that are waiting in the shared buffer, at most one per file.
 class DirectIoQueue {
  public:
   // `files` must outlive this object. `directory` is used to query the file system's free space.
@@ -63,8 +63,9 @@ class DirectIoQueue {
 
 class DirectIoAppender {
  public:
-  // `file` has `end` bytes. The queue's Flush makes only the appended bytes durable. With `allocates_ahead`, space is
-  // also preallocated for later appends. `queue` and `file` must outlive the appender.
+  // `end` is the current size of `file`. The queue's Flush syncs the bytes that are appended from now on, but not the
+  // existing bytes. With `allocates_ahead`, space is also preallocated for later appends. `queue` and `file` must
+  // outlive the appender.
   static absl::StatusOr<std::unique_ptr<DirectIoAppender>> Attach(DirectIoQueue* queue, File* file, uint64_t end,
                                                                   bool allocates_ahead);
   ~DirectIoAppender() { queue_->Cancel(file_); }

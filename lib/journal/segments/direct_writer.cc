@@ -14,15 +14,15 @@
 namespace quorate::journal {
 namespace {
 
-// A partition is busy from kBusyLoad times JournalOptions::direct_bytes per kWindow, and quiet below kQuietLoad times
-// that setting.
+// Thresholds for the bytes that a partition appends per kWindow, as multiples of JournalOptions::direct_bytes. A
+// partition is busy at or above kBusyLoad, and quiet below kQuietLoad.
 constexpr uint64_t kBusyLoad = 16;
 constexpr uint64_t kQuietLoad = 4;
 constexpr absl::Duration kQuietTimeMax = absl::Seconds(5);
 constexpr absl::Duration kStreamBackoff = absl::Seconds(10);
 
-// In each group commit, a stream that is catching up copies a limited number of bytes from the journal: kCatchUpBytes,
-// plus kCatchUpSpeed times the size of its new batches.
+// A stream is one partition's direct-write state. A new stream first catches up by copying older batches from the
+// journal. In each group commit, it may copy kCatchUpBytes plus kCatchUpSpeed times the size of its new batches.
 constexpr uint64_t kCatchUpBytes = 1u << 20;
 constexpr uint64_t kCatchUpSpeed = 4;
 constexpr uint64_t kRunCostMin = 4096;
@@ -90,8 +90,8 @@ void DirectWriter::Count(absl::Span<const Append> appends) {
     Load& load = loads_[append.key];
     load.bytes += append.summary->bytes;
     if (std::exchange(load.last_group, groups_) != groups_) ++load.groups;
-    // A separate sync is worthwhile only if the partition averages direct_bytes per group. Without flushes, only the
-    // bytes per window matter.
+    // Direct writes cost the partition a sync of its own. That is worthwhile only if the partition averages
+    // direct_bytes per group commit. With FlushMode::kNone, only the bytes per window matter.
     const bool is_busy = load.bytes / std::max(kBusyLoad, syncs ? load.groups : 0) >= options_.direct_bytes;
     if (is_busy && !Has(append.key)) Request(append.key, options_.clock->Now());
   }
@@ -116,8 +116,8 @@ void DirectWriter::Request(const PartitionKey& key, Instant now) {
 bool DirectWriter::CheckGrant(Stream* stream) {
   return catalog_->With([&](Catalog& catalog) {
     const PartitionLog* log = catalog.Find(stream->key);
-    // A damaged partition can't be written directly: the settler must roll a new segment, and a repair needs the old
-    // segment to stop growing.
+    // A damaged partition can't be written directly. The settler (the background writer of segments) must roll a new
+    // segment, because a repair needs the old segment to stop growing.
     if (log == nullptr || !log->damage.empty()) return false;
     if (!log->direct) return log->wants_direct;
     if (!log->settled_before) return false;
@@ -142,8 +142,8 @@ bool DirectWriter::StaysBusy(Stream* stream, Instant now) const {
   const Load load = found == loads_.end() ? Load() : found->second;
   if (options_.flush == FlushMode::kJournal && 2 * load.bytes < load.groups * options_.direct_bytes) return false;
   if (load.bytes / kQuietLoad >= options_.direct_bytes) stream->busy_at = now;
-  // Stop an idle stream early if it hasn't caught up. The settler skips the partition, so its batches would pin journal
-  // space.
+  // Stop an idle stream early if it hasn't caught up. Neither the idle stream nor the settler would copy the
+  // partition's batches, so they would keep occupying the journal.
   if (stream->state != State::kDirect) return now - stream->busy_at <= kWindow;
   // Check that the file still exists, because writes and syncs succeed even on a removed file.
   const std::string path =
@@ -209,7 +209,8 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
   if (absl::Status status = ChooseIo(stream); !status.ok()) return FallBack(stream, std::move(status));
   if (absl::Status status = WriteBatches(stream); !status.ok()) return FallBack(stream, std::move(status));
   const bool has_extents = stream->appends.front()->extent.has_value();
-  // Sync now: recovery can't check that copied batches or a new segment's directory entry survived.
+  // Sync now if the stream has just caught up or has started a segment. Recovery can't verify the batches copied from
+  // the journal, or a new segment's directory entry.
   const bool syncs_now = (is_behind && has_extents) || writer.segments().size() > stream->named_segments;
   if (syncs_now) {
     // Create the indexes now, even if empty: a reader that finds no index doesn't check for it again.
@@ -311,8 +312,8 @@ absl::Status DirectWriter::AddBatches(Stream* stream, Append* append) {
   return absl::OkStatus();
 }
 
-// Starts the writeback of the new bytes. Unless a sync follows at once, it stops at a multiple of kWriteOutBytes,
-// because the next append would dirty the last page again.
+// Starts the writeback of the new bytes. Unless a sync follows at once, the writeback ends at a multiple of
+// kWriteOutBytes. Writing the last page would be wasted, because the next append dirties it again.
 absl::Status DirectWriter::StartWriteOut(Stream* stream) const {
   const bool is_all = options_.flush == FlushMode::kJournal && stream->state == State::kDirect;
   const uint64_t bytes = stream->writer->segments().back().bytes;
@@ -408,7 +409,7 @@ absl::Status DirectWriter::StopAll() {
 
 void DirectWriter::StopDirectIo() {
   for (auto& [key, stream] : streams_) {
-    if (stream.writer != nullptr) stream.writer->StopDirectIo().IgnoreError();  // the next start sweeps what remains
+    if (stream.writer != nullptr) stream.writer->StopDirectIo().IgnoreError();  // the next start trims any excess
   }
 }
 

@@ -63,17 +63,17 @@ class DirectWriter {
 
   // The arguments must outlive this object.
   DirectWriter(const JournalOptions& options, SharedCatalog* catalog, LogReader* reader);
-  void Attach(Settler* settler) { settler_ = settler; }                // call before the first write
-  void SetQuorateVersion(int16_t level) { quorate_version_ = level; }  // from any thread
+  void Attach(Settler* settler) { settler_ = settler; }                // call this before the first write
+  void SetQuorateVersion(int16_t level) { quorate_version_ = level; }  // any thread may call this
 
-  [[nodiscard]] bool is_enabled() const {  // from any thread
+  [[nodiscard]] bool is_enabled() const {  // any thread may call this
     return options_.direct_bytes > 0 && quorate_version_ >= kQuorateVersionDirectWrites;
   }
   [[nodiscard]] bool has_streams() const { return !streams_.empty(); }
   [[nodiscard]] bool Has(const PartitionKey& key) const { return streams_.contains(key); }
 
-  // Takes all appends of one group commit, and sets `extent` in those that it writes directly. `flush` must make the
-  // earlier groups take effect in the catalog. An error from this method, or from those below, takes the directory
+  // Takes all appends of one group commit. Sets `extent` in each append that it writes directly. `flush` must apply all
+  // earlier group commits to the catalog. An error from this method, or from the methods below, takes the directory
   // offline.
   absl::Status Write(absl::Span<Append> appends, absl::FunctionRef<absl::Status()> flush);
   // Makes the batches of all extents durable.
@@ -98,14 +98,14 @@ class DirectWriter {
     Instant busy_at;
     std::optional<Instant> cached_until;  // if set, the stream writes through the page cache
     std::string directory;
-    std::unique_ptr<LogWriter> writer;  // while it catches up or writes directly
+    std::unique_ptr<LogWriter> writer;  // set while the stream catches up or writes directly
     size_t copied_runs = 0;             // runs copied to the segment; reset by the first extent
     size_t named_segments = 0;          // how many of the writer's segments have a durable directory entry
     Offset end;                         // end offset of the last extent
     uint64_t written_out = 0;           // write-out of the active segment has been started up to this position
     uint64_t unindexed_bytes = 0;       // bytes of batches whose index entries are only in memory
     bool needs_sync = false;            // the batches of an extent aren't durable
-    bool has_failed = false;            // the segments may have bytes that no extent covers
+    bool has_failed = false;            // if set, the segments may have bytes that no extent covers
     size_t pending_extents = 0;         // extents that haven't taken effect in the catalog yet
     std::vector<Append*> appends;       // this partition's appends in the current group
   };
@@ -125,8 +125,8 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // These three never sync the batches of earlier extents, so after an error the new batches can still go to the
-  // journal.
+  // The next three methods never sync the batches of earlier extents. An error in them therefore can't affect earlier
+  // batches, and the new batches can still go to the journal.
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);
@@ -135,7 +135,7 @@ class DirectWriter {
 
   // A stopped stream stays in streams_ until Release removes it.
   static absl::Status Stop(Stream* stream);
-  // Gives the segments of the stopped streams back to the settler, unless they have pending extents.
+  // Removes the stopped streams, and gives their segments back to the settler. Skips streams that have pending extents.
   void Release();
 
   const JournalOptions& options_;
@@ -149,8 +149,8 @@ class DirectWriter {
   std::unique_ptr<DirectIoQueue> direct_io_;  // created when a stream first needs it
 
   std::map<PartitionKey, Stream> streams_;
-  std::vector<Stream*> in_group_;             // kept to reuse its memory
-  std::map<PartitionKey, Instant> backoffs_;  // the partition gets no stream before this
+  std::vector<Stream*> in_group_;             // the streams of the current group commit; a member to reuse memory
+  std::map<PartitionKey, Instant> backoffs_;  // the earliest time at which each partition may get a new stream
   absl::flat_hash_map<PartitionKey, Load> loads_;
   uint64_t groups_ = 0;
   Instant window_end_;

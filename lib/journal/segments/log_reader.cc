@@ -21,7 +21,7 @@
 namespace quorate::journal {
 
 std::shared_ptr<OpenSegmentFiles> OpenFiles::Find(const Name& name, uint64_t generation) {
-  std::shared_ptr<OpenSegmentFiles> outdated;  // closed without the lock
+  std::shared_ptr<OpenSegmentFiles> outdated;  // destroyed after unlocking, because closing a file can be slow
   const MutexLock lock(mutex_);
   const auto found = entries_.find(name);
   if (found == entries_.end()) return nullptr;
@@ -36,7 +36,7 @@ std::shared_ptr<OpenSegmentFiles> OpenFiles::Find(const Name& name, uint64_t gen
 }
 
 void OpenFiles::Add(const Name& name, std::shared_ptr<OpenSegmentFiles> log) {
-  std::list<Entry> evicted;  // closed without the lock
+  std::list<Entry> evicted;  // destroyed after unlocking, because closing a file can be slow
   const MutexLock lock(mutex_);
   while (!order_.empty() && order_.size() >= logs_max_) {
     entries_.erase(order_.back().first);
@@ -59,16 +59,16 @@ void OpenFiles::CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t
 
 namespace {
 
-constexpr int kAttempts = 16;              // a read is retried if the settler moves the batches meanwhile
-constexpr size_t kResumePointsMax = 1024;  // per segment
+constexpr int kAttempts = 16;              // a read is retried if its batches move from the journal to a segment
+constexpr size_t kResumePointsMax = 1024;  // limit on the size of one segment's `resume_at` map
 constexpr uint64_t kLocateBytes = 8u << 10;
-constexpr size_t kPartBytesMax = 4u << 20;  // read into memory at once, unless one batch is larger
-// A file range costs a system call to send it, and another for each batch header that the broker inspects. Smaller
-// ranges, and ranges of smaller batches, are therefore cheaper to copy.
+constexpr size_t kPartBytesMax = 4u << 20;  // the most that is read into memory at once, unless one batch is larger
+// Returning a file range instead of bytes costs one system call to send the range. It costs another for each batch
+// header that the broker inspects. Copying is cheaper if the range or its batches are smaller than these sizes.
 constexpr size_t kSendFileBytesMin = 64u << 10;
 constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
-constexpr uint64_t kNearPartsOfTail = 8;  // a reader that lags by more than tail_bytes / this uses a far lane
+constexpr uint64_t kNearPartsOfTail = 8;  // a reader counts as far behind if it lags by more than tail_bytes / this
 
 bool MayPass(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
 
@@ -141,8 +141,8 @@ absl::Status LogReader::CheckReadable(const PartitionKey& key, Offset from) cons
   });
 }
 
-// Chooses the lane by the read's distance from the log end, in bytes. That distance is estimated from the average size
-// of the nearby records, because an index lookup would wait for the disk.
+// Chooses the lane (a queue of reads with its own thread) by the read's distance from the log end, in bytes. That
+// distance is estimated from the average size of the nearby records, because an index lookup would wait for the disk.
 size_t LogReader::LaneOf(const PartitionKey& key, Offset from) const {
   const absl::StatusOr<Source> source = FindSource(key, from, 0);
   if (!source.ok() || source->kind == Source::Kind::kNothing) return kNearLane;
@@ -195,7 +195,7 @@ absl::StatusOr<std::optional<absl::string_view>> LogReader::ReadRun(const Run& r
   if (!segment.has_value()) return std::nullopt;
   *path = segment->path;
   *position = run.position - segment->position;
-  // The frame's checksum covers the bytes that the batches' own checksums leave out.
+  // The journal frame's checksum covers the batch header fields that the batch CRC doesn't cover.
   const uint64_t at = run.position - FrameHeader::kBytes;
   const size_t length = FrameHeader::kBytes + run.bytes;
   if (absl::Status status = segment->file->ReadAt(at - segment->position, length, frame); !status.ok()) return status;
@@ -421,7 +421,7 @@ Offset LogReader::SeekTime(const PartitionKey& key, Offset from, int64_t timesta
   if (!entry.has_value()) return from;
   const absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> log = OpenSegment(key, *source);
   if (!log.ok() || *log == nullptr) return from;
-  // An index may be corrupt, so check that the batch that it names is there.
+  // The time index may be corrupt, so check its entry against the batch in the segment.
   const Offset named = source->bounds.segment.base + entry->relative_offset;
   const absl::StatusOr<std::optional<SegmentScanner::Item>> place = Locate(**log, *source, named);
   if (!place.ok() || !place->has_value() || !(*place)->batch.has_value()) return from;
@@ -461,7 +461,7 @@ absl::StatusOr<Change> LogReader::FindTruncation(const PartitionKey& key, Offset
           ReadRun(source->runs.front(), &frame, &path, &position);
       if (ReasonOf(bytes.status()) == Reason::kCorruption) return truncate_damage_from(source->runs.front().first);
       if (!bytes.ok()) return bytes.status();
-      if (!bytes->has_value()) continue;  // it has settled
+      if (!bytes->has_value()) continue;  // the batches have moved from the journal to a segment
       const absl::string_view first = SelectBatches(**bytes, offset, 0);
       if (!first.empty()) truncation.offset = std::min(offset, Offset(wire::ReadBatchHeader(first.data()).base_offset));
       return truncation;
@@ -528,8 +528,8 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
   if (!log.has_value()) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
   PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
                        {},         log->damage,         log->damaged};
-  // If a producer snapshot is lost, an older one is better than none. A transient error fails the call instead,
-  // because only the snapshot knows the producers of deleted records.
+  // If a producer snapshot is lost, fall back to an older snapshot. After a transient error, fail the call instead. The
+  // newer snapshot may be the only source of state for producers whose records were deleted.
   for (size_t i = log->snapshots.size(); i-- > 0 && state.snapshot_offset == kNoOffset;) {
     absl::StatusOr<std::string> snapshot = ReadSnapshot(key, log->topic, log->snapshots[i]);
     if (MayPass(snapshot.status())) return snapshot.status();

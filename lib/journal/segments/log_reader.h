@@ -4,8 +4,8 @@
 // a damaged one is marked in the catalog, and never served.
 //
 // Reads are divided among queues called lanes, each with its own thread. The near lane serves reads near the end of a
-// log, which are urgent: followers, caught-up consumers and partitions that are being opened wait for them. Readers
-// that are far behind share the far lanes.
+// log. Those reads are urgent, because they serve followers, caught-up consumers, and partitions that are being opened.
+// Readers that are far behind share the far lanes.
 //
 // All methods but LaneOf block. Read must run on its lane's thread; the other methods may be called from any thread.
 #ifndef QUORATE_JOURNAL_SEGMENTS_LOG_READER_H_
@@ -41,7 +41,7 @@
 namespace quorate::journal {
 
 inline constexpr size_t kNearLane = 0;
-inline constexpr size_t kFarLanes = 3;  // numbered from 1
+inline constexpr size_t kFarLanes = 3;  // the far lanes are numbered from 1
 
 // One segment's open log and index. Only one lane's thread may use these fields. The log file stays open as long as a
 // BufferSlice refers to it.
@@ -50,7 +50,7 @@ struct OpenSegmentFiles {
   std::shared_ptr<File> file;
   uint64_t generation = 0;               // the partition's generation when the files were opened
   std::unique_ptr<File> index;           // null if there was none
-  std::map<Offset, uint64_t> resume_at;  // file positions at which reads ended, by the next offset to read
+  std::map<Offset, uint64_t> resume_at;  // maps the offset at which a read ended to its file position
   OffsetRange served = {};               // the latest contiguous range of offsets that was read
 };
 
@@ -100,7 +100,8 @@ class LogReader {
   absl::StatusOr<std::string> ReadSnapshot(const PartitionKey& key, const std::string& topic,
                                            const ProducerSnapshot& snapshot) const;
 
-  // Returns the directly written partitions whose segments were read since the last call.
+  // Returns the partitions whose segments were read since the last call. Includes only partitions whose writes bypass
+  // the journal (direct_writer.h).
   std::set<PartitionKey> TakeDirectPartitionsRead();
   // Whether Read has had to use a segment of any partition within the last `time`.
   [[nodiscard]] bool WasSegmentReadWithin(absl::Duration time) const;
@@ -118,10 +119,10 @@ class LogReader {
     std::vector<Run> runs;
     SegmentBounds bounds;
     Offset log_end;
-    Offset readable_end;    // where known damage begins
+    Offset readable_end;    // the first damaged offset ahead, or else the log end
     std::string directory;  // the partition's directory
     uint64_t generation = 0;
-    bool is_direct = false;  // the partition is written directly
+    bool is_direct = false;  // the partition's writes bypass the journal
   };
   [[nodiscard]] absl::StatusOr<Source> FindSource(const PartitionKey& key, Offset from, size_t max_bytes) const;
   [[nodiscard]] bool StillThere(const PartitionKey& key, const Source& source) const;
@@ -136,12 +137,12 @@ class LogReader {
   Pieces ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
                   size_t max_bytes) const;
   // Reads the run's frame into `*frame`, and returns the batches in it. `*path` and `*position` get their location.
-  // Returns nullopt if the run has settled and its journal segment was recycled.
+  // Returns nullopt if the run has been copied to the partition's segments, and its journal file has been recycled.
   absl::StatusOr<std::optional<absl::string_view>> ReadRun(const Run& run, std::string* frame, std::string* path,
                                                            uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
-  // Finds the batch or the damaged range that holds or follows `offset`. Only the batch's header may be used, because
-  // its bytes are already freed.
+  // Finds the batch or the damaged range that holds or follows `offset`. The caller may use only the batch's parsed
+  // header. The batch's bytes are freed before Locate returns.
   absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
                                                              Offset offset) const;
   // Returns null if the partition's segments have changed since `source` was looked up.
@@ -157,7 +158,7 @@ class LogReader {
   const SharedCatalog* const catalog_;
   DamageTracker* const damage_;
   const uint64_t near_bytes_;
-  const std::shared_ptr<BufferPool<std::string>> buffers_;  // a reused string isn't zeroed before the read
+  const std::shared_ptr<BufferPool<std::string>> buffers_;  // pooled, because a new string would be zeroed first
   OpenFiles open_;
   mutable Mutex mutex_;
   std::optional<Instant> segment_read_at_ QUORATE_GUARDED_BY(mutex_);
