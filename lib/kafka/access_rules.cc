@@ -1,7 +1,7 @@
 // Defines the ACL permissions that each Kafka API needs. The table is at the end; the rules that need more than a line
 // come before it.
-// Checks run in Kafka's order, and before the response can reveal whether a resource exists. No rule runs for a super
-// user.
+// Checks run in the same order as in Kafka. They run before the handler, so that a response can't reveal whether a
+// forbidden resource exists. No rule runs for a super user.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -146,8 +146,8 @@ class Ruling : public AnyRuling {
     return Each(names, results, [&](const std::string& name) { return Judge(operation, {type, name}); });
   }
 
-  // Registers `change` to edit the handler's response. It runs on any thread, after the earlier amendments, so it must
-  // not refer to this Ruling.
+  // Registers `change` to edit the handler's response. Edits run in the order of registration. They run later and on
+  // any thread, so `change` must not refer to this Ruling.
   template <typename Change>
   Ruling& Amend(Change change) {
     if (has_responded_) return *this;
@@ -230,7 +230,8 @@ void Produce(QUORATE_RULING(Produce) & r) {
   r.EachTopic(kWrite, &wire::ProduceRequest::topic_data, &wire::ProduceResponse::responses);
 }
 
-// A fetch session remembers partitions that the request doesn't name, so the session applies the filter at each read.
+// A fetch session remembers partitions that the request doesn't name, so a consumer's topics can't be checked here. The
+// rule sets a topic filter instead, which the session applies at each read.
 void Fetch(QUORATE_RULING(Fetch) & r) {
   if (!IsFromFollower(r.request)) {
     r.call.context.topic_filter = r.access.FilterFor(kRead);
@@ -494,7 +495,8 @@ template <typename Typed, typename Steps>
 constexpr Rule MakeRule(Steps /*steps*/) {
   return {Typed::Request::kKey,
           [](const GuardParts& parts, const Access& access, const std::shared_ptr<Exchange>& exchange, void* request) {
-            // Close the connection, because every client retries after that, and many APIs have no retriable error.
+            // The authorizer isn't ready yet. Close the connection, which makes every client retry. An error response
+            // wouldn't do, because many APIs have no retriable error.
             if (const absl::Status early = access.readiness(); !early.ok()) {
               exchange->Close(early.message());
               return false;

@@ -21,7 +21,7 @@ bool IsSoftwareText(absl::string_view text) {
          absl::ascii_isalnum(static_cast<unsigned char>(text.back()));
 }
 
-// The error with which to refuse the request, if any (K-B7).
+// Returns the error with which to refuse the request, or kNone if the request is acceptable (K-B7).
 wire::ErrorCode Objection(const NodeFacts& facts, int16_t version, const wire::ApiVersionsRequest& request) {
   if (version >= 3 &&
       !(IsSoftwareText(request.client_software_name) && IsSoftwareText(request.client_software_version)))
@@ -53,8 +53,8 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
     response->finalized_features.push_back({std::string(name), level, level});
     return true;
   });
-  // Java producers choose their protocol by this feature. Its level is derived from quorate.version; the metadata log
-  // has no record for it.
+  // Java producers use the feature transaction.version to choose their transaction protocol. The metadata log has no
+  // record for that feature, so its level is derived from quorate.version.
   if (image->quorate_version() >= kQuorateVersionTransactions) {
     constexpr int16_t kLevel = transactions::kBumpsEpochs;
     response->supported_features.push_back({"transaction.version", kLevel, kLevel});

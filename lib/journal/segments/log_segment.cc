@@ -48,7 +48,8 @@ void AppendBigEndian(T value, std::string* out) {
   out->append(bytes, sizeof(T));
 }
 
-// The last entry for which `is_before` is true. It must be true for a prefix of the entries.
+// Binary-searches `index` for the last entry for which `is_before` is true. All such entries must come before the other
+// entries.
 std::optional<std::string> FindLast(File* index, size_t entry_bytes, absl::FunctionRef<bool(const char*)> is_before) {
   const absl::StatusOr<uint64_t> size = index->Size();
   if (!size.ok()) return std::nullopt;
@@ -84,7 +85,8 @@ void AppendTimeIndexEntry(int64_t timestamp, int32_t relative_offset, std::strin
 }
 
 size_t IndexBytesWithin(absl::string_view index, absl::string_view suffix, const LogSegment& segment, Offset end) {
-  // An entry's last field is a position in the offset index, and a relative offset in the time index.
+  // The loop compares each entry's last field with `limit`. In the offset index, that field is a file position. In the
+  // time index, it is a relative offset.
   const size_t entry_bytes = suffix == kIndexSuffix ? kIndexEntryBytes : kTimeIndexEntryBytes;
   const int64_t limit = suffix == kIndexSuffix ? static_cast<int64_t>(segment.bytes) : end - segment.base;
   size_t bytes = index.size() / entry_bytes * entry_bytes;

@@ -1,6 +1,7 @@
 // File: journal/segments/log_segment.h
 //
-// One segment of a partition, as catalogs and changes describe it.
+// Describes one segment of a partition, for the catalog (the manifest of all partitions) and for updates to the
+// catalog.
 //
 // These types only hold data; any thread may use them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_LOG_SEGMENT_H_
@@ -24,14 +25,14 @@ struct LogSegment {
   int64_t first_timestamp = -1;             // max timestamp of the first batch
   int64_t max_timestamp = -1;               // the largest timestamp; if no batch has any, the time of the last write
   Offset max_timestamp_offset = kNoOffset;  // last offset of the batch with max_timestamp; kNoOffset if none has one
-  // The number of the compaction that wrote the segment, whose file may still be named BASE.log.PASS.cleaned. It is 0
-  // if the file has its final name.
+  // Identifies the compaction pass that wrote the segment. While this is nonzero, the file may still have its temporary
+  // name, BASE.log.PASS.cleaned. Zero means that the file has its final name.
   uint64_t pass = 0;
 
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry; UINT64_MAX: unknown
   // The number of catalog files that had been written when the segment was closed, or UINT64_MAX while it is active.
-  // Once two more have been written, both catalog files on disk list the complete segment.
+  // The two newest catalog files are kept, so after two more writes both of them list the complete segment.
   uint64_t complete_at = UINT64_MAX;
 };
 
@@ -43,7 +44,7 @@ absl::StatusOr<std::unique_ptr<File>> OpenSegmentFile(FileSystem* files, const s
                                                       const LogSegment& log, absl::string_view suffix,
                                                       std::string* path);
 
-// Kafka's .index and .timeindex beside a segment: entries of 8 and 12 bytes, big endian. An index is only a hint. The
+// Each segment has Kafka's .index and .timeindex files, whose entries are big endian. An index is only a hint. The
 // reader checks the batch that an entry names, and starts at the beginning of the segment if it doesn't match.
 inline constexpr size_t kIndexEntryBytes = 8;          // i32 offset relative to the base, i32 position
 inline constexpr size_t kTimeIndexEntryBytes = 12;     // i64 timestamp, i32 relative offset
@@ -60,7 +61,7 @@ void AppendIndexEntry(IndexEntry entry, std::string* out);
 void AppendTimeIndexEntry(int64_t timestamp, int32_t relative_offset, std::string* out);
 
 // Returns the length of an index without any trailing entries that point beyond the segment, which ends at offset
-// `end`. Such entries remain after a truncation, or after the settler has abandoned a write.
+// `end`. Such entries remain after a truncation, or after an abandoned write to the segment.
 size_t IndexBytesWithin(absl::string_view index, absl::string_view suffix, const LogSegment& segment, Offset end);
 
 // The last entry at or below `offset`; nullopt if there is none.

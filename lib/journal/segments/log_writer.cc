@@ -40,7 +40,7 @@ absl::Status LogWriter::Append(std::string batches) {
 
 absl::Status LogWriter::AppendDamaged(Offset first, const std::string& bytes) {
   if (absl::Status status = BeginSegment(first); !status.ok()) return status;
-  // Prefix a header that no reader can mistake for a batch, however small the damage in the rest is.
+  // Put an invalid batch header in front, so that no reader takes the damaged bytes for a valid batch.
   std::string head = "What follows was damaged in the journal.";
   head.resize(wire::kBatchHeaderBytes);
   const absl::string_view parts[] = {head, bytes};
@@ -128,7 +128,7 @@ void LogWriter::AddTimeEntry() {
 }
 
 absl::Status LogWriter::BeginSegment(Offset base) {
-  // The base offset is the file's name, so a repeated one would overwrite a segment.
+  // The base offset is the file's name, so a repeated base offset would overwrite a segment.
   QUORATE_INVARIANT(log_.empty() || base > log_.back().base, "base=", base.value(),
                     " after=", log_.back().base.value());
   if (file_ != nullptr) {
@@ -145,7 +145,8 @@ absl::Status LogWriter::BeginSegment(Offset base) {
   }
   log_.push_back(LogSegment{base});
   log_.back().unindexed = 0;
-  // Remove any file that a crash or a truncation left under this name. A reader that has it open keeps the old one.
+  // Remove any file that a crash or a truncation left under this name. A reader that has the old file open can still
+  // read it.
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
     const absl::Status removed = options_.files->Remove(PathOf(suffix));
     if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
@@ -189,8 +190,8 @@ absl::Status LogWriter::WriteParts(uint64_t position) {
   if (uses_direct_io()) return direct_io_->Append(parts_);
   if (absl::Status status = file_->WriteAt(position, parts_); !status.ok()) return status;
   if (!options_.starts_write_out) return absl::OkStatus();
-  // Wait for the previous chunk's write-out, so that at most two chunks compete with the journal's flushes for the
-  // disk.
+  // Wait until the previous chunk has gone from the page cache to the disk. That way, at most two chunks compete for
+  // the disk with the journal's syncs.
   if (position > written_out_) {
     if (absl::Status status = file_->StartWriteOut(written_out_, position - written_out_); !status.ok()) return status;
   }
@@ -262,7 +263,7 @@ absl::Status LogWriter::MakeIndexes() {
 void LogWriter::RemoveAll() {
   written_.clear();
   file_ = nullptr;
-  // If a removal fails, the settler deletes the file later, because no catalog lists it.
+  // If a removal fails, a later sweep of the directory deletes the file, because the catalog doesn't list it.
   for (; !log_.empty(); log_.pop_back()) {
     for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
       options_.files->Remove(PathOf(suffix)).IgnoreError();

@@ -31,13 +31,13 @@ class LogWriter {
     SegmentLimits limits;
     int64_t now_ms = 0;            // for batches without timestamps
     bool roll = false;             // the first batch rolls a new segment
-    uint64_t pass = 0;             // if not 0, the compaction's number; segments then get temporary names
-    bool starts_write_out = true;  // if false, the caller starts the write-out itself
-    // If set, it is asked before each write of a segment's batches, and gets the size of the write. It returns a queue
-    // to switch the segment to direct I/O, or null to stay with the page cache. The caller must call StopDirectIo.
+    uint64_t pass = 0;             // the compaction's number, or 0; a compaction's segments get temporary names
+    bool starts_write_out = true;  // whether this writer, rather than its caller, calls File::StartWriteOut
+    // This optional callback runs before each write of batches and receives the write's size. It returns a queue to
+    // switch the segment to direct I/O, or null to stay with the page cache. The caller must call StopDirectIo.
     std::function<DirectIoQueue*(uint64_t bytes)> choose_direct_io = nullptr;
   };
-  // `log`: the partition's segments; the last one is continued.
+  // `log` lists the partition's segments. The writer appends to the last of them.
   LogWriter(Options options, std::vector<LogSegment> log);
 
   // Rolls a new segment at `base`. Append and Add do this themselves when a limit is reached.
@@ -64,12 +64,13 @@ class LogWriter {
   absl::Status SyncFiles();  // syncs the written files, but not the directory
   // Checks for write errors that SyncAll doesn't report.
   absl::Status CheckWritten();
-  // Closes all files but the active segment's. No later sync covers them.
+  // Closes all files but the active segment's. Later syncs don't cover the closed files.
   void CloseOtherFiles();
   void SetLimits(const SegmentLimits& limits, int64_t now_ms);
 
   // Appends to the active segment with direct I/O, until StopDirectIo or the next roll. The segment must be open and
-  // synced. `queue` must outlive this writer, and its Flush takes the place of a sync.
+  // synced. `queue` must outlive this writer, and the caller makes the appends durable with the queue's Flush instead
+  // of a sync.
   absl::Status StartDirectIo(DirectIoQueue* queue);
   absl::Status StopDirectIo();
   [[nodiscard]] bool uses_direct_io() const { return direct_io_ != nullptr; }
@@ -103,7 +104,7 @@ class LogWriter {
   std::deque<std::string> buffers_;  // own the bytes of parts_
   std::vector<absl::string_view> parts_;
   uint64_t buffered_ = 0;     // bytes in parts_, not yet written to the last segment
-  uint64_t written_out_ = 0;  // write-out has been started up to here
+  uint64_t written_out_ = 0;  // the file position up to which writeback to the disk has been started
   std::string index_;         // entries not yet written
   std::string time_index_;
   int64_t timed_ = -1;  // the newest timestamp that this writer has put into the time index

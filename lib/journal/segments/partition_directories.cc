@@ -18,7 +18,8 @@ namespace {
 constexpr size_t kMetadataBytesMax = 1024;
 constexpr absl::string_view kTopicIdKey = "topic_id: ";
 
-// Whether the file `name` belongs to the partition according to its catalog entry.
+// Returns whether the file `name` belongs to the partition. `log` is the partition's entry in the catalog (the manifest
+// of all segments).
 bool IsNamed(const PartitionLog& log, const std::string& name) {
   if (name == kPartitionMetadataName) return true;
   // A running compaction or repair is still writing this file.
@@ -87,8 +88,8 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
   return WriteMetadata(directory, key.topic).status();
 }
 
-// Renames a directory that this journal didn't create, and that may be the last copy of some partition. The new name
-// spells the topic id in a form that SweepStrays ignores, so that only the operator can delete the directory.
+// Moves aside a directory that this journal didn't create. The directory may hold the last copy of some partition, so
+// only the operator may delete it. The new name therefore spells the topic id in a form that SweepStrays ignores.
 absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
   constexpr size_t kNameBytesMax = 255;
   for (int copy = 0;; ++copy) {

@@ -1,7 +1,7 @@
 // File: journal/segments/partition_directories.h
 //
-// Creates, sweeps and removes the directories of partitions. A sweep removes the files that no catalog names. Each
-// operation can be repeated after a crash at any point.
+// Creates, sweeps and removes the directories of partitions. A sweep removes the files that the catalog (the manifest
+// of all segments) doesn't list. Each operation can be repeated after a crash at any point.
 //
 // Calls block, and only one thread at a time may make them. An operation is durable only if its comment says so.
 #ifndef QUORATE_JOURNAL_SEGMENTS_PARTITION_DIRECTORIES_H_
@@ -29,19 +29,20 @@ class PartitionDirectories {
   // If the directory at this partition's path belongs to another topic, returns that topic's id; otherwise zero. A
   // stored id that can't be parsed, or is off by one character, is taken to be a corrupt copy of this topic's id.
   [[nodiscard]] absl::StatusOr<Uuid> ForeignTopic(const PartitionKey& key, absl::string_view topic) const;
-  // Ensures that the partition's directory exists. If another topic's directory is at that path, it is renamed to
-  // "-stray". Set `has_files` if the catalog lists segments for the partition; a slightly corrupt topic id is then
-  // tolerated, as in ForeignTopic.
+  // Ensures that the partition's directory exists. If another topic's directory is at that path, that directory gets
+  // the suffix "-stray". Set `has_files` if the catalog lists segments for the partition. A slightly corrupt topic id
+  // is then tolerated, as in ForeignTopic.
   absl::Status Make(const PartitionKey& key, absl::string_view topic, bool has_files) const;
-  // Replaces the partition's directory with `prepared`, a directory beside it. Durable.
+  // Replaces the partition's directory with the directory `prepared`, which has the same parent. The replacement is
+  // durable.
   absl::Status Replace(const PartitionKey& key, absl::string_view topic, const std::string& prepared) const;
-  // Removes the files that `log` doesn't name. With `truncate`, also cuts off the bytes beyond each segment's end; the
-  // caller must know that no reader needs them.
+  // Removes the files that `log` doesn't list. With `truncate`, it also cuts each segment file back to the size that
+  // `log` gives. The caller must then be sure that no reader needs the excess bytes.
   absl::Status Sweep(const PartitionKey& key, const PartitionLog& log, bool truncate) const;
   // Renames a compaction's output over the old segments. Returns false if there was no output to rename.
   absl::StatusOr<bool> RenameCleaned(const PartitionKey& key, const PartitionLog& log) const;
   absl::Status Remove(const Removal& removal) const;
-  // Renames the partition's directory, if it exists, to TOPIC-PARTITION.ID-stray. Durable.
+  // Renames the partition's directory, if it exists, to TOPIC-PARTITION.ID-stray. The rename is durable.
   absl::Status MakeStray(const PartitionKey& key, absl::string_view topic) const;
   absl::StatusOr<std::vector<UnlistedPartition>> FindUnlisted(const Catalog& catalog) const;
   // Deletes each stray directory for which `is_due` returns true.

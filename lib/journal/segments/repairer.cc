@@ -31,7 +31,7 @@ absl::Status RepairLater(absl::string_view why) { return MakeError(Reason::kOver
 
 }  // namespace
 
-// Writes the segment that replaces the damaged one. Its calls block for the disk.
+// Writes the segment that replaces the damaged one. Its methods block on disk I/O.
 class Repairer::Rewrite {
  public:
   Rewrite(SegmentBounds bounds, Offset from, LogWriter::Options options)
@@ -64,8 +64,8 @@ class Repairer::Rewrite {
     return writer_.BeginSegment(bounds_.segment.base);
   }
 
-  // Copies about kRepairStepBytes of the old segment's batches, from the part before the repaired range (`is_before`)
-  // or the part after it. Returns true when that part is completely copied.
+  // Copies about kRepairStepBytes of the old segment's batches. It copies the part before the repaired range if
+  // `is_before`, and otherwise the part after that range. Returns true when the part is completely copied.
   absl::StatusOr<bool> Copy(bool is_before) {
     const OffsetRange wanted = is_before ? OffsetRange{bounds_.segment.base, repaired_.begin}
                                          : OffsetRange{std::max(repaired_.end, written_end_), bounds_.end};
@@ -91,7 +91,7 @@ class Repairer::Rewrite {
     return false;
   }
 
-  // Adds `batches`, which replace the damaged offsets up to `end`. `end` lies in this segment.
+  // Adds `batches`, which replace the damaged offsets up to `end`, an offset in this segment.
   absl::Status Patch(Offset end, const std::vector<BufferSlice>& batches) {
     for (const BufferSlice& slice : batches) {
       for (absl::string_view rest = slice.memory; const auto batch = wire::TakeBatch(&rest);) {
@@ -169,7 +169,7 @@ class Repairer::Rewrite {
   LogWriter writer_;
   std::unique_ptr<File> file_;
   std::unique_ptr<File> index_;
-  std::optional<SegmentScanner> scanner_;     // none if the old segment is gone
+  std::optional<SegmentScanner> scanner_;     // empty if the old segment's file is missing
   std::optional<SegmentScanner::Item> item_;  // scanned, and not yet copied
   OffsetRange repaired_;
   Offset written_end_;
@@ -250,7 +250,8 @@ absl::Status Repairer::Begin(const Call& call) {
   if (is_in_journal) parts_.settler->SettleSoon();
   if (!status.ok()) return status;
 
-  // The swap must wait until both catalog files list the old segment. Otherwise recovery could replay that segment's
+  // The two newest versions of the catalog (the manifest of all segments) are kept as files. The new segment may
+  // replace the old one only when both files list the old segment. Otherwise recovery could replay the old segment's
   // batches from the journal.
   const uint64_t catalogs = parts_.settler->catalogs_written();
   catalogs_needed_ = (is_last ? catalogs : std::min(catalogs, bounds.segment.complete_at)) + 2;
@@ -277,7 +278,8 @@ absl::Status Repairer::Begin(const Call& call) {
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
-  phase_ = Phase::kPatch;  // Step completes the call; in kBefore, Finish would complete it too
+  // Step completes the failed call. Leave kBefore, so that Finish doesn't complete the call as well.
+  phase_ = Phase::kPatch;
   Finish(status);
   return status;
 }
@@ -366,7 +368,8 @@ bool Repairer::IsCurrent() const {
 
 void Repairer::Finish(const absl::Status& status) {
   const Offset end = rewrite_->repaired().end;
-  // Keep the new segment once the change is submitted: even after a failed write, the journal may refer to it.
+  // Keep the new segment once the change has been submitted. Even if the write failed, the journal may refer to that
+  // segment.
   if (phase_ != Phase::kCommitting) rewrite_->Discard();
   rewrite_ = nullptr;
   parts_.catalog->With([this](Catalog& catalog) {

@@ -6,7 +6,7 @@
 //
 // A long range arrives in several calls. The new segment is finished when the calls reach the end of the damage or of
 // the old segment, or when no further call arrives. One segment is repaired at a time, in small steps that alternate
-// with the settler's work.
+// with the work of the Settler, which copies batches from the journal into segments.
 //
 // Repair may be called from any thread. The work runs on `executor`, which the repairer shares with the settler.
 #ifndef QUORATE_JOURNAL_SEGMENTS_REPAIRER_H_
@@ -34,8 +34,8 @@ class Repairer {
     DamageTracker* damage = nullptr;
     Settler* settler = nullptr;
     Executor* executor = nullptr;
-    std::function<bool(uint64_t bytes)> has_free_space;                     // on the disk
-    std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // into the journal
+    std::function<bool(uint64_t bytes)> has_free_space;                     // whether `bytes` fit on the disk
+    std::function<void(const PartitionKey&, Change, Journal::Done)> write;  // writes a change to the journal
   };
   Repairer(const JournalOptions& options, Parts parts);
   ~Repairer();
@@ -76,8 +76,9 @@ class Repairer {
   std::unique_ptr<Rewrite> rewrite_;  // null if no repair is running; the fields below are then unused
   Phase phase_ = Phase::kBefore;
   PartitionKey key_;
-  uint64_t number_ = 0;           // this repair's PartitionLog::pass
-  uint64_t catalogs_needed_ = 0;  // once this many catalog files are written, both on disk list the old segment
+  uint64_t number_ = 0;  // the value of PartitionLog::pass that identifies this repair
+  // Two catalog files are kept on disk. Both list the old segment once Settler::catalogs_written() reaches this value.
+  uint64_t catalogs_needed_ = 0;
   Instant continue_by_;
   Journal::OffsetDone last_done_;  // callback of the call that completed the range
 };

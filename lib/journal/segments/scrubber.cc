@@ -145,7 +145,7 @@ bool Scrubber::NextPartition() {
   cost_ += kPartitionCost;
   const bool is_ours = parts_.damage->CheckOwner(*key_);
   parts_.damage->CheckSegmentsExist(*key_);
-  if (!is_ours) key_.reset();  // skip it: another topic's batches would look intact
+  if (!is_ours) key_.reset();  // skip another topic's directory, whose batches would look intact
   return true;
 }
 
@@ -155,8 +155,8 @@ void Scrubber::NextSegment() {
     PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr) return std::nullopt;
     if (log->segments.empty() || verified_to_ >= std::min(partition_end_, log->SegmentEnd(log->segments.size() - 1))) {
-      // A catalog may describe damage without naming offsets. The scan has now marked all offsets that are still
-      // damaged. If it marked none, drop the description.
+      // The partition's catalog entry may describe damage (`damage`) without listing any offsets (`damaged`). By now,
+      // the scan has listed all offsets that are still damaged. If there are none, drop the description.
       if (log->damaged.empty() && log->runs.empty()) log->damage.clear();
       return std::nullopt;
     }
@@ -238,7 +238,8 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
 
 void Scrubber::RebuildIndexes() {
   const LogSegment& scanned = segment_->scanner->bounds().segment;
-  // Rebuild only if the segment is unchanged. Otherwise the entries for batches added since the audit would be lost.
+  // Rebuild only if the segment is unchanged. Otherwise the new indexes would lack the batches that were appended after
+  // the audit.
   const bool is_unchanged = parts_.catalog->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr || log->generation != segment_->generation) return false;

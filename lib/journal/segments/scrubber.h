@@ -1,12 +1,12 @@
 // File: journal/segments/scrubber.h
 //
 // Verifies all segments in the background, so that damage is found before a reader runs into it. It also rebuilds
-// damaged and missing indexes. If a damaged range is intact again, for example because an operator has restored a file,
-// it clears the range.
+// damaged and missing indexes. A damaged range may become intact again, for example because an operator has restored a
+// file. The scrubber then stops treating the range as damaged.
 //
 // A pass reads no faster than JournalOptions::scrub_bytes_per_second, and is followed by a pause. After startup,
 // partitions with known damage are verified first. The work runs in small steps on `executor`, which the scrubber
-// shares with the settler.
+// shares with the Settler (which copies batches from the journal into segments).
 #ifndef QUORATE_JOURNAL_SEGMENTS_SCRUBBER_H_
 #define QUORATE_JOURNAL_SEGMENTS_SCRUBBER_H_
 
@@ -102,10 +102,11 @@ class Scrubber {
 
   // Only the executor's thread uses the members below.
   std::vector<PartitionKey> urgent_;
-  std::optional<PartitionKey> cursor_;  // the last partition of the regular pass
+  std::optional<PartitionKey> cursor_;  // the partition that the regular pass visited most recently
   std::optional<PartitionKey> key_;     // the partition being verified
   Offset verified_to_;
-  Offset partition_end_;  // log end when its scan began; later batches wait for the next pass
+  // The partition's log end offset when its scan began. Later batches wait for the next pass.
+  Offset partition_end_;
   std::optional<Segment> segment_;
   uint64_t cost_ = 0;  // work done in this step, in bytes
   Instant pass_begun_;

@@ -13,11 +13,11 @@ namespace {
 constexpr uint64_t kHeaderReadBytes = 4096;
 constexpr uint64_t kSearchBytes = 256u << 10;
 constexpr size_t kBatchMagicAt = 16;
-// A batch longer than this is read only if another header follows it, so that a corrupt length can't make the scanner
-// allocate a whole segment.
+// A batch longer than this is read only if another header follows it. Otherwise a corrupt length could make the scanner
+// allocate memory for a whole segment.
 constexpr uint64_t kBelievedBatchBytes = 8u << 20;
-// If consecutive headers, each found through the previous one's length, span this many bytes, they count as real
-// batches. A record's value may look like a series of batches, but is rarely that long.
+// After damage, the scanner follows a chain of batch headers by their length fields. A chain that spans this many bytes
+// is accepted as real batches. A record's value may look like a series of batches, but is rarely that long.
 constexpr uint64_t kConvincingChainBytes = 8u << 20;
 
 // Doesn't overflow, even for a corrupt header.
@@ -212,8 +212,8 @@ absl::StatusOr<bool> SegmentScanner::TryResume(uint64_t position, std::optional<
   return true;
 }
 
-// A record's value may itself contain bytes that look like a batch. A real batch is recognized by the chain of batches
-// after it, which reaches an indexed batch or the end of the file.
+// A record's value may itself contain bytes that look like a batch. A real batch is followed by an unbroken chain of
+// batches, up to an indexed batch or the end of the file.
 absl::StatusOr<std::optional<uint64_t>> SegmentScanner::FindChainBreak(uint64_t position) {
   for (uint64_t at = position; at < bounds_.segment.bytes && at - position < kConvincingChainBytes;) {
     const absl::StatusOr<MaybeHeader> header = HeaderAt(at, kHeaderReadBytes);

@@ -32,12 +32,12 @@ namespace quorate::journal {
 
 class BadBlocks;
 
-// The catalog's knowledge of one segment.
+// The facts that the catalog (the manifest of all segments) records about one segment.
 struct SegmentBounds {
   LogSegment segment;
-  Offset end;                      // all its batches end at or below this
+  Offset end;                      // the segment's batches all end at or below this offset
   Offset log_start;                // the epochs of earlier batches aren't known
-  std::vector<EpochStart> epochs;  // empty if unknown
+  std::vector<EpochStart> epochs;  // the start offset of each leader epoch; empty if unknown
 };
 
 // Whether the batch has the leader epoch that the catalog knows for its offset.
@@ -74,7 +74,7 @@ class SegmentScanner {
 
   // The next item that ends above `from`; nullopt at the end of the segment.
   absl::StatusOr<std::optional<Item>> Next(Offset from);
-  // The length that the next batch claims, if it can be verified without another read.
+  // Returns the next batch's size according to its header, or nullopt if verifying that batch needs another read.
   [[nodiscard]] std::optional<uint64_t> BufferedBatchBytes() const;
   [[nodiscard]] const std::shared_ptr<const std::string>& window() const { return window_; }
   [[nodiscard]] uint64_t position() const { return position_; }
@@ -96,8 +96,8 @@ class SegmentScanner {
   // Moves to `position` if an intact batch is there and its base offset can be trusted. That is so if the offset is at
   // least `trusted_from`, or if the index or the next batch confirms it.
   absl::StatusOr<bool> TryResume(uint64_t position, std::optional<Offset> trusted_from);
-  // Follows the batch lengths from `position`. Returns the first position without a valid header, or nullopt if there
-  // is none.
+  // Follows the batch lengths from `position`. Returns the first position without a valid header, or nullopt if the
+  // chain of headers is unbroken.
   absl::StatusOr<std::optional<uint64_t>> FindChainBreak(uint64_t position);
   [[nodiscard]] bool IsIndexed(uint64_t position, const wire::BatchHeader& header) const;
 

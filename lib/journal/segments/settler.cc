@@ -33,7 +33,7 @@ void UnusableDirectories::OnFailure(const PartitionKey& key, const absl::Status&
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return std::nullopt;
     log->unusable = true;
-    // `queued` stays set, so that no change queues the partition again.
+    // `log->queued` stays set, so that a later change to the partition doesn't put it back in the queue.
     if (leaves_queue) std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
     return PartitionDirectoryName(log->topic, key.partition);
   });
@@ -155,7 +155,7 @@ absl::Status WriteKafkaCheckpoints(FileSystem* files, const std::string& path, c
 
 constexpr absl::Duration kTick = absl::Seconds(1);
 constexpr absl::Duration kShortTick = absl::Milliseconds(1);
-constexpr uint64_t kSpaceToWork = 8u << 20;  // a write that fails with more free space has another cause
+constexpr uint64_t kSpaceToWork = 8u << 20;  // with this much free space, a full disk doesn't explain a failed write
 constexpr double kBytesPerSecondMin = 32e6;
 constexpr double kFasterThanInput = 1.5;
 // Each step multiplies the earlier rate measurements by this weight.
@@ -163,10 +163,11 @@ constexpr double kRateMemory = 0.95;
 // A new catalog is due when the journal has grown by this multiple of the last catalog's size.
 constexpr uint64_t kCatalogsPerGrowth = 8;
 constexpr int kCatalogsKept = 2;
-// The settler doesn't rest while fewer partitions than this are queued.
+// The settler works in rounds, each of which copies some partitions' batches from the journal into their segments. It
+// rests between rounds only if at least this many partitions are queued.
 constexpr size_t kRestingQueueMin = 256;
-constexpr int kRestPerWork = 39;  // a rest lasts up to this multiple of its round, and at most kTick
-// The rests of one visit to every partition add up to at most this.
+constexpr int kRestPerWork = 39;  // a rest lasts at most this many times as long as the round, and at most kTick
+// Limits the total time that the settler rests while it visits every partition once.
 constexpr absl::Duration kRestPerCycleMax = absl::Minutes(15);
 
 }  // namespace
@@ -192,7 +193,7 @@ Settler::Settler(const JournalOptions& options, JournalSegments* segments, Share
 
 void Settler::Wake() {
   if (stopping_) return;
-  // If the journal is filling, don't wait for the next tick: a busy journal can fill up within one.
+  // If the journal is filling, don't wait for the next periodic step, because a busy journal can fill up before then.
   if (awake_.exchange(true) && !(waits_for_tick_ && IsFilling() && waits_for_tick_.exchange(false))) return;
   catalog_->With([this](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
     if (!stopping_) executor_->Post([this] { Step(); });
@@ -263,7 +264,8 @@ void Settler::Step() {
   step_bytes_ = rests_after_ = 0;
   if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
   TakeTick();
-  // New catalogs release the journal segments that the formerly unusable partitions had pinned.
+  // A partition whose directory was unusable has kept journal segments in use. Writing new catalog files releases those
+  // segments.
   if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
   unusable_.RetryDue(begun);
   absl::Status status = Work();
@@ -275,8 +277,8 @@ void Settler::Step() {
     return Schedule(delay);
   }
   SetStalled(CheckPinned());
-  // Keep polling in these cases. Producers that wait for journal space append nothing, so nothing would wake the
-  // settler.
+  // Poll while any of this work is pending. A producer that waits for journal space appends nothing, so no append would
+  // wake the settler.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
@@ -349,7 +351,7 @@ absl::Status Settler::Work() {
           return status;
         }
       }
-      if (leaves_runs) continue;  // FinishRound has requeued the partitions with unsettled runs
+      if (leaves_runs) continue;  // FinishRound has requeued the partitions that still have batches to settle
       if (!next.has_value()) break;
       if (absl::Status status = round_.BeginVisit(*next); !status.ok()) {
         round_.Requeue(*next);
@@ -481,8 +483,8 @@ bool Settler::CatalogIsDue(bool is_wanted) {
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
-  // Recovery notices the loss of a broker's newest journal segment only if a catalog points into that segment. So write
-  // a catalog whenever the journal starts a new segment, unless the catalog is huge.
+  // On a broker, recovery must notice if the newest journal segment is lost. It can do so only if a catalog file points
+  // into that segment. So write a catalog whenever the journal starts a new segment, unless the catalog is huge.
   const std::optional<JournalSegment> newest = segments_->Find(applied - 1);
   const bool lags = newest.has_value() && last.replay_from <= newest->position + kBlockBytes &&
                     kCatalogsPerGrowth * last.bytes <= options_.segment_bytes && grown > 0 &&

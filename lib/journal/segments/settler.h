@@ -4,14 +4,15 @@
 // segments can be recycled. It also keeps the catalog file (a checkpoint of all partitions) up to date, so that a
 // restart has little to replay.
 //
-// It takes the partition whose oldest batch has waited longest. For a quiet partition it settles all batches at once,
-// so that it writes to that partition only once each time the journal wraps around. For a busy partition it settles one
-// journal segment's batches at a time, so that space is freed in small steps. This class decides when to write;
-// settler_round.h does the writing.
+// The settler takes the partition whose oldest batch has waited longest. It settles all batches of a quiet partition at
+// once, so that partition gets only one write each time the journal wraps around. For a busy partition it settles one
+// journal segment's batches at a time, so that space is freed in small steps. This class decides when to write.
+// SettlerRound does the writing: a round visits several partitions and then syncs them together.
 //
 // It works in steps of a few MiB and no faster than necessary, because its writes slow down every flush of the journal.
-// Each visit also has a fixed cost, so the settler rests between rounds while many partitions are due only by age.
-// All methods may be called from any thread unless their comment says otherwise. The work runs on `executor`.
+// Visiting a partition also has a fixed cost. The settler therefore rests between rounds when many partitions are
+// queued only because their batches are old. All methods may be called from any thread unless their comment says
+// otherwise. The work runs on `executor`.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
 #define QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
 
@@ -41,8 +42,8 @@ namespace quorate::journal {
 bool IsWorthRetrying(const absl::Status& error);
 
 // Tracks the partitions that can't settle because of a problem with their own directory, such as wrong permissions.
-// Such a partition leaves the settler's queue and is retried with backoff. Its batches stay in the journal. It accepts
-// no new batches, because those would keep more journal segments from being recycled.
+// Such a partition leaves the settler's queue and is retried with backoff. The partition's batches stay in the journal.
+// Further batches are refused, because they would keep more journal segments from being recycled.
 //
 // Any thread may call Check. Only the settler's thread may call the other methods.
 class UnusableDirectories {
@@ -85,7 +86,8 @@ class Settler {
     std::function<void()> freed;                      // called when the journal may have space again
     std::function<void(const absl::Status&)> failed;  // called when the disk has returned an error
     std::function<void()> touch;                      // writes an empty frame, so that a new catalog gets a new name
-    std::function<bool()> is_disk_full = nullptr;     // sweeps may free space then, so the settler doesn't rest
+    // While the disk is full, the settler doesn't rest, because it may free space by deleting obsolete files.
+    std::function<bool()> is_disk_full = nullptr;
   };
 
   // The objects that the pointers refer to must outlive the settler. `catalogs` lists the catalogs on disk.
@@ -94,7 +96,7 @@ class Settler {
 
   // Signals that the journal has new data. Cheap; the settler sleeps while there is none.
   void Wake();
-  void WakeNow();  // wakes the settler without waiting for its tick, to serve Catalog::direct_requests
+  void WakeNow();  // runs a step at once, to serve Catalog::direct_requests
   void Stop();     // no further step begins
   void SetSegmentLimits(const PartitionKey& key, const SegmentLimits& limits) { limits_.Set(key, limits); }
   [[nodiscard]] SegmentLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
@@ -172,8 +174,8 @@ class Settler {
   std::deque<Tick> ticks_;
   SettlerRound round_;
   uint64_t step_bytes_ = 0;
-  size_t rests_after_ = 0;             // the visits of the last round, if this step ended early to rest; else 0
-  std::optional<Instant> busy_since_;  // for MeasureRate
+  size_t rests_after_ = 0;             // partitions in the last round if this step ended early to rest; else 0
+  std::optional<Instant> busy_since_;  // start of the busy period that MeasureRate measures next
   double measured_bytes_ = 0;
   double measured_seconds_ = 0;
   bool offline_ = false;
@@ -183,7 +185,7 @@ class Settler {
   uint64_t catalogs_written_ = 0;
   uint64_t touched_at_ = 0;  // the journal's end at the last call of hooks_.touch
   Journal::Done all_done_;
-  bool is_last_ = false;  // SettleAll's argument
+  bool is_last_ = false;  // the journal stops after the current SettleAll
 };
 
 }  // namespace quorate::journal

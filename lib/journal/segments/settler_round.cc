@@ -15,15 +15,17 @@
 namespace quorate::journal {
 namespace {
 
-// A visit settles at least segment_bytes / kVisitsPerSegmentMax bytes, if the partition has that many.
+// A visit copies one partition's batches from the journal into its segments ("settles" them). It settles at least
+// segment_bytes / kVisitsPerSegmentMax bytes, if the partition has that many.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
 // A visit to a directly written partition writes no batches. It counts as this many bytes, so that a step with many
 // such visits still ends.
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
-// Visits that only sweep write nothing, so their number needs a limit of its own. Has searches all of them.
+// Limits the visits in a round, because Has() searches them linearly. The limit on bytes isn't enough, because a visit
+// that only deletes files writes nothing.
 constexpr size_t kVisitsMax = 1024;
-// Direct I/O syncs each write, which pays only for large writes. A write is large if it has this fraction of a journal
-// segment's size, which is 1 MiB by default.
+// Direct I/O syncs each write, which pays off only for large writes. A write counts as large from the size
+// segment_bytes / kLargeWritesPerSegment on, which is 1 MiB by default.
 constexpr uint64_t kLargeWritesPerSegment = 64;
 
 // Whether the error concerns a single path, so that other paths may still work.
@@ -169,11 +171,11 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
       const PartitionLog* log = catalog.Find(visit.key);
       const bool current = log != nullptr && log->generation == visit.generation;
       if (!current || visit.runs >= log->runs.size()) return std::nullopt;
-      if (visit.is_shared || log->wants_direct) return std::nullopt;  // the DirectWriter copies the runs
+      if (visit.is_shared || log->wants_direct) return std::nullopt;  // the DirectWriter copies the batches
       // A journal segment is freed only when all its batches have settled, so don't let one partition run far ahead.
       const bool is_ahead = log->runs[visit.runs].position >= log->runs.front().position + options_.segment_bytes &&
                             visit.run_bytes >= options_.segment_bytes / kVisitsPerSegmentMax;
-      visit.is_partial = enough || is_ahead;  // the remaining runs settle in the next round
+      visit.is_partial = enough || is_ahead;  // the remaining batches settle in the next round
       if (visit.is_partial) return std::nullopt;
       return log->runs[visit.runs];
     });
@@ -316,7 +318,8 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
     catalog->Requeue(visit->key, log);
     return;
   }
-  // Check the counts before erasing runs: erasing a run that hasn't settled would lose its records.
+  // A run is a range of consecutive batches in the journal. Check the counts first, because erasing a run that hasn't
+  // settled would lose its records.
   const bool fits = visit->runs <= log->runs.size() && visit->run_bytes <= catalog->unsettled_bytes;
   if (!QUORATE_INVARIANT(fits, "settled=", visit->runs, " of=", log->runs.size(), " bytes=", visit->run_bytes,
                          " unsettled_bytes=", catalog->unsettled_bytes)) {

@@ -1,7 +1,8 @@
 // File: journal/segments/settler_round.h
 //
 // One round of the settler, which copies batches from the journal to the partitions' segments. A round writes to one
-// partition after another (each is a *visit*), syncs them all at once, and only then updates the catalog.
+// partition after another, and the work on one partition is called a *visit*. The round then syncs all these partitions
+// at once. Only after that does it update the catalog (the manifest of all segments).
 //
 // Written bytes become part of a log only when the whole round is synced. A crash or a truncation before then leaves
 // extra bytes beyond a segment's end, which are cut off before the next write. The bytes below a segment's end are
@@ -48,7 +49,8 @@ class SegmentLimitsTable {
   std::map<PartitionKey, SegmentLimits> limits_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Returns how many segments the DirectWriter may keep open. They count against the settler's half of `open_files`.
+// Returns how many segments the DirectWriter may keep open. The settler gets half of `open_files`, and these segments
+// come out of that half.
 inline size_t DirectFilesMax(const JournalOptions& options) {
   return options.direct_bytes == 0 ? 0 : options.open_files / 8;
 }
@@ -103,9 +105,9 @@ class SettlerRound {
     PartitionKey key;
     std::string topic;
     uint64_t generation = 0;
-    bool renamed = false;     // a sweep or the renaming of a compaction's output changed the directory
-    bool is_partial = false;  // some runs are left for the next round
-    bool is_shared = false;   // the DirectWriter owns the runs and the active segment
+    bool renamed = false;     // the visit deleted obsolete files or renamed a compaction's output
+    bool is_partial = false;  // some batches are left for the next round
+    bool is_shared = false;   // the DirectWriter copies the batches and owns the active segment
     bool grants = false;      // hand the partition to the DirectWriter once the round is synced
     std::unique_ptr<LogWriter> writer;
     size_t runs = 0;         // runs (consecutive batches in the journal) settled so far
@@ -142,7 +144,7 @@ class SettlerRound {
   std::vector<Visit> visits_;
   bool visiting_ = false;                // the last visit isn't finished
   std::optional<PartitionKey> current_;  // the partition whose files are being touched
-  bool removal_fails_ = false;           // so that the failure is logged once
+  bool removal_fails_ = false;           // the last directory removal failed, and that was logged
   uint64_t round_bytes_ = 0;
   size_t round_files_ = 0;  // files that stay open until the round is synced
 };

@@ -148,15 +148,16 @@ constexpr size_t kFramePositionAt = 8;
 constexpr size_t kFrameKindAt = 44;
 constexpr size_t kFrameChecksumAt = FrameHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kCancelsFromAt = 32;
-// The largest body in which a bit error is corrected. Each candidate bit adds a chance of 1 in 2^32 that a torn body is
-// mistaken for a body with one flipped bit.
+// The largest body in which a bit error is corrected. The size is limited because a torn body may be mistaken for a
+// body with one flipped bit. Each bit of the body adds 1 in 2^32 to that risk.
 constexpr size_t kCorrectedBodyBytesMax = 4096;
 // The largest body length that CorrectLengthOrKind tries for a frame without batches. Each candidate length costs a
 // checksum over the whole body.
 constexpr size_t kTriedBodyBytesMax = 2u << 20;
 
-// The syndrome is the stored checksum XOR the computed one. This moves it back by one byte, by undoing the CRC's step
-// over a zero byte. Once it is moved back to the damaged byte, it equals the bits that were flipped in that byte.
+// The syndrome is the stored checksum XOR the computed one. This function moves the syndrome back by one byte, by
+// undoing the CRC's step over a zero byte. When repeated calls reach the damaged byte, the syndrome equals the bits
+// that were flipped in that byte.
 uint32_t MoveSyndromeBack(uint32_t syndrome) {
   for (int bit = 0; bit < CHAR_BIT; ++bit) {
     syndrome = (syndrome >> 31) != 0 ? ((syndrome ^ kCrc32cPolynomial) << 1) | 1 : syndrome << 1;
@@ -288,7 +289,7 @@ bool IsOnlyHeaderDamaged(const FrameCodec& codec, uint64_t position, absl::strin
 
 std::optional<SegmentHeader> CorrectSegmentHeader(absl::string_view block, DirectoryId directory, uint64_t position) {
   if (block.size() != kBlockBytes) return std::nullopt;
-  // Every field but cancels_from and the flag is known in advance.
+  // Every field but cancels_from and has_trailing_block is known in advance.
   const auto cancels_from = ReadLittleEndian<uint64_t>(block.data() + kCancelsFromAt);
   std::string expected;
   for (const bool has_trailing_block : {true, false}) {

@@ -22,7 +22,8 @@
 
 namespace quorate::journal {
 
-// Groups begin at multiples of this, so that a block with durable data is never written again.
+// A group is the set of frames that are written and synced together. Each group begins at a multiple of this size, so
+// that a block with durable data is never written again.
 inline constexpr uint64_t kBlockBytes = 4096;
 inline constexpr uint64_t kFrameAlignment = 8;
 inline constexpr uint32_t kFrameMagic = 0x32465251;  // "QRF2"
@@ -46,10 +47,10 @@ std::optional<SegmentHeader> ParseSegmentHeader(absl::string_view block, Directo
 
 enum class FrameKind : uint32_t {
   kBatches = 1,           // record batches of one partition
-  kChange = 2,            // change.h
+  kChange = 2,            // a change to a partition, such as a truncation (change.h)
   kProducerSnapshot = 3,  // i64 offset, then the producer snapshot
-  kWatermarks = 4,        // high watermarks of any partitions; if empty, it only records the durable end
-  kExtent = 5,            // extent.h
+  kWatermarks = 4,        // high watermarks of any partitions; an empty one only records synced_through
+  kExtent = 5,            // batches that were written directly to a segment (extent.h)
 };
 
 struct FrameHeader {
@@ -68,7 +69,7 @@ struct FrameHeader {
 class FrameCodec {
  public:
   explicit FrameCodec(DirectoryId directory);
-  // Writes FrameHeader::kBytes bytes. `covered`: the parts of the body that have no checksum of their own.
+  // Writes FrameHeader::kBytes bytes. `covered` lists the parts of the body that have no checksum of their own.
   void Encode(const FrameHeader& header, absl::Span<const absl::string_view> covered, char* out) const;
   // The header at the start of `bytes`, if there is one that was written for `position`. Its checksum isn't verified,
   // because that needs the body.
@@ -83,9 +84,9 @@ class FrameCodec {
   // The stored checksum XOR the computed one.
   [[nodiscard]] uint32_t Syndrome(const FrameHeader& header, absl::string_view frame) const;
 
-  // Writes a sync marker of kSyncMarkerBytes bytes, which records that a group is durable. The marker is written after
-  // the group once the group's sync has returned, and the next group overwrites it. It is never synced itself, so it
-  // survives a killed process, but usually not a power loss.
+  // Writes a sync marker of kSyncMarkerBytes bytes, which records that a group is durable. Once the group's sync has
+  // returned, the marker is written behind the group, where the next group overwrites it. The marker itself is never
+  // synced, so it survives a killed process, but usually not a power loss.
   void EncodeSyncMarker(uint64_t position, uint64_t durable_end, char* out) const;
   // The `durable_end` of the marker at the start of `bytes`, if there is one that was written for `position`.
   [[nodiscard]] std::optional<uint64_t> ParseSyncMarker(absl::string_view bytes, uint64_t position) const;
@@ -94,7 +95,8 @@ class FrameCodec {
   uint32_t seed_;  // CRC of the directory id
 };
 
-// Appends to `heads` each batch's leading bytes, which its own CRC doesn't cover. Stops at an incomplete batch.
+// Appends to `heads` the leading bytes of each batch, which the batch's own CRC doesn't cover. Stops at an incomplete
+// batch.
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads);
 
 // A frame's checksum covers its header and the first 21 bytes of each batch. After a mismatch the header can't be

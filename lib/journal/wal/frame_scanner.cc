@@ -14,7 +14,8 @@ namespace {
 constexpr uint64_t kFrameWindowBytes = 1u << 20;
 constexpr size_t kOwnPositionAt = 8;
 constexpr size_t kFrameMarkAt = 16;
-// A damaged group is still detected if up to this many of its first bytes are zeros.
+// A group is the set of frames that were written and synced together. The scanner notices a damaged group even if the
+// damage has zeroed up to this many of the group's first bytes.
 constexpr uint64_t kZeroedBytesMax = 64u << 10;
 
 std::optional<FrameScanner::Frame> ToFrame(absl::string_view bytes, uint64_t position) {
@@ -62,7 +63,8 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::FrameAt(uint64_
   const std::optional<std::string> head = CorrectMagicAndPosition(*bytes, position);
   if (!head.has_value()) return std::nullopt;
   const bool is_in_place = *head == *bytes;
-  // Peek would reject a damaged synced_through beyond the position. Clear it here, and let the checksum decide.
+  // Peek would reject a damaged synced_through that exceeds the frame's position. Zero that field in a copy of the
+  // header, so that only the checksum decides whether the frame is valid.
   std::string unmarked = *head;
   unmarked.replace(kFrameMarkAt, sizeof(uint64_t), sizeof(uint64_t), '\0');
   const std::optional<FrameHeader> header = FrameCodec::Peek(unmarked, position);
@@ -108,8 +110,8 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::Next(uint64_t l
     const bool is_padding = padding->size() == next_group - end_ && IsZero(*padding);
     frame = FrameAt(next_group);
     if (!frame.ok()) return frame.status();
-    // A group records where the previous group ended. If that position isn't end_, frames were lost in between. If it
-    // is end_, the contents of the padding don't matter.
+    // A group's synced_through tells where the previous group ended. If it lies beyond end_, frames were lost in
+    // between. If it equals end_, nothing was lost, even if the padding is damaged.
     if (!frame->has_value()) return std::nullopt;
     const uint64_t mark = (*frame)->header.synced_through;
     if (mark > end_ || (!is_padding && mark != end_)) return std::nullopt;
@@ -140,7 +142,7 @@ absl::StatusOr<bool> FrameScanner::HasBrokenSuccessor() {
   if (!IsZero(padding)) return true;
   const absl::string_view group = bytes->substr(padding.size());
   if (group.size() < FrameHeader::kBytes) return false;
-  // A new segment has only zeros here, and a recycled one has frames of other positions.
+  // A new segment has only zeros here, and a recycled segment has stale frames that carry older journal positions.
   if (IsZero(group.substr(0, FrameHeader::kBytes))) return !IsZero(group);
   return ReadLittleEndian<uint64_t>(group.data() + kOwnPositionAt) == next_group ||
          ReadLittleEndian<uint64_t>(group.data() + kFrameMarkAt) == end_;
@@ -151,7 +153,8 @@ absl::StatusOr<FrameScanner::Rest> FrameScanner::ScanRest() {
   const absl::StatusOr<bool> is_broken = HasBrokenSuccessor();
   if (!is_broken.ok()) return is_broken.status();
   rest.has_remains = *is_broken;
-  // A new group overwrites the previous group's sync marker. So while that marker is there, no later group was synced.
+  // A sync marker is written behind each synced group, and the next group overwrites it. If the marker is still there,
+  // no later group was synced.
   bool is_last_group = false;
   const uint64_t first = RoundUp(end_, kBlockBytes);
   for (uint64_t position = first; position + FrameHeader::kBytes <= segment_->end(); position += kBlockBytes) {

@@ -1,7 +1,7 @@
 // File: journal/wal/frame_scanner.h
 //
-// Reads the frames of one journal segment in order. Each group of frames is padded with zeros up to the next block
-// boundary. The scan ends at the first bytes that are neither a frame nor such padding.
+// Reads the frames of one journal segment in order. The frames that were written together form a group, which is padded
+// with zeros up to the next block boundary. The scan ends at the first bytes that are neither a frame nor such padding.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_
@@ -38,10 +38,10 @@ class FrameScanner {
 
   // Evidence of durable frames in the rest of the segment, from end() on.
   struct Rest {
-    // The largest `synced_through` of any frame that begins a block. It proves that the journal was once durable up to
-    // there, even if Next() stopped earlier.
+    // The largest `synced_through` of any frame that begins a block. The journal was once durable up to this position,
+    // even if Next() stopped earlier.
     uint64_t mark = 0;
-    uint64_t synced_end = 0;   // the largest durable end that a sync marker records
+    uint64_t synced_end = 0;   // the highest position that a sync marker (frame_codec.h) declares durable
     bool has_remains = false;  // there are traces of later frames, which may have been synced
   };
   absl::StatusOr<Rest> ScanRest();
@@ -52,7 +52,7 @@ class FrameScanner {
   absl::StatusOr<std::optional<Frame>> FrameAt(uint64_t position);
   // Fails if the frame is intact but its kind is unknown to this release.
   absl::Status CheckKind(absl::string_view head, uint64_t position);
-  // Whether a frame that can't be read seems to follow end(), or to begin the next group.
+  // Whether there are signs of an unreadable frame, either at end() or at the start of the next group.
   absl::StatusOr<bool> HasBrokenSuccessor();
 
   const JournalSegment* const segment_;

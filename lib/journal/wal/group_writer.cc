@@ -98,8 +98,9 @@ bool GroupWriter::IsRemoving(const PartitionKey& key) const {
   });
 }
 
-// Offers the new batches to the DirectWriter, and turns the frames that it takes into extents. A retried Write doesn't
-// offer the same frames again.
+// Offers the new batches to the DirectWriter, which may write them straight to their partition's segment. The frame of
+// such batches then becomes an extent, which only records where the batches are. A retried Write doesn't offer the same
+// frames again.
 absl::Status GroupWriter::WriteDirectly() {
   const size_t from = std::exchange(offered_, frames_.size());
   if (!direct_->is_enabled()) return absl::OkStatus();
@@ -140,8 +141,8 @@ absl::Status GroupWriter::BeginSegment() {
   }
   if (!next.ok()) return next.status();
   active_ = *std::move(next);
-  // Recovery uses has_trailing_block only to decide whether the stored broker epoch is still valid. So a journal
-  // without an epoch leaves the flag unset, and writes the same header as release 0.2.
+  // Recovery uses has_trailing_block only to decide whether the stored broker epoch is still valid. A journal without a
+  // broker epoch therefore leaves the flag unset, and writes the same header as release 0.2.
   const auto sets_epoch = [](const Frame& frame) {
     const auto* change = std::get_if<Change>(&frame.effect);
     return change != nullptr && change->type == Change::Type::kBrokerEpoch;
@@ -154,7 +155,8 @@ absl::Status GroupWriter::BeginSegment() {
 }
 
 // Continues writing in the last segment. This is the fallback if no inode is free to create the first new segment after
-// startup. A crash may have left frames at the positions that are about to be used, so they are erased durably first.
+// startup. A crash may have left frames at the positions that are about to be used. Those frames are first erased, and
+// the file is synced.
 absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
   std::optional<JournalSegment> last = segments_->Find(written_end_);
   const uint64_t position = RoundUp(written_end_, kBlockBytes);
@@ -247,7 +249,8 @@ absl::Status GroupWriter::Write() {
   // A block that holds something durable is never written again.
   QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
                     " written=", written_end_);
-  // Padding each small extent to a block would waste much I/O, so a group with extents keeps growing until its flush.
+  // Padding each small extent to a block would waste much I/O, so further frames join a group with extents until that
+  // group is flushed.
   if (!has_unflushed_extents_) group_ = position_;
   const uint64_t begin = has_unflushed_extents_ ? written_end_ : position_;
   const uint64_t end = Encode(begin);
@@ -255,8 +258,8 @@ absl::Status GroupWriter::Write() {
   // After a broken invariant, nothing of the group may reach the disk.
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
   if (absl::Status status = WritePieces(begin - active_->position - segment_header_.size()); !status.ok()) {
-    // The failed write may have left bytes in a block whose earlier frames a flush will make durable. Move on to a new
-    // segment, whose header cancels those bytes.
+    // The failed write may have left garbage behind the unflushed frames, and the next flush would make that garbage
+    // durable too. Move on to a new segment, whose header tells recovery to ignore the garbage.
     if (has_unflushed_extents_) position_ = active_->end();
     return status;
   }
@@ -303,8 +306,9 @@ absl::Status GroupWriter::Flush() {
   return absl::OkStatus();
 }
 
-// The marker is padded to a full block, so that the kernel needn't read the block first. The next group overwrites that
-// block, so the marker costs no extra disk write. Recovery works without a marker, so errors are ignored.
+// A sync marker tells recovery that the group before it is durable. The marker is padded to a full block, so that the
+// kernel needn't read the block first. The next group overwrites that block, so the marker costs no extra disk write.
+// Recovery works without a marker, so errors are ignored.
 void GroupWriter::WriteSyncMarker() {
   if (position_ >= active_->end()) return;
   char marker[kSyncMarkerBytes];

@@ -2,7 +2,8 @@
 //
 // Writes the journal with group commit. The frames added since the last Write() form one group, which needs only one
 // gathered write and one sync, however many partitions it covers. The batches are written straight from their buffers,
-// without a copy. The group takes effect in the catalog only after the sync has returned.
+// without a copy. The group is applied to the catalog (the manifest of all partitions) only after the sync has
+// returned.
 //
 // The batches of busy partitions go to the DirectWriter instead, which writes them straight to their segments. The
 // group then gets only an extent frame that says where they are.
@@ -53,8 +54,8 @@ class GroupWriter {
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
   // Whether a frame of this partition was added and hasn't taken effect yet.
   [[nodiscard]] bool Concerns(const PartitionKey& key) const;
-  [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // its removal is added but not yet written
-  // Whether an extent isn't durable yet, or the added batches may still become an extent.
+  [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // whether a removal is added but not yet written
+  // Returns true if an extent frame still awaits its flush, or if the added batches may yet turn into an extent frame.
   [[nodiscard]] bool MayHaveExtents() const { return adds_extents_ || has_unflushed_extents_; }
 
   // Writes the added frames, without making them durable. Fails with kDiskFull if there is no space, and can then be
@@ -98,7 +99,7 @@ class GroupWriter {
   SharedCatalog* const catalog_;
   DirectWriter* const direct_;
 
-  const bool may_resume_;  // the last segment may be continued, as long as none is active
+  const bool may_resume_;  // while `active_` is empty, writing may continue in the last recovered segment
   std::optional<JournalSegment> active_;
   uint64_t position_;     // journal position of the next group, or of the next segment
   uint64_t written_end_;  // end of the last written frame

@@ -9,7 +9,9 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kPurgeCheckInterval = absl::Seconds(5);
-constexpr size_t kIdleFilesMax = 2;  // an idle journal keeps this many files, since a purge writes two catalogs
+// An idle journal is purged only if it has more files than this, because each purge costs two writes of the catalog
+// (the manifest of all partitions).
+constexpr size_t kIdleFilesMax = 2;
 
 }  // namespace
 
@@ -42,7 +44,8 @@ void JournalPurger::Check(Instant previous) {
     parts_.segments->Retire();
     parts_.segments->RemoveSurplus();
   }
-  // Queue an empty frame, so that even an idle writer switches from the retired file to a new one.
+  // The writer leaves a retired file (one that is marked for deletion) only when it has something to write. Queue an
+  // empty frame, so that even an idle writer switches to a new file.
   if (parts_.segments->IsLastRetired() && parts_.queue->bytes() == 0) parts_.queue->Push(WatermarksCall{});
   Schedule(now);
 }

@@ -1,11 +1,12 @@
 // File: journal/wal/journal_purger.h
 //
 // Periodically makes the journal delete its files instead of recycling them. Otherwise deleted records could stay on
-// disk indefinitely: a batch that was copied to its partition's segment remains in the journal's file until that file
-// is overwritten, which may never happen. A purge also frees the space of an idle journal.
+// disk indefinitely. Even after a batch is copied to its partition's segment, it remains in the journal's file until
+// that file is overwritten. That may never happen. A purge also frees the space of an idle journal.
 //
-// A purge marks the present files as retired. The writer then begins a new file, and the settler deletes the retired
-// files once it has copied their batches. The purger works on `executor`, which it shares with the settler.
+// A purge marks the present files as retired. The writer then begins a new file. The Settler copies the retired files'
+// batches to the partitions' segments, and then deletes those files. The purger works on `executor`, which it shares
+// with the Settler.
 #ifndef QUORATE_JOURNAL_WAL_JOURNAL_PURGER_H_
 #define QUORATE_JOURNAL_WAL_JOURNAL_PURGER_H_
 

@@ -52,7 +52,8 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
   while (next.file == nullptr) {
     std::optional<JournalSegment> old = TakeFree();
     if (!old.has_value()) break;
-    // Delete the file instead of reusing it if a reader still holds it, its size differs, or it is retired.
+    // Delete the file instead of reusing it if a reader still has it open, if it has the wrong size, or if Retire() has
+    // marked it for deletion.
     const bool useless = old->file.use_count() > 1 || old->capacity != next.capacity || IsRetired(*old);
     absl::Status status = absl::OkStatus();
     if (useless) {
@@ -80,7 +81,7 @@ absl::StatusOr<JournalSegment> JournalSegments::Begin(uint64_t position, uint64_
   // Sync the directory before the first write, or a crash could lose the new file name and with it the frames.
   if (absl::Status status = files_->SyncDirectory(directory_); !status.ok()) {
     if (!IsOutOfDescriptors(status)) return status;
-    AddFree(std::move(next));  // the next attempt takes it
+    AddFree(std::move(next));  // the next call of Begin reuses the file
     return ExplainFull(files_, directory_, 0, std::move(status));
   }
   AddUsed(next);
@@ -121,7 +122,8 @@ void JournalSegments::RemoveSurplus() {
     uint64_t bytes = 0;
     for (const JournalSegment& segment : used_) bytes += segment.capacity;
     for (JournalSegment& segment : std::exchange(free_, {})) {
-      // Keep a file that lies beyond the used segments: Begin may be about to use its name, and a removal would race.
+      // Keep a free file whose position lies beyond the used segments. Begin may be about to use the same file name,
+      // and the removal could then delete the new segment.
       const bool is_ahead = used_.empty() || segment.position >= used_.back().end();
       const bool fits = segment.capacity == segment_bytes_ && bytes + segment.capacity <= journal_bytes_;
       const bool stays = is_ahead || (fits && !IsRetired(segment));

@@ -1,7 +1,8 @@
 // File: journal/wal/journal_segments.h
 //
 // The journal's segment files: which file holds each journal position, and which files can be recycled. A file is
-// recycled with one rename. Its old frames carry old positions and are ignored, so nothing is zeroed.
+// recycled with one rename. The file needn't be zeroed, because recovery recognizes its stale frames by their old
+// journal positions.
 //
 // Thread-safe, but only one thread may call Begin.
 #ifndef QUORATE_JOURNAL_WAL_JOURNAL_SEGMENTS_H_
@@ -43,11 +44,11 @@ class JournalSegments {
   void AddUsed(JournalSegment segment);
   void AddFree(JournalSegment segment);
 
-  // Returns a file, under its new name, for the segment that begins at `position` and holds at least `bytes`. A
+  // Creates or recycles a file for a new segment, which begins at `position` and holds at least `bytes` bytes. A
   // recycled file keeps its old contents. Fails with kDiskFull if there is no space; nothing has changed then.
   absl::StatusOr<JournalSegment> Begin(uint64_t position, uint64_t bytes);
-  // Frees the segments below `position`, because no catalog on disk needs them. Segments that hold a position in
-  // `pinned` stay. `pinned` must be sorted.
+  // Frees the segments below `position` for recycling. The caller has checked that recovery no longer needs them.
+  // Segments that hold a position in `pinned` stay. `pinned` must be sorted.
   void Release(uint64_t position, const std::vector<uint64_t>& pinned);
   // Whether Release would free a segment.
   [[nodiscard]] bool CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const;
@@ -65,7 +66,7 @@ class JournalSegments {
   // The segment that holds `position`.
   [[nodiscard]] std::optional<JournalSegment> Find(uint64_t position) const;
   [[nodiscard]] uint64_t used_bytes() const { return BytesBelow(UINT64_MAX); }
-  [[nodiscard]] uint64_t BytesBelow(uint64_t position) const;  // counts only the used segments
+  [[nodiscard]] uint64_t BytesBelow(uint64_t position) const;  // size of the used segments below `position`
   [[nodiscard]] size_t file_count() const;
 
  private:
@@ -78,7 +79,7 @@ class JournalSegments {
   std::atomic<uint64_t> generation_{0};
 
   mutable Mutex mutex_;
-  std::deque<JournalSegment> used_ QUORATE_GUARDED_BY(mutex_);  // by position
+  std::deque<JournalSegment> used_ QUORATE_GUARDED_BY(mutex_);  // sorted by position
   std::vector<JournalSegment> free_ QUORATE_GUARDED_BY(mutex_);
 };
 

@@ -37,8 +37,8 @@ struct OldSegment {
   std::optional<SegmentHeader> header;
 };
 
-// A frame that recovery has read, but that may not be durable yet. It takes effect once it lies below `mark_`, the
-// position up to which the journal is known to be durable.
+// A frame that recovery has read, but that may not be durable yet. The frame is applied once it lies below
+// `Recovery::mark_`, the position up to which the journal is known to be durable.
 struct PendingFrame {
   FrameHeader header;
   std::optional<BatchesSummary> batches;
@@ -46,7 +46,7 @@ struct PendingFrame {
   std::string damage;  // set if a batch in the frame has a wrong checksum
   std::vector<OffsetRange> damaged;
   std::string corrected;         // the frame as it was written, if one byte was corrected and all else is intact
-  bool has_wrong_heads = false;  // a byte of a batch that the batch's own CRC doesn't cover is damaged on disk
+  bool has_wrong_heads = false;  // a batch is damaged in its first bytes, which its own CRC doesn't cover
   bool is_torn_extent = false;   // the extent's batches aren't in their segment, and may never have been durable
   std::string extent_damage;     // set if the extent's batches were durable but aren't in their segment
 };
@@ -110,15 +110,15 @@ class Recovery {
   FileSystem* const files_;
   JournalSegments* const segments_;
   const FrameCodec codec_;
-  std::vector<std::string> names_;           // in the data directory, sorted
+  std::vector<std::string> names_;           // the data directory's entries, sorted
   std::vector<uint64_t> catalog_positions_;  // oldest first
-  std::vector<OldSegment> old_;              // by position
+  std::vector<OldSegment> old_;              // the segments found on disk, sorted by position
   RecoveredJournal out_;
   uint64_t replay_from_ = 0;
   uint64_t mark_ = 0;                    // the journal is known to have been durable below this position
   uint64_t mark_behind_ = 0;             // like mark_, but taken from frames beyond the point where replay stopped
   uint64_t synced_end_ = 0;              // like mark_, but taken from the sync markers
-  bool has_remains_ = false;             // traces of frames follow the end, and may have been acknowledged
+  bool has_remains_ = false;             // traces of possibly acknowledged frames follow the last valid frame
   std::set<PartitionKey> unknown_ends_;  // partitions whose last batch is damaged and may understate its offsets
   std::deque<PendingFrame> pending_;
   const OldSegment* last_ = nullptr;  // the segment in which the journal ends
@@ -149,8 +149,8 @@ absl::StatusOr<RecoveredJournal> Recovery::BeginAnew() {
                      absl::StrCat(options_.path, " has lost its journal and its catalogs", kRemedy));
   }
   FitToVolume(0);
-  // Write an empty catalog, which records that the journal exists even if nothing is ever written to it. The journal
-  // starts at kBlockBytes, because position 0 is reserved to mean "not in the journal".
+  // Write an empty catalog (the manifest of all partitions). It records that the journal exists even if nothing is ever
+  // written to it. The journal starts at kBlockBytes, because position 0 is reserved to mean "not in the journal".
   SharedCatalog empty;
   empty.With([](Catalog& catalog) { catalog.applied = kBlockBytes; });
   const absl::StatusOr<WrittenCatalog> written =
@@ -191,7 +191,8 @@ absl::Status Recovery::LoadCatalog() {
     if (damage.ok()) damage = CorruptionError(options_.path, 0, "it has lost its catalogs");
     return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(damage.message(), kRemedy));
   }
-  // Keep the previous catalog, and the journal segments that it needs. Older ones are left from an interrupted removal.
+  // Keep the previous catalog, and the journal segments that it needs. Any older catalogs are left over from an
+  // interrupted removal.
   catalog_positions_.pop_back();
   for (bool previous = true; !catalog_positions_.empty(); catalog_positions_.pop_back()) {
     const std::string path = JoinPath(options_.path, CatalogName(catalog_positions_.back()));
@@ -259,8 +260,8 @@ absl::Status Recovery::OpenSegments() {
 
 absl::Status Recovery::ReplayAll() {
   out_.durable_end = replay_from_;
-  // Later frames may have been written to the segment that holds the catalog's last frame, so that segment must exist.
-  // The check is skipped if that frame ends on a block boundary.
+  // Replay starts at `replay_from_`, right after the last frame that the catalog includes. The segment with that frame
+  // may hold later frames too, so it must exist. The check is skipped if `replay_from_` is on a block boundary.
   const bool has_last_frame = std::any_of(old_.begin(), old_.end(), [this](const OldSegment& segment) {
     return segment.header.has_value() && segment.file.position < replay_from_ && replay_from_ < segment.file.end();
   });
@@ -420,9 +421,11 @@ void Recovery::MarkMissingDirectories() {
   }
 }
 
-// Checks the extents above mark_, and makes their batches durable. Readers and the scrubber check the older extents.
+// An extent is a frame that refers to batches that were written straight to their partition's segment. This checks the
+// extents above mark_, and makes their batches durable. Readers and the background Scrubber check the older extents.
 absl::Status Recovery::VerifyExtents() {
-  std::map<PartitionKey, uint64_t> last_changes;  // last change per partition; it may have removed earlier batches
+  // The position of each partition's last change. That change may have removed the batches of earlier extents.
+  std::map<PartitionKey, uint64_t> last_changes;
   for (const PendingFrame& frame : pending_) {
     if (frame.header.kind == FrameKind::kChange) last_changes[frame.header.key] = frame.header.position;
   }
@@ -489,8 +492,9 @@ bool Recovery::HasBrokerEpoch() const {
   return epoch >= 0;
 }
 
-// Acknowledged records may be lost, and once the frames are copied, a later recovery can no longer see that. So add a
-// frame that erases the broker epoch; a missing epoch means that the directory may be incomplete.
+// Called when acknowledged records may have been lost. Once the pending frames are copied, a later recovery can no
+// longer detect that loss. This adds a frame that erases the broker epoch, because a missing epoch means that the
+// directory may be incomplete.
 void Recovery::RevokeBrokerEpoch() {
   options_.log_sink->Write(LogLevel::kWarning, "journal",
                            absl::StrCat("event=last_write_dropped path=", options_.path,

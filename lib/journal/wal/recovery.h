@@ -1,8 +1,9 @@
 // File: journal/wal/recovery.h
 //
 // Recovers the journal after a clean shutdown or a crash (docs/internals/formats/journal.md). Recovery loads the newest
-// intact catalog, and replays the frames after it. Some frames may be readable without being on disk (F-D09), so
-// recovery copies those into a new segment before it relies on them.
+// intact catalog (a checkpoint of all partitions), and replays the journal's frames after it. Some frames may be
+// readable from the page cache without being on disk (F-D09). Recovery copies such frames into a new segment before it
+// relies on them.
 //
 // Recovery blocks, and must run before anything else uses the directory.
 #ifndef QUORATE_JOURNAL_WAL_RECOVERY_H_
@@ -27,9 +28,9 @@ struct RecoveredJournal {
   uint64_t durable_end = 0;              // the end of the last valid frame
   // The segment that holds the copied frames, and in which writing continues; nullopt if nothing was copied.
   std::optional<JournalSegment> active;
-  bool ends_in_last_segment = false;  // no later segment would cancel frames written after `durable_end`
+  bool ends_in_last_segment = false;  // `durable_end` lies in the newest segment file, so writing may continue there
   bool must_revoke_epoch = false;     // the broker epoch is revoked in memory, but there was no space to record that
-  uint64_t write_position = 0;        // position of the next group, or of the next segment if none is active
+  uint64_t write_position = 0;        // where the next frame goes; if `active` is empty, where the next segment begins
 };
 
 // Recovers the journal. It also lowers `journal_bytes` and `segment_bytes` in `options` to fit the volume.

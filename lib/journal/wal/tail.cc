@@ -43,7 +43,8 @@ void Tail::Truncate(Partition* partition, Offset end) {
     absl::string_view kept = last.slice.memory;
     size_t length = 0;
     while (const std::optional<wire::Batch> batch = wire::TakeBatch(&kept)) {
-      // `end` may lie inside the batch that holds the log start offset. The truncation then empties the log.
+      // Drop the first batch that reaches `end`, and all later ones. `end` may lie inside a batch if that batch holds
+      // the log start offset. The truncation then empties the log.
       if (batch->header.last_offset() >= end.value()) break;
       length += batch->bytes.size();
       last.last = Offset(batch->header.last_offset());

@@ -1,8 +1,8 @@
 // File: journal/wal/tail.h
 //
 // The tail: an in-memory cache of every partition's newest batches and log end offset, for followers and consumers. A
-// batch enters it when Append is called, before the batch is on disk. The oldest batches are evicted first, but never a
-// batch that isn't on disk yet.
+// batch enters the cache when Append is called, before the batch is on disk. The oldest batches are evicted first, but
+// never a batch that isn't on disk yet.
 //
 // Not thread-safe: the journal guards it.
 #ifndef QUORATE_JOURNAL_WAL_TAIL_H_
@@ -27,17 +27,17 @@ class Tail {
   struct Entry {
     Offset first;
     Offset last;
-    uint64_t call = 0;  // the number of the call that appended it
+    uint64_t call = 0;  // sequence number of the journal call that appended these batches
     BufferSlice slice;
   };
   struct Partition {
     Offset end;
     Offset high_watermark;
     bool watermark_is_new = false;  // high_watermark rose, and no frame records that yet
-    bool removed = false;           // set until the removal is on disk; hides the catalog's entry
+    bool removed = false;           // the partition counts as gone, though its removal isn't on disk yet
     int changing = 0;               // truncations and imports in flight; while there are any, `end` may change
     uint64_t call = 0;              // number of the last call that removed the partition or appended to it
-    Offset known_from;              // `entries` has all batches from here on
+    Offset known_from;              // `entries` has all batches from this offset on
     std::vector<Entry> entries;     // entries before index `begin` are evicted
     size_t begin = 0;
   };
@@ -72,7 +72,8 @@ class Tail {
   std::deque<Oldest> order_;  // all entries in append order, including some that are already dropped
 };
 
-// Returns the whole batches from the one that holds `from` on: as many as fit into `max_bytes`, and at least one.
+// Returns whole batches, starting with the batch that holds offset `from`. The result has as many batches as fit into
+// `max_bytes`, but at least one.
 absl::string_view SelectBatches(absl::string_view batches, Offset from, size_t max_bytes);
 
 }  // namespace quorate::journal

@@ -22,13 +22,14 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kGroupBytes = 4u << 20;          // a group takes no more calls once it has this size
-constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone
+constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone, this many unflushed bytes force a flush
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
 constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
 
-constexpr double kPacedRateMax = 2;  // as a multiple of the settler's rate
+constexpr double kPacedRateMax = 2;  // a multiple of the rate at which the Settler empties the journal
 constexpr double kPacedRateMin = 0.125;
-constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);  // appends may run this far ahead; timers are no finer
+// Appends may run this far ahead of the allowed rate, because a timer can't wait for a shorter time.
+constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);
 constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);
 
 }  // namespace
@@ -190,8 +191,8 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   runner_->PostAt(options_.clock->Now() + kFullDiskInterval, [this] { Drain(); });
 }
 
-// A removal frees space, but writing its frame needs space. So the directory is deleted first. After a crash in
-// between, the partition counts as damaged until it is removed again.
+// Removing a partition frees space, but recording the removal in the journal needs space. The partition's directory is
+// therefore deleted first. After a crash in between, the partition counts as damaged until it is removed again.
 void WriteLoop::RemoveDirectoriesEarly() {
   std::vector<PartitionKey> keys;
   for (size_t i = 0; i < calls_.size(); ++i) {
@@ -221,7 +222,8 @@ absl::Status WriteLoop::Stage(Call* call) {
   }
   if (auto* retention = std::get_if<RetainCall>(&call->body)) return StageRetention(retention);
   if (auto* snapshot = std::get_if<SnapshotCall>(&call->body)) {
-    // A snapshot needs no flush of its own: any change that deletes the records it covers comes later, and is flushed.
+    // A producer snapshot needs no flush of its own. A later change may delete the records that the snapshot covers,
+    // but that change's flush makes the snapshot durable too.
     if (snapshot->refusal.ok()) writer_.AddSnapshot(snapshot->key, snapshot->offset, snapshot->snapshot);
     mark_is_old_ = true;
     return absl::OkStatus();
@@ -250,8 +252,9 @@ absl::Status WriteLoop::Stage(Call* call) {
 }
 
 absl::Status WriteLoop::StageChange(const PartitionKey& key, Change change) {
-  // If an unsynced extent's batches are missing, recovery treats it as the journal's torn end. A change may remove
-  // those batches, so flush first: the change's frame then proves that the earlier extents were durable.
+  // An extent is a frame that refers to batches that were written straight to their segment. If the batches of an
+  // unsynced extent are missing, recovery takes that extent for the journal's torn end. This change may remove those
+  // batches on purpose, so flush first. The change's frame then proves that the earlier extents were durable.
   const bool needs_proof = options_.flush == FlushMode::kNone && writer_.MayHaveExtents();
   if (needs_proof || (direct_.IsStoppedBy(key, change) && writer_.Concerns(key))) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -383,7 +386,7 @@ void WriteLoop::CompleteOpen(OpenCall* open) {
     std::move(open->done)(failure_);
     return;
   }
-  // The producer snapshot may be in a file, so the reader's thread does this.
+  // The producer snapshot may be in a file, so the state is read on `read_executor_`.
   read_executor_->Post(
       [this, key = open->key, done = std::move(open->done)]() mutable { std::move(done)(reader_.ReadState(key)); });
 }

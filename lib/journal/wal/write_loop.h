@@ -52,7 +52,7 @@ class WriteLoop {
   };
   WriteLoop(const JournalOptions& options, const Parts& parts, const RecoveredJournal& state);
 
-  // The settler is made with these hooks, and attached before the first call.
+  // Construct the Settler with these hooks, and pass it to Attach before the journal's first call is queued.
   Settler::Hooks SettlerHooks();
   void Attach(Settler* settler) {
     settler_ = settler;
@@ -111,14 +111,14 @@ class WriteLoop {
   DirectWriter direct_;
   GroupWriter writer_;
   std::vector<Call> calls_;      // the current group's calls
-  size_t staged_ = 0;            // how many of them are staged
+  size_t staged_ = 0;            // how many of calls_ have been handed to writer_
   bool waits_for_disk_ = false;  // the disk is full; the calls are resumed later
   bool must_flush_ = false;
   absl::Status failure_;  // the disk's first error
   bool timer_armed_ = false;
   bool review_armed_ = false;
   bool waits_for_pacer_ = false;  // a timer will wake the waiters
-  bool mark_is_old_ = false;      // no frame records yet that the last data frame is durable
+  bool mark_is_old_ = false;      // a further frame must still record that the last data frame is durable
 };
 
 }  // namespace quorate::journal

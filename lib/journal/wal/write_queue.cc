@@ -13,7 +13,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kCallBytes = 256;     // a call's overhead besides its batches
-constexpr uint64_t kQueueOverdraft = 4;  // appends are refused once this multiple of queue_bytes is queued
+constexpr uint64_t kQueueOverdraft = 4;  // appends are refused once the queue exceeds this many times queue_bytes
 
 absl::Status UnknownPartition(const PartitionKey& key) {
   return InvalidError(absl::StrCat("the journal has no partition ", key.topic.ToString(), "-", key.partition));
@@ -351,10 +351,12 @@ void WriteQueue::FinishGroup(const std::vector<Call>& calls, bool is_durable) {
       Tail::Partition* partition = tail_.Find(change->key);
       if (partition == nullptr) continue;
       if (change->refusal.ok() && change->change.has_value() && change->change->type == Change::Type::kReplace) {
-        // Drop the replaced range from the tail, which still has the records that compaction removed.
+        // Drop the replaced range from the in-memory cache (`tail_`). Otherwise the cache would keep serving records
+        // that compaction removed.
         tail_.Forget(partition, change->change->offset);
       }
-      // Drop the tail's entry after a removal, and after an import, when only the catalog knows the log end.
+      // Erase the partition's cache entry once its removal has completed. Do the same after an import, so that
+      // FindPartition reloads the new log end offset from the catalog.
       const bool is_over = partition->removed ? partition->call == call.number : change->imports;
       if (is_over) tail_.Erase(change->key);
     }

@@ -1,7 +1,8 @@
 // File: journal/wal/write_queue.h
 //
-// The calls that wait for the journal's writer, and the tail (the in-memory cache of the newest batches), which already
-// reflects those calls. In one step, a call is checked against its partition's log end, applied to the tail and queued.
+// Queues the calls that wait for the journal's writer. The queue also owns the tail, the in-memory cache of the newest
+// batches. Under one lock, a call is checked against its partition's log end offset, applied to the tail and queued.
+// The tail therefore already reflects the queued calls.
 //
 // Thread-safe. The queue's lock is taken before the catalog's. Neither is held during disk I/O or while a callback
 // runs.
@@ -38,7 +39,7 @@ struct ChangeCall {
   std::optional<Change> change;  // unset if the call only flushes
   Journal::Done done;
   absl::Status refusal;
-  bool imports = false;  // imports a copied log
+  bool imports = false;  // whether the call ends an import that BeginImport began
 };
 struct TruncateCall {
   PartitionKey key;
@@ -88,13 +89,13 @@ class WriteQueue {
 
   // `catalog` must outlive this object.
   WriteQueue(const JournalOptions& options, const SharedCatalog* catalog);
-  void Attach(Hooks hooks) { hooks_ = std::move(hooks); }  // before the first call
+  void Attach(Hooks hooks) { hooks_ = std::move(hooks); }  // must precede the first queued call
 
   // ---- For callers. These methods work like the Journal methods of the same names. ----
   bool Has(PartitionKey key);
   void Create(PartitionKey key, std::string topic, Journal::Done done);
   void Remove(PartitionKey key, Journal::Done done);
-  // Refuses the call with `obstacle` unless that is OK. Returns whether the batches are accepted.
+  // If `obstacle` is an error, the call is refused with that error. Returns whether the batches are accepted.
   bool Append(AppendCall call, uint64_t bytes, const absl::Status& obstacle);
   void StartEpoch(PartitionKey key, Epoch epoch, Journal::Done done);
   void AdvanceLogStart(PartitionKey key, Offset start, Journal::Done done);
@@ -127,8 +128,8 @@ class WriteQueue {
   // From now on the queue wakes no writer; WriteLoop::Close completes the remaining calls.
   void Stop();
   [[nodiscard]] bool stopping() const;
-  // Runs `post` under the lock, so that the journal's executors still exist. If the journal is stopping, returns false
-  // without running `post`.
+  // Runs `post` under the queue's lock, so that the journal can't shut its executors down meanwhile. If the journal is
+  // stopping, returns false without running `post`.
   bool RunUnlessStopping(absl::FunctionRef<void()> post) const;
 
   // ---- For the writer ----
