@@ -147,7 +147,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   uint64_t frames_ = 0;
   Executor::TimerId idle_timer_ = Executor::kNoTimer;
   Executor::TimerId frame_timer_ = Executor::kNoTimer;
-  Executor::TimerId output_timer_ = Executor::kNoTimer;  // set while the budget may evict this stream
+  Executor::TimerId output_timer_ = Executor::kNoTimer;  // set from a full socket until all output is written
   absl::Status not_watched_;
   std::optional<absl::Status> ended_early_;  // why the stream closed, if that happened before Start
 
@@ -193,7 +193,9 @@ void StreamImpl::WriteLocked() {
   if (*all) {
     if (close_when_sent_.has_value()) HangUpLocked();
   } else if (!std::exchange(waits_writable_, true)) {
-    PostLocked([self = Self()] { self->WaitWritable(); });
+    // After a full turn the socket may still have space, so the peer must not count as a slow reader yet.
+    const bool is_turn_over = output_.bytes() + OutputQueue::kTurnBytes <= before;
+    PostLocked([self = Self(), is_turn_over] { is_turn_over ? self->OnWritable() : self->WaitWritable(); });
   }
 }
 
@@ -218,30 +220,36 @@ void StreamImpl::OnWritable() {
   Continue(Stop::kOutput);
 }
 
-// ---- The response budget -------------------------------------------------------------------------------------
+// ---- Slow readers --------------------------------------------------------------------------------------------
 
 void StreamImpl::WatchOutput() {
-  if (charge_.budget() == nullptr) return;
+  ResponseBudget* const budget = charge_.budget().get();
   if (output_timer_ == Executor::kNoTimer) {
-    charge_.budget()->AddHolder(Self());
+    if (budget != nullptr) budget->AddHolder(Self());
     output_timer_ = thread_->PostAt(MonotonicNow() + options_.stall_timeout, [self = Self()] { self->CheckOutput(); });
   }
-  charge_.budget()->Enforce(this);
+  if (budget != nullptr) budget->Enforce(this);
 }
 
 void StreamImpl::CheckOutput() {
   if (output_timer_ == Executor::kNoTimer) return;
   const Instant now = MonotonicNow();
   output_timer_ = thread_->PostAt(now + options_.stall_timeout / 2, [self = Self()] { self->CheckOutput(); });
-  if (now - last_progress() >= options_.stall_timeout && charge_.budget()->IsUnderPressure()) return Evict();
-  const MutexLock lock(mutex_);
-  output_.Detach();
+  ResponseBudget* const budget = charge_.budget().get();
+  if (budget != nullptr && now - last_progress() >= options_.stall_timeout && budget->IsUnderPressure()) return Evict();
+  {
+    const MutexLock lock(mutex_);
+    if (budget != nullptr) output_.Detach();
+    output_.ReleaseDeletedFiles();
+    charge_.Set(output_.memory_bytes());
+  }
+  if (budget != nullptr) budget->Enforce(this);
 }
 
 void StreamImpl::StopWatchingOutput() {
   if (output_timer_ == Executor::kNoTimer) return;
   thread_->Cancel(std::exchange(output_timer_, Executor::kNoTimer));
-  charge_.budget()->RemoveHolder(this);
+  if (charge_.budget() != nullptr) charge_.budget()->RemoveHolder(this);
 }
 
 void StreamImpl::Evict() {

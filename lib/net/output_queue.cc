@@ -1,6 +1,7 @@
 #include "net/output_queue.h"
 
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -40,6 +41,11 @@ absl::StatusOr<size_t> SendSome(int socket, absl::string_view bytes, bool more_f
     if (WouldBlock(errno)) return 0;
     if (errno != EINTR) return Broken(errno);
   }
+}
+
+bool IsDeleted(const File& file) {
+  struct stat status {};
+  return file.descriptor() >= 0 && ::fstat(file.descriptor(), &status) == 0 && status.st_nlink == 0;
 }
 
 // Reads the first `size` bytes of a file-backed slice.
@@ -85,6 +91,20 @@ bool OutputQueue::Detach() {
     detached_ = false;
   }
   return detached_;
+}
+
+void OutputQueue::ReleaseDeletedFiles() {
+  for (BufferSlice& slice : slices_) {
+    if (slice.file == nullptr || !IsDeleted(*slice.file)) continue;
+    try {
+      const auto copy = std::make_shared<std::string>(slice.length, '\0');
+      if (!ReadStartOf(slice, copy->size(), copy->data()).ok()) continue;  // the error recurs when the slice is sent
+      memory_bytes_ += copy->size();
+      slice = BufferSlice{copy, *copy};
+    } catch (const std::bad_alloc&) {
+      return;
+    }
+  }
 }
 
 void OutputQueue::Clear() {

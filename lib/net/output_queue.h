@@ -40,6 +40,8 @@ class OutputQueue {
   // Replaces the in-memory slices with copies. Otherwise a small slice would keep alive the whole buffer that it points
   // into. Afterwards the queue holds no more than memory_bytes(). Returns false if there was no memory for the copies.
   bool Detach();
+  // Reads the slices of deleted files into memory. The disk space of a deleted file is freed only when it is closed.
+  void ReleaseDeletedFiles();
   void Clear();
 
  private:

@@ -12,7 +12,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/temp_dir.h"
 #include "net/bytes.h"
+#include "quorate/system.h"
 #include "support/catch.h"
 #include "support/wait.h"
 
@@ -257,6 +259,28 @@ TEST_CASE("A stalled frame that fills the byte budget doesn't block small frames
     other.Write(Framed("probe"));
     CHECK(other.Gets(1));
   }
+}
+
+TEST_CASE("A peer that doesn't read keeps no deleted file open, and gets its bytes later", "[net]") {
+  const auto threads = *IoThreads::Start(1);
+  FrameStreamOptions options;
+  options.stall_timeout = absl::Milliseconds(10);
+  End end(threads->Next(), options);
+  if (GENERATE(false, true)) {
+    threads->Next()->Post(
+        [stream = end.stream] { stream->SetResponseBudget(std::make_shared<ResponseBudget>(64u << 20, 8)); });
+  }
+  std::string body;
+  for (int i = 0; body.size() < 3'000'000; ++i) body += std::to_string(i);
+  const cli::TempDir directory;
+  std::shared_ptr<File> file = *PosixFileSystem()->Open(directory / "segment", OpenMode::kCreate);
+  REQUIRE(file->WriteAt(0, {body}).ok());
+  const std::weak_ptr<File> watched = file;
+  end.stream->Send({BufferSlice{file, {}, file.get(), 0, body.size()}});
+  file.reset();
+  REQUIRE(PosixFileSystem()->Remove(directory / "segment").ok());
+  CHECK(WaitUntil([&] { return watched.expired(); }, absl::Seconds(10)));
+  CHECK((end.Read(body.size()) == body));
 }
 
 TEST_CASE("Timers of an I/O thread run in time, unless they are cancelled", "[net]") {
