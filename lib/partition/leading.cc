@@ -28,7 +28,7 @@ bool Leading::MayBegin(const LogState& log, const PartitionInfo& assignment) {
   // to find their common prefix.
   if (log.epochs().last_epoch() > assignment.leader_epoch) return false;
   const bool led_before = log.epochs().StartOf(assignment.leader_epoch).has_value();
-  // A sole replica may resume its epoch, because no other replica has the records that it lost.
+  // A sole replica may resume its epoch after a crash, because it has no follower whose log could diverge.
   return !led_before || assignment.replicas.size() <= 1;
 }
 

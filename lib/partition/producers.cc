@@ -179,7 +179,7 @@ void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
 
 void Producers::ObserveMarker(const BatchInfo& batch, Producer& producer) {
   producer.coordinator_epoch = std::max(producer.coordinator_epoch, batch.coordinator_epoch);
-  // After a marker that bumps the epoch, the epoch check already refuses late batches of its transaction.
+  // `last_marker` serves to refuse late batches of the ended transaction. A bumped epoch refuses them anyway.
   if (!batch.bumps_epoch) producer.last_marker = batch.base;
   if (producer.transaction == kNoOffset || batch.marker == Marker::kEmptied) return;
   EndTransaction(batch.producer_id, producer, batch.base, batch.marker == Marker::kAbort);

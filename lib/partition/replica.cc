@@ -213,7 +213,7 @@ void Replica::DeleteRecords(Instant now, Offset offset, uint64_t token, Instant 
 void Replica::OnStartDurable(Instant /*now*/, Offset start, Effects* out) {
   const Offset before = log_.durable_start();
   log_.OnStartDurable(start);
-  // An idle partition has no other traffic that would carry the new start to the followers, and theirs back.
+  // Replicas learn each other's log start offsets from fetches. Trigger a fetch, because the partition may be idle.
   if (log_.durable_start() != before && assignment().replicas.size() > 1) {
     log_.readers().WakeAll(&out->wake);
     out->fetch = true;
@@ -295,7 +295,7 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
   plan.limit = std::max(read.from, read.stable_only ? plan.last_stable : plan.high_watermark);
   if (const Offset intact = log_.SkipDamage(read.from); intact != read.from) {
     if (role() == Role::kFollower) return {.error = wire::kNotLeaderOrFollower};
-    // Another replica may still have the records, and a consumer never comes back for those that it skipped.
+    // Fail instead of skipping the damage, because another replica may still have these records.
     if (assignment().replicas.size() > 1) return {.error = wire::kKafkaStorageError};
     plan.skip_to = intact;
   }

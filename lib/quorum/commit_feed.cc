@@ -73,7 +73,7 @@ void CommitFeed::ReadCommittedFromLog() {
   const Offset committed = context_.core->high_watermark();
   auto read = [this, committed, generation = feed_generation_](absl::StatusOr<std::vector<Batch>> batches) {
     context_.RunUnlessStopped([this, committed, generation, batches = std::move(batches)]() mutable {
-      // A snapshot was installed meanwhile, so these batches are obsolete, or the read failed with the old log (M-22).
+      // Ignore the result, even an error, if a snapshot has replaced the log during the read (M-22).
       if (generation != feed_generation_) return;
       reading_committed_ = false;
       batches.ok() ? HandOut(*std::move(batches), committed) : context_.halt(batches.status());

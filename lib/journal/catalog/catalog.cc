@@ -23,7 +23,7 @@ const PartitionLog* Catalog::Find(const PartitionKey& key) const {
 
 PartitionLog* Catalog::FindFor(const FrameHeader& frame) {
   PartitionLog* log = Find(frame.key);
-  // An unknown partition was removed before its entry was written; the frame of its removal follows.
+  // Skip a frame that the catalog already reflects. If the partition is unknown, a later frame removes it.
   const bool known = log != nullptr && frame.position < log->as_of;
   return known ? nullptr : log;
 }
@@ -54,7 +54,7 @@ void Catalog::ReplayExtent(const FrameHeader& frame, const Extent& extent) {
   if (log == nullptr) return;
   log->sweep = true;  // a crash may have left batches without an extent
   if (!extent.is_first) return;
-  // The earlier directories of this name were deleted before the grant. The present one has the only copy.
+  // Older directories of this name were deleted before direct writes began. Repeating that would lose records.
   std::erase_if(removals, [&](const Removal& removal) {
     return removal.key.partition == frame.key.partition && removal.topic == log->topic;
   });

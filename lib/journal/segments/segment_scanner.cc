@@ -118,8 +118,8 @@ absl::StatusOr<SegmentScanner::Item> SegmentScanner::Verify(uint64_t position, O
   const absl::StatusOr<absl::string_view> bytes = BytesAt(position, size + wire::kBatchHeaderBytes, read_ahead_);
   if (!bytes.ok()) return bytes.status();
   if (bytes->size() < size) return item;
-  // A batch that directly follows its predecessor has a trustworthy offset. After a gap it must end before the next
-  // one.
+  // A batch that directly follows its predecessor has a trustworthy offset. A batch that follows a gap in the offsets
+  // is accepted only if it ends before the next batch begins.
   Offset limit = bounds_.end;
   if (header.base_offset != begin.value() && bytes->size() == size + wire::kBatchHeaderBytes) {
     limit = std::min(limit, Offset(wire::ReadBatchHeader(bytes->data() + size).base_offset));
