@@ -32,6 +32,7 @@ struct Flags {
   std::string out;
   std::string directory = bench::BenchFolder();
   std::string programs;
+  int callers = -1;
   bool quick = false;
   bool require_all = false;
   Plan overrides{0, 0, 0, -1, -1, -1, -1, -1, -1, {}};
@@ -45,6 +46,9 @@ Plan MakePlan(const Flags& flags) {
   if (flags.overrides.kills >= 0) plan.kills = flags.overrides.kills;
   if (flags.overrides.pauses >= 0) plan.pauses = flags.overrides.pauses;
   if (flags.overrides.transfers >= 0) plan.transfers = flags.overrides.transfers;
+  if (flags.callers >= 0) {
+    std::erase_if(plan.cells, [&](const CommitCell& cell) { return cell.callers != flags.callers; });
+  }
   if (flags.overrides.entries >= 0) {
     plan.entries = flags.overrides.entries;
     plan.keys = std::max<int64_t>(1, plan.entries / 10);
@@ -121,6 +125,9 @@ std::map<std::string, Measurements> MeasureAll(const std::vector<Contender>& con
 
 absl::Status Run(const Flags& flags, const std::string& command) {
   const Plan plan = MakePlan(flags);
+  if (flags.callers > 0 && plan.cells.empty()) {
+    return absl::InvalidArgumentError(absl::StrCat("--callers ", flags.callers, ": the cells have 1, 256 and 1000"));
+  }
   const absl::StatusOr<std::vector<Contender>> contenders = Select(flags);
   if (!contenders.ok()) return contenders.status();
   const absl::StatusOr<Figures> others = ReadFigures(flags.figures);
@@ -178,6 +185,7 @@ int Main(int argc, char** argv) {
   parser.Add("--programs", &flags.programs, "the build folder with the hosts (default: where this program is)");
   parser.Add("--rounds", &flags.overrides.rounds, "how often every system gets its turn");
   parser.Add("--seconds", &flags.overrides.seconds, "length of a commit cell");
+  parser.Add("--callers", &flags.callers, "run only the commit cells with this many callers; 0: none");
   parser.Add("--connections", &flags.overrides.connections, "of the client program, at most");
   parser.Add("--kills", &flags.overrides.kills, "SIGKILLs of a leader, each round and setting");
   parser.Add("--pauses", &flags.overrides.pauses, "SIGSTOPs of a leader, each round and setting");
