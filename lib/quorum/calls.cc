@@ -253,7 +253,11 @@ bool Calls::MayAppend() const {
 // Appends the queued proposals as one batch. Returns true if there are effects to perform now.
 bool Calls::AppendProposals() {
   if (!proposals_.has_queued() || !MayAppend()) return false;
-  if (log_.appends_in_flight() > 0 && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;
+  // A new leader's first proposals don't wait for the sync of its LeaderChange record. The followers are still opening
+  // their sessions, so they get both batches in one push, and sync once.
+  const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
+  const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
+  if (must_wait && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;
 
   const Offset base = context_.core->log_end().end;
   std::vector<ProposalWaiterPtr> taken = proposals_.TakeQueued(context_.options.batch_bytes_max);

@@ -33,6 +33,23 @@ TEST_CASE("leadership goes to the voter that is named, under writes, in one go",
   }
 }
 
+TEST_CASE("a new leader appends its first proposal without waiting for its disk", "[quorum][transfer]") {
+  QuorumCluster cluster(3);
+  cluster.StartAll();
+  const int leader = cluster.AwaitLeader();
+  REQUIRE(cluster.Propose(leader, {"1"}).ok());
+  cluster.executor().RunFor(absl::Milliseconds(100));
+  for (int id = 1; id <= 3; ++id) cluster.At(id).threads.Keep("quorate-log");
+  const int to = leader % 3 + 1;
+  CHECK(cluster.Transfer(leader, NodeId(to)).ok());
+  QuorumNode& node = *cluster.At(to).node;
+  const Offset end = node.Describe().log_end;
+  for (int i = 0; i < 3; ++i) node.Propose({{"1"}, {}}, [](const auto&) {});
+  CHECK(node.Describe().log_end == end + 1);  // the others wait, to share a batch
+  for (int id = 1; id <= 3; ++id) cluster.At(id).threads.LetGo();
+  CHECK(cluster.Await([&] { return cluster.At(leader).machine->sum == 4; }));
+}
+
 TEST_CASE("without a name it goes to the best voter", "[quorum][transfer]") {
   QuorumCluster cluster(3);
   cluster.StartAll();
