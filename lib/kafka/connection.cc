@@ -366,6 +366,11 @@ void Connection::OnEnded() {
       if (request->end == End::kClose) {
         finishing_ = true;
         refused = std::move(request);
+        // The later requests get no response, because the client would take the first of them for the missing one.
+        std::move(in_flight_.begin(), in_flight_.end(), std::back_inserter(ended));
+        in_flight_.clear();
+        in_flight_bytes_ = 0;
+        ended.push_back(std::move(held_));
         break;
       }
       ended.push_back(std::move(request));

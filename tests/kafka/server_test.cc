@@ -72,6 +72,13 @@ class Parked {
     response.throttle_time_ms = id;
     std::move(reply)(std::move(response));
   }
+  void CloseFirst() {
+    std::unique_lock<std::mutex> lock(mutex_);
+    Reply<ProduceResponse> reply = std::move(produces_.front().second);
+    produces_.erase(produces_.begin());
+    lock.unlock();
+    std::move(reply).Close("refused");
+  }
   void DropAll() {
     std::vector<std::pair<int32_t, Reply<ProduceResponse>>> dropped;
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -237,6 +244,20 @@ TEST_CASE("K-P1: the server sends no response to acks=0, and closes the connecti
   CHECK(seen == 101);
   silent.timeout_ms = 1;
   client.Send(silent, kProduceVersion, 101);
+  CHECK(client.IsClosed());
+}
+
+TEST_CASE("After a request has closed the connection, later pipelined requests get no response", "[kafka]") {
+  Parked parked;
+  TestPort port(parked.Table());
+  TestClient client(port.port());
+  for (int i = 0; i < 4; ++i) client.Send(Produce(i), kProduceVersion, i);
+  REQUIRE(WaitUntil([&] { return parked.count() == 4; }, absl::Seconds(20)));
+  parked.AnswerOne(0);
+  parked.AnswerOne(1);
+  parked.CloseFirst();
+  parked.AnswerOne(0);
+  CHECK(client.Receive<ProduceResponse>(kProduceVersion, 0).throttle_time_ms == 0);
   CHECK(client.IsClosed());
 }
 
