@@ -120,7 +120,9 @@ PartitionTable::PartitionTable(std::shared_ptr<BrokerContext> context, SettingsO
       dormant_isrs_(context_->options.self),
       affected_(context_->options.self, [this](const TopicId& topic) { return IsUsed(topic); }) {
   for (const journal::KnownPartition& known : context_->journal->Partitions()) {
-    if (stored_topics_.emplace(known.key.topic).second) stored_names_[known.topic].emplace(known.key.topic);
+    std::vector<int32_t>& indexes = stored_topics_[TopicId(known.key.topic)];
+    if (indexes.empty()) stored_names_[known.topic].emplace(known.key.topic);
+    indexes.push_back(known.key.partition);
   }
 }
 
@@ -388,6 +390,10 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
       if (named != names_.end() && named->second->id == gone.id) names_.erase(named);
     }
     RemoveStoredOf(deleted);
+    check_all_settings_ = check_all_settings_ || delta.everything;
+    for (const MetadataDelta::Topic& created : delta.topics_created) {
+      if (stored_topics_.contains(created.id)) to_set_.push_back(created.id);
+    }
     affected_.Add(before, image_, delta);
     CheckRegistration();
     Schedule();
@@ -469,7 +475,12 @@ bool PartitionTable::UpdateSome() {
         to_set_.pop_front();
       }
     }
-    has_partition ? Update(id) : UpdateSettings(topic);
+    if (has_partition) {
+      Update(id);
+    } else {
+      UpdateSettings(topic);
+      SetStoredSegmentLimits(topic);
+    }
   }
   return true;
 }
@@ -483,6 +494,9 @@ void PartitionTable::TakeAffected() {
     if (std::exchange(check_all_settings_, false)) {
       to_set_.clear();
       for (const auto& [id, topic] : topics_) to_set_.push_back(id);
+      for (const auto& [id, indexes] : stored_topics_) {
+        if (!topics_.contains(id)) to_set_.push_back(id);
+      }
     }
     if (!check_all_partitions && to_update_.size() >= static_cast<size_t>(kPartitionsPerSlice)) return;
   }
@@ -580,6 +594,19 @@ void PartitionTable::UpdateSettings(const TopicId& id) {
     partition->SetMinInsyncReplicas(now.min_insync_replicas);
     partition->SetCompacted(now.compact);
     partition->SetThrottles(now);
+  }
+}
+
+// The journal writes and compacts the segments of a stored partition even if no request opens that partition. So the
+// journal needs the topic's segment limits from the start.
+void PartitionTable::SetStoredSegmentLimits(const TopicId& id) {
+  const auto stored = stored_topics_.find(id);
+  if (stored == stored_topics_.end()) return;
+  const std::optional<partition::Settings> settings = SettingsIn(*image(), id);
+  if (!settings.has_value()) return;
+  for (const int32_t index : stored->second) {
+    const journal::PartitionKey key{id.value(), index};
+    if (context_->journal->Has(key)) context_->journal->SetSegmentLimits(key, LimitsOf(*settings, {id, index}));
   }
 }
 

@@ -203,11 +203,13 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   bool UpdateSome();  // returns false if nothing is left
   void Update(const PartitionId& id);
   void UpdateSettings(const TopicId& id);
+  void SetStoredSegmentLimits(const TopicId& id);
 
   const std::shared_ptr<BrokerContext> context_;
   const SettingsOf settings_;
   std::atomic<bool> takes_records_{false};
-  absl::flat_hash_set<TopicId> stored_topics_;  // the topics that the journal had at startup; never changes
+  // The topics that the journal had at startup, each with its partitions' indexes. Never changes.
+  absl::btree_map<TopicId, std::vector<int32_t>> stored_topics_;
 
   mutable Mutex mutex_;
   MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();

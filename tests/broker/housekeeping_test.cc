@@ -120,6 +120,19 @@ TEST_CASE("segment.ms and segment.bytes apply to the next segment", "[housekeepi
   }
 }
 
+TEST_CASE("segment.bytes applies after a restart, even if no request opens the partition", "[housekeeping]") {
+  Table table;
+  const bool is_compacted = table.settings().compact = GENERATE(false, true);
+  table.broker.CreateTopic(kTopicName);
+  for (int i = 0; i < 40; ++i) REQUIRE(table.Put(absl::StrCat("key", i), std::string(400, 'x')) == 0);
+  if (is_compacted) table.Wait(absl::Seconds(12));  // otherwise the records are still in the journal at the crash
+  table.broker.Crash();
+  table.broker.Start();
+  table.Wait(absl::Minutes(11));
+  CHECK(table.Files() >= table.Bytes() / 4096);
+  CHECK(table.Bytes() > 40 * 400);
+}
+
 TEST_CASE("compaction uses the effective settings", "[housekeeping]") {
   Table table;
   table.settings().compact = true;

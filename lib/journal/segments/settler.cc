@@ -23,8 +23,6 @@
 
 namespace quorate::journal {
 
-namespace {}  // namespace
-
 void UnusableDirectories::OnFailure(const PartitionKey& key, const absl::Status& cause) {
   const bool leaves_queue = failures_.contains(key);
   Failure& failure = failures_[key];
