@@ -213,6 +213,37 @@ TEST_CASE("Newly followed partitions are batched, so that few fetches are parked
   CHECK(named > 40);
 }
 
+TEST_CASE("Replicas outside the ISR give the leader time to read their backlog before they supersede a fetch") {
+  FetchersFixture f;
+  const std::vector<int> others = {2, 3};
+  f.Assign(0, 2, 4, others);
+  f.Answer(f.Next(), {});
+  auto parked = f.Next();
+  for (int32_t partition = 1; partition <= 500; ++partition) f.Assign(partition, 2, 4, others);
+  auto large = f.Next(absl::Milliseconds(1));
+  REQUIRE(large.request->topics.at(0).partitions.size() == 500);
+  f.Answer(std::move(parked), {});
+  f.Assign(501, 2, 4, others);
+  CHECK(f.NothingWithin(absl::Milliseconds(5)));
+  SECTION("the wait ends") { CHECK(Named(f.Next(absl::Milliseconds(6))) == "501@0"); }
+  SECTION("a member of the ISR doesn't wait") {
+    f.Assign(502, 2, 4);
+    CHECK(Named(f.Next()) == "501@0 502@0");
+  }
+  SECTION("the leader responds") {
+    f.Answer(std::move(large), {});
+    CHECK(Named(f.Next()) == "501@0");
+  }
+}
+
+TEST_CASE("A follower of many partitions waits longer before it lists them all to an unreachable leader again") {
+  FetchersFixture f;
+  for (int32_t partition = 0; partition < 1500; ++partition) f.Assign(partition, 2, 4);
+  std::move(f.Next().done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "connection refused"));
+  CHECK(f.NothingWithin(absl::Microseconds(2500)));
+  CHECK(f.Next(absl::Milliseconds(1)).request->topics.at(0).partitions.size() == 1500);
+}
+
 TEST_CASE("A follower retries an unreachable leader with backoff, and fetches at once after an election") {
   FetchersFixture f;
   f.Assign(0, 2, 4);

@@ -35,7 +35,9 @@ void FetchSessionClient::Set(const PartitionId& id, const Position& position, Of
   Entry& entry = found->second;
   entry.high_watermark = high_watermark;
   if (!is_new && entry.position == position) return;
-  if (is_new || !SameRecords(entry.position, position)) entry.valid_from = 0;
+  const bool has_moved = is_new || !SameRecords(entry.position, position);
+  if (has_moved) entry.valid_from = 0;
+  if (position.in_isr && (has_moved || entry.position.start != position.start)) is_urgent_ = true;
   entry.position = position;
   changed_.insert(id);
   if (forgotten_.erase(id) > 0) entry.in_session = true;
@@ -95,6 +97,8 @@ FetchSessionClient::NumberedRequest FetchSessionClient::Next(const Limits& limit
     }
     next_epoch_ = next_epoch_ == INT32_MAX ? 1 : next_epoch_ + 1;
   }
+  unanswered_ += opening_ ? partitions_.size() : changed_.size();
+  is_urgent_ = false;
   changed_.clear();
   forgotten_.clear();
   return next;
@@ -105,6 +109,7 @@ FetchSessionClient::Verdict FetchSessionClient::OnResponse(uint64_t number, wire
   // A request from before the last full fetch belongs to a session that is gone.
   const bool is_old = number < opened_by_;
   if (number == opened_by_) opening_ = false;
+  if (number == last_number_) unanswered_ = 0;
   switch (error) {
     case wire::kNone:
       break;
@@ -134,6 +139,7 @@ FetchSessionClient::Verdict FetchSessionClient::OnResponse(uint64_t number, wire
 void FetchSessionClient::OnLost(uint64_t number) {
   if (number < opened_by_) return;
   opening_ = false;
+  unanswered_ = 0;
   BeginAnew();
 }
 

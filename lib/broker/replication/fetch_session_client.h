@@ -65,6 +65,12 @@ class FetchSessionClient {
   [[nodiscard]] bool empty() const { return partitions_.empty(); }
   // Whether there are partitions or positions that the leader doesn't know yet.
   [[nodiscard]] bool has_changes() const { return !changed_.empty(); }
+  // Whether one of those changes is of a member of the ISR, for which clients may be waiting.
+  [[nodiscard]] bool has_urgent_changes() const { return is_urgent_; }
+  // The partitions listed since the newest request last got a response. The leader may have to read them all again if
+  // another request supersedes that one.
+  [[nodiscard]] size_t unanswered() const { return unanswered_; }
+  [[nodiscard]] size_t size() const { return partitions_.size(); }
   // Whether the next request is incremental.
   [[nodiscard]] bool is_open() const { return next_epoch_ != 0; }
   // Whether a full fetch is in flight. The next request must wait for its response.
@@ -98,6 +104,8 @@ class FetchSessionClient {
   uint64_t opened_by_ = 0;  // the request number of the last full fetch
   bool opening_ = false;    // the last full fetch is still in flight
   bool refused_ = false;    // the leader's session cache was full
+  bool is_urgent_ = false;
+  size_t unanswered_ = 0;
   int32_t id_ = 0;
   int32_t next_epoch_ = 0;  // if 0, the next request is a full fetch
 };

@@ -34,6 +34,12 @@ using partition::Replica;
 // delay by eight.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
+// A superseded request's reads are lost, so replicas that catch up give the leader this long for each partition that it
+// may still be reading. Otherwise a returning broker would make it read the same backlog over and over.
+constexpr absl::Duration kGatherPerUnanswered = absl::Microseconds(20);
+// The request after a failure lists every partition. The backoff is at least this long for each, so that retries to a
+// dead leader take only a small share of a thread.
+constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
 
@@ -413,7 +419,9 @@ Instant Fetchers::NextRequestAt(const Leader& leader) const {
   if (must_wait || leader.session.empty() || leader.in_flight == kInFlightMax) return Instant::Infinite();
   if (leader.in_flight == 0 || !leader.session.is_open()) return leader.not_before;
   if (!leader.session.has_changes()) return Instant::Infinite();
-  return std::max(leader.not_before, leader.last_sent + GatherFor(leader.in_flight));
+  const size_t unanswered = leader.session.has_urgent_changes() ? 0 : leader.session.unanswered();
+  const absl::Duration gather = std::max(GatherFor(leader.in_flight), kGatherPerUnanswered * unanswered);
+  return std::max(leader.not_before, leader.last_sent + gather);
 }
 
 void Fetchers::SendDue(NodeId id) {
@@ -535,7 +543,8 @@ void Fetchers::OnResponse(NodeId id, uint64_t number, absl::StatusOr<Received<wi
     }
     if (verdict == Verdict::kGood) leader.failures = 0;
     if (verdict == Verdict::kRefused || verdict == Verdict::kForgotten) {
-      leader.not_before = context_->clock->Now() + context_->BackoffAfter(leader.failures);
+      const absl::Duration backoff = context_->BackoffAfter(leader.failures);
+      leader.not_before = context_->clock->Now() + std::max(backoff, kBackoffPerPartition * leader.session.size());
       if (++leader.failures > 1) problem = absl::OkStatus();  // Log only the first failure of an outage.
     }
   }
