@@ -34,6 +34,7 @@ namespace {
 constexpr int kNodes = 3;
 constexpr int kPartitionsPerTopic = 100;
 constexpr int kTopicsPerRequest = 99;  // makes 9,999 metadata records, just within the limit for one operation
+constexpr int kSampledTopics = 10;
 constexpr absl::Duration kPatience = absl::Minutes(10);
 
 // The elapsed time of an event, and the CPU time that all nodes used for it. On a shared machine, the elapsed time
@@ -134,25 +135,18 @@ class LargeCluster {
     return took;
   }
 
-  // Restarts the broker that LoseBroker killed, and waits until it has rejoined the ISRs.
+  // Starts the lost broker, and waits until it is back in the ISRs of a sample of the topics. Describing all topics
+  // would take a good part of the measured time.
   absl::StatusOr<Took> Rejoin() {
     return Measured([&]() -> absl::Status {
       if (absl::Status started = Start(victim_); !started.ok()) return started;
       if (absl::Status served = WaitUntilServing(); !served.ok()) return served;
-      const auto admin = Admin({1, 2, 3});
-      if (!admin.ok()) return admin.status();
-      // Poll the second-newest topic, which is the last to get back in sync. The newest topic has records by now, so it
-      // gets back in sync earlier than the topics that no broker has opened yet.
-      const std::vector<std::string> last = {Name(std::max(topics_ - 2, 0))};
-      const auto is_whole = [](const PartitionDescription& partition) { return partition.isr.size() == kNodes; };
-      const bool done = AskUntil([&] {
-        const auto topics = (*admin)->DescribeTopics(last);
-        return topics.ok() &&
-               std::all_of(topics->front().partitions.begin(), topics->front().partitions.end(), is_whole);
-      });
-      return done ? absl::OkStatus() : absl::DeadlineExceededError("a broker that came back isn't in sync");
+      return WaitUntilInSync(std::max(topics_ / kSampledTopics, 1), 1);
     });
   }
+
+  // Waits until all ISRs are whole, so that the next event's time includes no work that is left from the last one.
+  absl::Status Recover() { return WaitUntilInSync(kTopicsPerRequest, kTopicsPerRequest); }
 
   // Kills the broker that LoseBroker chose, restarts it immediately, and waits until it serves.
   absl::StatusOr<Took> Bounce() {
@@ -200,6 +194,30 @@ class LargeCluster {
     (void)testing::WaitUntil([&] { return (written = WriteToEachPartition(*brokers_, asked, Name(topic))).ok(); },
                              kPatience);
     return written;
+  }
+
+  // Waits until the ISRs are whole in `width` of every `stride` topics. The check begins with the second-newest topic,
+  // which is the last to get back in sync. The newest topic has records, and so gets back in sync earlier.
+  absl::Status WaitUntilInSync(int stride, int width) const {
+    const auto admin = Admin({1, 2, 3});
+    if (!admin.ok()) return admin.status();
+    const auto is_whole = [](const TopicDescription& topic) {
+      return std::all_of(topic.partitions.begin(), topic.partitions.end(),
+                         [](const PartitionDescription& partition) { return partition.isr.size() == kNodes; });
+    };
+    int checked = 0;
+    const bool done = AskUntil([&] {
+      for (; checked < topics_; checked += stride) {
+        std::vector<std::string> names;
+        for (int i = checked; i < std::min(checked + width, topics_); ++i) {
+          names.push_back(Name((2 * topics_ - 2 - i) % topics_));
+        }
+        const auto topics = (*admin)->DescribeTopics(names);
+        if (!topics.ok() || !std::all_of(topics->begin(), topics->end(), is_whole)) return false;
+      }
+      return true;
+    });
+    return done ? absl::OkStatus() : absl::DeadlineExceededError("a broker that came back isn't in sync");
   }
 
   absl::Status WaitUntilServing() {
@@ -262,7 +280,9 @@ absl::Status Run(const std::string& program, const std::string& folder, int part
     if (absl::Status s = note("each takes a record without it", cluster.UseAll()); !s.ok()) return s;
   }
   if (absl::Status s = note("it is started: in sync again", cluster.Rejoin()); !s.ok()) return s;
+  if (absl::Status s = cluster.Recover(); !s.ok()) return s;
   if (absl::Status s = note("all are killed: serving again", cluster.Restart()); !s.ok()) return s;
+  if (absl::Status s = cluster.Recover(); !s.ok()) return s;
   return note("one is killed and started: serving again", cluster.Bounce());
 }
 
