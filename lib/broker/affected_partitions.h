@@ -1,8 +1,8 @@
 // File: broker/affected_partitions.h
 //
 // Finds the local partitions that a metadata change affects. The whole scan can be long. A change may list thousands of
-// partitions, and a deleted topic may have had a hundred thousand. A broker that joins or leaves affects every
-// partition that it shares with this node. The thread that applies metadata therefore only queues the old and the new
+// partitions, and a deleted topic may have had a hundred thousand. A broker that joins or leaves affects each of its
+// partitions that this node leads. The thread that applies metadata therefore only queues the old and the new
 // metadata image, by calling Add. The thread that acts on the change scans them by calling Take, a few thousand
 // partitions at a time.
 //

@@ -108,6 +108,16 @@ TEST_CASE("A node finds its changed partitions, however few it checks per call")
   }
 }
 
+TEST_CASE("A broker's change affects only the partitions that this node leads") {
+  Node node;
+  node.Apply({metadata::TopicRecord{Topic(1), "ours"}, PartitionOn(1, 0, {1, 2, 3}), PartitionOn(1, 1, {2, 1, 3})});
+  CHECK(node.All(64).size() == 2);
+  node.Apply({Fenced(3, true)});
+  CHECK(node.All(64) == std::set<PartitionId>{{Topic(1), 0}});
+  node.Apply({Fenced(3, false)}, true);
+  CHECK(node.All(64).size() == 2);
+}
+
 TEST_CASE("A scan misses no partition when a broker is fenced during it, and returns new leaders first") {
   Node node;
   node.Apply(TwoTopics());
