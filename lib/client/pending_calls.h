@@ -28,7 +28,7 @@ class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
 
   // Registers a call, and returns its id. Returns 0 if the call is refused; `fail` then gets the reason.
   uint64_t Add(absl::Duration timeout, OnFailure fail);
-  // Runs `callback`, which gives the application the result, unless the call has already completed.
+  // Runs `callback` to give the application the result. Does nothing if call `id` has already completed.
   void Complete(uint64_t id, Task callback);
   // Runs `callback` to report an error for a call that was rejected before Add.
   void Refuse(Task callback) { callbacks_->Add(std::move(callback)); }

@@ -75,7 +75,7 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
 
   Assigned StartLocked(const std::optional<NodeView>& view, const TopicPartition& partition,
                        std::optional<ReadFrom> from) QUORATE_REQUIRES(mutex_);
-  // Returns the partition's state, or null if Assign or Seek has replaced that state since `generation`.
+  // Returns the partition's state, or null if Assign or Seek has made `generation` obsolete.
   Assigned* FindLocked(const TopicPartition& partition, uint64_t generation) QUORATE_REQUIRES(mutex_);
   void StartFetches(bool lookups_only) QUORATE_EXCLUDES(mutex_);
   void OnFetched(const TopicPartition& partition, uint64_t generation, absl::StatusOr<RawRecords> raw);

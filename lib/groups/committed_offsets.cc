@@ -108,7 +108,8 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
   const wire::OffsetCommitRequest plain = AsPlainCommit(request);
   const bool is_newest = caller.version >= kTxnCommitVersionWithTopicIds;
   wire::ErrorCode refused = wire::kNone;
-  // Check the group membership only if the producer sent one. Otherwise only its transactional id can fence it.
+  // Check the group membership only if the request carries a member's id or epoch. Otherwise only the
+  // transactional id can fence the producer.
   if (plain.generation_id_or_member_epoch >= 0 || !plain.member_id.empty() || plain.group_instance_id.has_value()) {
     refused = group->CheckCommit(event, {kCommitVersionForTransactions, caller.client_id, caller.host}, plain);
   }

@@ -33,8 +33,8 @@ struct Placement {
   };
   std::map<std::string, DirectoryId> directories = {};  // the id of each data directory, keyed by path
   std::map<PartitionKey, Partition> partitions = {};
-  // If a data directory stores a later broker epoch than this, the file is stale. That happens when the node has since
-  // run a release that doesn't maintain the file.
+  // The placement file is stale if a data directory stores a later broker epoch than this one. A release of quorate
+  // that doesn't maintain the file leaves it in that state.
   int64_t broker_epoch = -1;
 };
 

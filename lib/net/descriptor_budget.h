@@ -34,9 +34,9 @@ class DescriptorBudget {
   [[nodiscard]] int cluster_connections() const { return Part(16); }
   // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
-  // Connections over the client limit that may turn out to be from the cluster. Each listener may hold this many
-  // connections whose protocol is still unknown. In addition, the Kafka server may hold this many connections whose
-  // first request hasn't arrived.
+  // A new connection may come from another node, so some are accepted beyond the clients() limit. Each listener may
+  // hold this many extra connections whose protocol is still unknown. The Kafka server may also hold this many extra
+  // connections whose first request hasn't arrived.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 
  private:

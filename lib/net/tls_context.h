@@ -31,8 +31,8 @@ class TlsContext {
   // reported to `log_sink`.
   static absl::StatusOr<std::shared_ptr<TlsContext>> Create(const TlsOptions& options,
                                                             std::shared_ptr<LogSink> log_sink = nullptr);
-  // Like Create, for callers that can't return an error. Returns null only for nullopt. If the options can't be loaded,
-  // status() returns the error, and every connection fails until the files are corrected.
+  // Like Create, for callers that can't return an error. Returns null only if `options` is nullopt. If the options
+  // can't be loaded, status() returns the error, and every connection fails until the files are corrected.
   static std::shared_ptr<TlsContext> Of(const std::optional<TlsOptions>& options,
                                         std::shared_ptr<LogSink> log_sink = nullptr);
 
@@ -50,8 +50,8 @@ class TlsContext {
   absl::Status Reload(const TlsOptions& options);
   // Returns what Reload would return, but changes nothing.
   [[nodiscard]] absl::Status CheckReload(const TlsOptions& options) const;
-  // Call it if the cluster's nodes connect to each other with these settings. A reload then fails if the new settings
-  // would refuse their own certificate. TlsClientAuth::kRequired implies this check.
+  // Declares that the cluster's nodes use these settings to connect to each other. A reload then fails if a node with
+  // the new settings would refuse a peer with the same certificate. TlsClientAuth::kRequired also enables this check.
   void MarkAsBetweenMembers() { is_between_members_ = true; }
   // Reloads if a file has changed, but checks the files at most once a second. Creating a session calls this method.
   void ReloadIfChanged();

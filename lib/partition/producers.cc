@@ -18,8 +18,8 @@ namespace quorate::partition {
 namespace {
 
 // Writes and reads the integer fields of a producer snapshot (docs/internals/formats/producer-note.md). A field is
-// either little endian or a zigzag varint. If `previous` is given, the varint holds the difference from `*previous`,
-// which is then set to the field's value.
+// either little endian or a zigzag varint. If `previous` is given, the varint holds the field's value minus
+// `*previous`. Put and Take then store the field's value in `*previous`.
 //
 // Calls must come from one thread at a time.
 
@@ -70,8 +70,8 @@ constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
 constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": with holes or forgotten transactions
 
-// Maps a coordinator epoch to a value below -1, or such a value back to the epoch. A snapshot stores the mapped value
-// as a flag: it means that the producer's next batch may skip sequence numbers.
+// Maps a coordinator epoch to a value below -1, or such a value back to the epoch. In a producer snapshot, a value
+// below -1 signals that the producer's next batch may skip sequence numbers.
 int32_t MirrorEpoch(int32_t epoch) { return static_cast<int32_t>(std::max<int64_t>(-3 - int64_t{epoch}, INT32_MIN)); }
 
 absl::Status Damaged(absl::string_view what) {
@@ -129,8 +129,8 @@ wire::ErrorCode Producers::CheckEpochs(const BatchInfo& batch) const {
   const Producer& known = found->second;
   if (batch.producer_epoch < known.epoch) return wire::kInvalidProducerEpoch;
   if (batch.marker == Marker::kNone) return wire::kNone;
-  // Refuse a late duplicate of the previous transaction's marker. It has the same epoch as the open transaction, and
-  // would end it (KIP-1228).
+  // Refuse a late duplicate of the previous transaction's marker. The duplicate has the same epoch as the open
+  // transaction, and would wrongly end that transaction (KIP-1228).
   if (batch.bumps_epoch && ContinuesTransaction(batch)) return wire::kInvalidProducerEpoch;
   return batch.coordinator_epoch < known.coordinator_epoch ? wire::kTransactionCoordinatorFenced : wire::kNone;
 }
@@ -218,7 +218,8 @@ void Producers::ForgetAborted(size_t among, int64_t length_max) {
 
 void Producers::OnHole(Offset begin, Offset end) {
   holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
-  // Give each open transaction its own end offset if possible, so that a follower can store a marker there.
+  // Abort each open transaction at a different offset in the hole, as far as the hole has room. A follower can then
+  // store each transaction's marker at that offset.
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;
     EndTransaction(id, producers_[id], last, /*aborts=*/true);
@@ -234,8 +235,8 @@ void Producers::Expire(int64_t now_ms, int64_t after_ms, size_t producers_max) {
   });
 }
 
-// The table exceeds the limit only while a replica copies or replays a log. Dropping the oldest producers is safe,
-// because no leader knew more than the newest kProducersMax producers.
+// `producers_` exceeds kProducersMax only while a replica copies or replays a log. Dropping the oldest producers is
+// safe, because a leader remembers at most the newest kProducersMax producers.
 void Producers::ForgetOldest() {
   std::vector<std::pair<Offset, int64_t>> by_age;
   by_age.reserve(producers_.size());

@@ -98,8 +98,8 @@ struct TopicNamesPage : TopicList {
 };
 absl::StatusOr<TopicNamesPage> DecodeTopicNames(absl::string_view bytes);
 
-// Encodes as many topics as fit into one response. `shared` holds the configs that all topics inherit, where these
-// differ from the built-in defaults.
+// Encodes as many topics as fit into one response. `shared` holds the configs that all topics inherit. It omits
+// those that equal the built-in defaults.
 std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& call, bool stale,
                          const config::Values& shared = {}, const std::shared_ptr<const TopicFilter>& visible = nullptr,
                          const std::shared_ptr<const TopicFilter>& with_configs = nullptr);
@@ -132,7 +132,7 @@ absl::StatusOr<controller::AlterConfigsRequest> DecodeAlterConfigs(absl::string_
 std::string EncodeConfigOutcomes(const controller::AlterConfigsResponse& response);
 absl::StatusOr<controller::AlterConfigsResponse> DecodeConfigOutcomes(absl::string_view bytes);
 
-// The most resources in one DescribeConfigs request. A topic's effective configuration takes about 10 KB, so the
+// Limits the resources in one DescribeConfigs request. A topic's effective configuration takes about 10 KB, so the
 // response stays far below kRpcMessageBytesMax.
 inline constexpr size_t kResourcesPerDescription = 500;
 std::string EncodeDescribeConfigs(const DescribeConfigsRequest& request);

@@ -1,8 +1,8 @@
 // File: wire/batch_check.h
 //
 // Validates a producer's records for one partition, and prepares them for storage. The checks are stricter than
-// Kafka's: they refuse some nonsensical batches that Kafka would store (K-L12). Otherwise consumers would have to cope
-// with those batches for as long as the log keeps them.
+// Kafka's: they refuse some nonsensical batches that Kafka would store (K-L12). Once stored, such a batch would
+// trouble consumers for as long as the log keeps it.
 //
 //   Batch batch;
 //   BatchError error = TakeProducedBatch(records, api_version, &batch);       // before the topic is looked at

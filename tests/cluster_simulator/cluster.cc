@@ -27,8 +27,8 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
     for (const auto& machine : machines_) writes += machine->disk().writes();
     return writes;
   };
-  // A follower with a tiny fetch size needs many tasks to copy a log, which looks like a busy loop. This function
-  // recognizes that case by its continuing disk writes.
+  // A follower with a tiny fetch size needs many tasks to copy a log, which looks like a busy loop. `catches_up`
+  // recognizes that case, because the follower keeps writing to its disk.
   auto catches_up = [&, before = disk_writes()]() mutable {
     constexpr int32_t kSmallFetchBytes = 512;
     const auto& broker = plan_.options.broker;
@@ -39,7 +39,7 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
   while (!condition()) {
     if (report_.failed() || scheduler_.Now() >= end) return false;
     // RunFor returns false if too many tasks ran. An extreme setting, such as an interval of 1 ms, can cause that
-    // without any bug. So report a busy loop only if there was no such setting to remove.
+    // without any bug. EndExtremeSettings removes such settings, so report a busy loop only if it finds none.
     if (!scheduler_.RunFor(std::min(kStep, end - scheduler_.Now())) && !EndExtremeSettings() && !catches_up()) {
       report_.Violate("busy-loop", "too many tasks run in one second");
       return false;

@@ -1,5 +1,5 @@
 // The quorate-cluster-mutants program turns on one deliberate bug (a mutant) at a time, and counts how many seeds the
-// simulator needs to find it. See docs/internals/cluster-simulator.md.
+// simulator needs to find that bug. See docs/internals/cluster-simulator.md.
 #include <algorithm>
 #include <cstdint>
 #include <iostream>
@@ -72,7 +72,7 @@ bool Find(const Mutant& mutant, const Search& search) {
   uint64_t runs = 0;
   uint64_t finds = 0;
   std::string property;
-  // bounds the loop, because DrawFocusedPlan may reject every seed
+  // `last` bounds the loop, because DrawFocusedPlan may reject every seed.
   const uint64_t last = search.first + search.limit * 1000;
   for (uint64_t seed = search.first; runs < search.limit && finds < search.finds && seed <= last; ++seed) {
     const std::optional<Plan> plan = search.focused ? DrawFocusedPlan(seed, mutant.focus) : DrawPlan(seed);

@@ -60,7 +60,7 @@ TEST_CASE("F-B06: brokers register again before the controller notices that thei
   CHECK(TickOnce(cluster).empty());
 }
 
-TEST_CASE("F-B03: a broker that can't prove that it lost no data leaves the ISRs before it can be elected") {
+TEST_CASE("F-B03: a returning broker that may have lost data is removed from the ISRs before any election") {
   const auto other_directory = [] {
     BrokerRegistrationRequest request = Back(1);
     request.log_dirs = {DirectoryId(Uuid(600, 1))};

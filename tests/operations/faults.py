@@ -37,8 +37,8 @@ CLIENT_SETTINGS = ("socket.timeout.ms=500", "socket.connection.setup.timeout.ms=
 FIRST_GROUP = 61000
 FAILURES = (SystemExit, OSError, subprocess.SubprocessError)
 
-# A fault is a context manager, and lasts until its context ends. It yields a Hold function, usually time.sleep, which
-# the caller uses to wait out the fault.
+# A fault is a context manager, and lasts until its context ends. It yields a Hold function, usually time.sleep. The
+# caller passes that function the number of seconds for which the fault should last.
 Hold = Callable[[float], None]
 Fault = Callable[[Nodes, int], AbstractContextManager[Hold]]
 
@@ -202,7 +202,7 @@ class Round:
 
 
 def longest_gap(gaps: list[tuple[float, float]], since: float) -> tuple[float, float]:
-    """Returns the length of the longest gap that ends after `since`, and the seconds from `since` to its start."""
+    """Finds the longest write gap that ends after `since`. Returns its length, and its start time minus `since`."""
     return max(((end - begin, max(begin - since, 0)) for begin, end in gaps if end > since), default=(0, 0))
 
 

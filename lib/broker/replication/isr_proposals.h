@@ -15,11 +15,12 @@
 //   STALE_BROKER_EPOCH, for the whole request     wait for our new registration
 //   lost, or no controller                        retry after a backoff, which a new controller cuts short
 //
-// A request whose response was lost may still reach the controller. While that is possible, this class doesn't tell the
-// leader if the controller refuses a retry of the same proposal. Otherwise the leader would stop waiting for a follower
-// that the first request may yet add to the ISR.
+// A request that got no response may still reach the controller, and add a follower to the ISR. Meanwhile, the
+// controller may refuse a retry of the same proposal. This class hides such a refusal from the leader, because the
+// leader must keep waiting for that follower.
 //
-// The remaining space in a request goes to dormant (unopened) partitions, by the same rules; see partition_table.h.
+// Proposals for dormant (unopened) partitions fill the rest of a request, and have the same outcomes
+// (partition_table.h).
 //
 // A follower that stops fetching triggers no call to this class. To detect such followers, this class also polls every
 // leader twice per replica.lag.time.max.ms.
@@ -114,8 +115,8 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   Instant dormant_not_before_ QUORATE_GUARDED_BY(mutex_);
   int dormant_refusals_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive requests with refusals
   Instant dormant_uncertain_until_
-      // Like Leader::uncertain_until, but for the proposals of dormant partitions. It applies to every leader, because
-      // a partition that opens takes over its pending proposal.
+      // Like Leader::uncertain_until, but for the proposals of dormant partitions. This time also applies to every
+      // open leader, because a dormant partition keeps its pending proposal when it opens.
       QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };

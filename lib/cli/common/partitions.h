@@ -27,8 +27,8 @@ struct PartitionEntry {
   int64_t offset = -1;
 };
 
-// `text` is the file's content. If `offsets` is set, each entry must have an offset. The error names the file and the
-// problem.
+// `text` is the file's content. If `offsets` is set, each entry must have an offset. An error message names the file
+// (`path`) and the problem.
 absl::StatusOr<std::vector<PartitionEntry>> ParsePartitionFile(const std::string& text, const std::string& path,
                                                                bool offsets);
 

@@ -52,7 +52,7 @@ class Catalog {
   [[nodiscard]] PartitionLog* Find(const PartitionKey& key);
   [[nodiscard]] const PartitionLog* Find(const PartitionKey& key) const;
 
-  // Each method applies one frame, unless the partition's entry already includes that frame.
+  // Each method applies one frame, unless the partition's PartitionLog already reflects that frame.
   void ApplyBatches(const FrameHeader& frame, const BatchesSummary& batches);
   void ApplyExtent(const FrameHeader& frame, const Extent& extent);
   void ApplyChange(const FrameHeader& frame, const Change& change);

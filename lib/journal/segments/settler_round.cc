@@ -18,14 +18,14 @@ namespace {
 // A visit copies one partition's batches from the journal into its segments ("settles" them). It settles at least
 // segment_bytes / kVisitsPerSegmentMax bytes, if the partition has that many.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
-// A visit to a directly written partition writes no batches. It counts as this many bytes, so that a step with many
-// such visits still ends.
+// A visit to a directly written partition writes no batches. Such a visit still adds this many bytes to
+// `step_bytes`, so that a step with many of these visits reaches kStepBytes and ends.
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
 // Limits the visits in a round, because Has() searches them linearly. The limit on bytes isn't enough, because a visit
 // that only deletes files writes nothing.
 constexpr size_t kVisitsMax = 1024;
-// Direct I/O syncs each write, which pays off only for large writes. A write counts as large from the size
-// segment_bytes / kLargeWritesPerSegment on, which is 1 MiB by default.
+// Direct I/O syncs each write, which pays off only for large writes. A large write has at least
+// segment_bytes / kLargeWritesPerSegment bytes, which is 1 MiB by default.
 constexpr uint64_t kLargeWritesPerSegment = 64;
 
 // Whether the error concerns a single path, so that other paths may still work.
@@ -93,9 +93,9 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
     log = copy_log();
     if (!log.has_value()) return absl::OkStatus();
     log->sweep = log->sweep || sweep;
-    // A deleted topic's log stays until the broker renames its directory to "-stray", and a recreated topic uses the
-    // same directory name. Neither topic may take the directory from the other, because the owner's records would be
-    // lost.
+    // A deleted topic and a recreated topic of the same name share a directory name. The deleted topic's log stays in
+    // the catalog until the broker adds "-stray" to that directory's name. If the other topic owns the directory, this
+    // visit fails, because taking the directory would destroy the owner's records.
     const absl::StatusOr<Uuid> owner = directories_.ForeignTopic(key, log->topic);
     if (!owner.ok()) return owner.status();
     const bool is_taken = catalog_->With([&](const Catalog& catalog) {
@@ -217,7 +217,7 @@ absl::Status SettlerRound::SettleSnapshots(Visit* visit) {
     if (snapshot.position == 0) continue;
     const absl::StatusOr<std::string> text = reader_->ReadSnapshot(visit->key, visit->topic, snapshot);
     visit->snapshots.push_back(snapshot);
-    if (!text.ok()) continue;  // without this snapshot, a start replays the log instead
+    if (!text.ok()) continue;  // without this snapshot, the next startup replays the log instead
     const std::string path = JoinPath(directories_.PathOf(visit->key, visit->topic),
                                       OffsetFileName(snapshot.offset, kProducerSnapshotSuffix));
     if (absl::Status status = visit->writer->WriteSnapshot(path, *text); !status.ok()) return status;
@@ -308,8 +308,8 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
   PartitionLog* log = catalog->Find(visit->key);
   if (log == nullptr) return;
   if (log->generation != visit->generation || log->truncating) {
-    // The log was truncated, or its start advanced, meanwhile. The written bytes lie beyond the segment's end, and are
-    // truncated before the next write.
+    // During the visit, the log was truncated or its start offset advanced. The catalog doesn't record the bytes that
+    // the visit wrote, so they are removed from the segment file before the next write.
     if (visit->is_shared) {
       log->sweep = true;
     } else {

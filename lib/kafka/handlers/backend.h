@@ -82,8 +82,8 @@ struct Backend {
 CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms);
 
 // Auto-creates topics for a client, waits briefly until this node's metadata has them, and passes the newest metadata
-// to `then`. `then` runs even if the creation fails. If a topic is still missing from that metadata, the client
-// retries.
+// to the callback `then`. The callback runs even if the creation fails. If a topic is still missing from that metadata,
+// the client retries.
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          absl::AnyInvocable<void(const MetadataImage& image) &&> then);
 
