@@ -1,4 +1,5 @@
-// Measures the append rate and the startup time of a journal, the write-ahead log that a directory's partitions share.
+// Measures a journal's append rate and startup time. The journal is the write-ahead log for all partitions in a data
+// directory.
 //
 // Both functions block. Only one thread may call them at a time.
 #ifndef QUORATE_BENCH_JOURNAL_LOAD_H_

@@ -1,4 +1,4 @@
-// metadata: measures how long the serial executor that runs Raft is blocked by events that affect many partitions.
+// metadata: runs events that affect many partitions, and measures how long each event blocks Raft's serial executor.
 //
 //   metadata                              200,000 partitions on 3 brokers
 //   metadata --partitions 2000000         ten times as many

@@ -16,7 +16,7 @@ bool HasReplica(const metadata::PartitionState& partition, NodeId broker) {
   return false;
 }
 
-// Decides which partitions of one metadata image concern this node, without copying them. Consecutive partitions
+// Decides which partitions of one metadata image concern this node. No partition is copied. Consecutive partitions
 // usually share a topic, so the last topic lookup is cached.
 class PartitionSieve {
  public:
@@ -92,8 +92,8 @@ bool AffectedPartitions::empty() const {
 }
 
 void AffectedPartitions::Take(size_t checks, std::vector<PartitionId>* found) {
-  // Pop the first queue entry and scan it without the lock, so that other threads can call Add meanwhile. If the checks
-  // run out before the entry is finished, put it back at the front.
+  // Pop the first queue entry and scan it without the lock, so that other threads can call Add meanwhile. If the scan
+  // uses up the `checks` budget, the entry may be unfinished, so it goes back to the front.
   const auto go_on = [&](auto member) {
     RelockableLock lock(mutex_);
     auto& list = this->*member;

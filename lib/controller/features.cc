@@ -55,7 +55,7 @@ int16_t KnownTo(const BrokerInfo& broker) {
 
 // Returns true if the broker may have missed an unclean election. Below quorate.version 3, the metadata doesn't say
 // which elections were unclean. A replica that missed such an election must truncate its log before the version rises,
-// because at level 3 it would refuse to truncate. A replica that is back in the ISR has already truncated its log.
+// because at version 3 the replica would refuse to truncate. A replica that is back in the ISR has already truncated.
 bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
   if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
   bool missed = false;

@@ -30,7 +30,8 @@ constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
 // Input up to this size is read even when the budget is full. The limit on requests in flight bounds the memory that
 // such input can hold.
 constexpr size_t kSmallReadBytes = 4096;
-// While frames are large, a read takes at most this much of the next frame, because that part must be copied.
+// A read can run past the current frame into the next one, and those extra bytes must be copied. While frames are
+// large, this constant limits the extra bytes.
 constexpr size_t kNextFrameBytes = 2048;
 // How long a closing connection waits for its last responses to reach the peer, and how often it checks.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
@@ -147,7 +148,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   uint64_t frames_ = 0;
   Executor::TimerId idle_timer_ = Executor::kNoTimer;
   Executor::TimerId frame_timer_ = Executor::kNoTimer;
-  Executor::TimerId output_timer_ = Executor::kNoTimer;  // set from a full socket until all output is written
+  Executor::TimerId output_timer_ = Executor::kNoTimer;  // runs while output waits for a full socket
   absl::Status not_watched_;
   std::optional<absl::Status> ended_early_;  // why the stream closed, if that happened before Start
 
@@ -158,7 +159,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
 
   mutable Mutex mutex_;
   // The socket is reset under the lock when the connection closes, because a late response may outlive the I/O thread.
-  // Only the I/O thread resets it, so that thread may read it without the lock.
+  // Only the I/O thread resets socket_, and may therefore read socket_ without the lock.
   std::optional<asio::posix::stream_descriptor> socket_;
   OutputQueue output_ QUORATE_GUARDED_BY(mutex_);
   ResponseBudget::Charge charge_;  // only the I/O thread sets or reads charge_.budget()
@@ -193,7 +194,7 @@ void StreamImpl::WriteLocked() {
   if (*all) {
     if (close_when_sent_.has_value()) HangUpLocked();
   } else if (!std::exchange(waits_writable_, true)) {
-    // After a full turn the socket may still have space, so the peer must not count as a slow reader yet.
+    // WriteTo stops after kTurnBytes even if the socket has space. In that case, the peer isn't a slow reader yet.
     const bool is_turn_over = output_.bytes() + OutputQueue::kTurnBytes <= before;
     PostLocked([self = Self(), is_turn_over] { is_turn_over ? self->OnWritable() : self->WaitWritable(); });
   }
@@ -332,8 +333,8 @@ void StreamImpl::Finish(absl::Status why) {
 // ---- Reading -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) {
-  // The stream may already be closed, because a Close from another thread can overtake Start. When Start is called on
-  // the I/O thread, its task is queued only after the current task ends.
+  // The stream may already be closed, because a Close from another thread can overtake Start. If the I/O thread itself
+  // calls Start, the call to Begin is queued only after the thread's current task ends.
   if (ended_early_.has_value()) return receiver->OnClosed(*std::exchange(ended_early_, std::nullopt));
   receiver_ = std::move(receiver);
   if (!not_watched_.ok()) return Finish(not_watched_);

@@ -39,7 +39,7 @@ struct BatchInfo {
   int32_t coordinator_epoch = -1;  // set only for a marker
   int64_t max_timestamp = -1;
   // True if the producer uses a new epoch for each transaction. The transaction's marker then has the next epoch
-  // (K-T11). Only the leader knows this flag, because it comes from the request and isn't stored in the batch.
+  // (K-T11). This flag comes from the request and isn't stored in the batch, so only the leader knows it.
   bool bumps_epoch = false;
 
   [[nodiscard]] Offset last() const { return base + last_delta; }

@@ -9,8 +9,8 @@
 
 namespace quorate::raft {
 
-// A message counts as corrupt if its epoch is more than this far ahead of the replica's epoch. Adopting that epoch
-// would use up the range of epochs (F-N17).
+// A message counts as corrupt if its epoch is more than this far ahead of the replica's epoch. Adopting such an
+// epoch could leave too few epoch numbers for future elections (F-N17).
 inline constexpr int64_t kEpochJumpMax = 1 << 24;
 // A quorum recovery with FormNewQuorum skips this many epochs (quorate/quorum_recovery.h).
 inline constexpr int64_t kRecoveryEpochGap = 1 << 19;

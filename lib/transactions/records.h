@@ -39,7 +39,7 @@ using TopicPartitions = std::map<std::string, std::set<int32_t>>;
 struct Transaction {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
-  int64_t previous_producer_id = -1;  // the id that was replaced when its epochs ran out
+  int64_t previous_producer_id = -1;  // the former producer_id, replaced because its epochs ran out
   int64_t next_producer_id = -1;      // replaces producer_id once the markers are written
   // The epoch before the last bump, or -1 if that bump fenced the producer. A producer that still uses this epoch may
   // have missed a response, so it is allowed to request the current epoch again.

@@ -7,12 +7,12 @@
 //
 //   waiting --(time to try, address known)--> dialing --(hello answered)--> up --(stream ends)--> reported --> waiting
 //
-// A name's addresses are tried in turn (AddressRounds), and a slow DNS lookup may span several attempts
+// A host name's addresses are tried in turn (AddressRounds), and a slow DNS lookup may span several attempts
 // (lib/net/names.h). The peer is unreachable only when all addresses have failed.
 //
 // Peers move. A quorum that restarts at other addresses has the old addresses in its log, and the new addresses in its
-// bootstrap servers. So a link whose own address fails takes a "detour". It uses the stream of any other link whose
-// remote end introduced itself as the wanted peer.
+// bootstrap servers. A link may therefore fail to reach its peer, while a second link reaches that same peer at
+// another address. The first link then uses the second link's stream. This is called a "detour".
 //
 // Each attempt makes a new gRPC channel, so that it doesn't inherit gRPC's own backoff. The old channel is destroyed on
 // the dialer's thread, because gRPC's threads must not destroy it (lib/transport/grpc_channel.h). The first attempt
@@ -127,7 +127,7 @@ class PeerDialer {
   struct Link {
     Endpoint endpoint;
     AddressRounds addresses;  // the addresses of endpoint.host
-    // The state of the name lookup, while a round waits to begin.
+    // The state of the DNS lookup that precedes a round.
     enum class Question : uint8_t { kNone, kAsked, kAnswered } question = Question::kNone;
     Instant asked_at;
     net::Names::Addresses remembered;  // cached addresses from earlier lookups
@@ -144,7 +144,7 @@ class PeerDialer {
     Instant attempt_deadline;  // while dialing
     Instant up_since;
     absl::Duration backoff;
-    absl::Duration refusal_backoff;  // the shortest backoff that any failure of this round asks for
+    absl::Duration refusal_backoff;  // each failure sets a minimum backoff; this is the round's smallest one
     uint32_t attempts = 0;
   };
   struct Report {
@@ -182,7 +182,7 @@ class PeerDialer {
   void Tell(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
   bool ReportLost(NodeId peer, Link* link);  // returns false if the peer isn't lost, or was already reported
   void UpdateDetours();
-  // Passes the queued reports to the handler. Runs on a thread for which Stop waits.
+  // Passes the queued reports to the handler. Stop waits for any thread that calls this method.
   void DeliverReports();
   void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up);
 
@@ -196,7 +196,7 @@ class PeerDialer {
   }
 
   HubContext& context_;
-  net::Names* const names_;  // never call it with mutex_ held; its callbacks hold its lock and take mutex_
+  net::Names* const names_;  // never call it with mutex_ held: its callbacks take mutex_ under the Names lock
   const bool has_fallback_;
   MakeStream make_stream_;
   std::thread thread_;

@@ -48,7 +48,7 @@ TEST_CASE("A removed replica's log stays while a remaining replica is out of syn
   CHECK(cluster.DeletesLog(3));
 }
 
-TEST_CASE("A replica that is assigned again before its log is deleted keeps the log") {
+TEST_CASE("A removed replica keeps its log if the replica returns during the deletion delay") {
   MovingPartition cluster;
   cluster.MoveTo({1, 2});
   cluster.RunFor(absl::Seconds(1));

@@ -21,7 +21,7 @@ namespace {
 
 using Catch::Matchers::Contains;
 
-// A quorate node that is configured only by a properties file that was written for Kafka.
+// A quorate node whose whole configuration comes from a Kafka properties file.
 class Borrowed {
  public:
   explicit Borrowed(const std::string& file) : ports_(FreePorts(2)) {

@@ -1,5 +1,5 @@
-// Runs the commands that write and read records against a real node, as a user would type them. The records must read
-// back correctly, and each failure must give a readable error message.
+// Tests the command-line tools that write and read records. Each command runs in a shell, against a real node. The
+// records must read back correctly, and each failure must give a readable error message.
 #include <csignal>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -160,8 +160,8 @@ TEST_CASE("console-consumer measures --timeout-ms from its last record", "[clust
   const auto consumer = shell.Start("console-consumer --topic mail --partition 0 --offset earliest --timeout-ms 1000",
                                     shell.path("read"));
   std::string expected;
-  // The consumer last restarted its timeout no earlier than `reset_after`. It must therefore keep running until
-  // `reset_after` + kTimeout. If a busy machine delays this test past that time, the test ends without a verdict.
+  // Each record restarts the consumer's timeout. The latest restart is at or after `reset_after`, so the consumer must
+  // run until `reset_after` + kTimeout. If a busy machine delays the test past that time, it ends without a verdict.
   for (absl::Time reset_after = began; reset_after < began + 2 * kTimeout;) {
     const absl::Time sent = absl::Now();
     shell.Text("console-producer --topic mail", "x\n");

@@ -131,7 +131,7 @@ constexpr char kDynamic[] =
     "listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093\ncontroller.listener.names=CONTROLLER\n"
     "log.dirs=/d\n";
 
-TEST_CASE("Joining, priority, snapshots and silence reach their options, and have defaults") {
+TEST_CASE("The auto-join, priority, snapshot and timeout keys set their options, and have defaults") {
   const Result plain = Parse(kDynamic);
   INFO(plain.options.status());
   REQUIRE(plain.options.ok());
@@ -160,7 +160,7 @@ TEST_CASE("Joining, priority, snapshots and silence reach their options, and hav
   CHECK(result.options->timeouts.apply_stall == absl::ZeroDuration());
 }
 
-TEST_CASE("A fetch timeout below the default of the shortest silence shortens that, too") {
+TEST_CASE("A short fetch timeout also lowers the default of quorate.quorum.silence.min.ms") {
   const Result result = Parse(absl::StrCat(kDynamic, "controller.quorum.fetch.timeout.ms=100\n"));
   INFO(result.options.status());
   REQUIRE(result.options.ok());
@@ -287,7 +287,7 @@ std::vector<Bad> BadFiles() {
   };
 }
 
-TEST_CASE("Each mistake is named with line, key, value and what is right") {
+TEST_CASE("Each error names the line, the key, the value and the valid form") {
   for (const Bad& bad : BadFiles()) {
     INFO(bad.name);
     const Result result = Parse(bad.text);
@@ -299,7 +299,7 @@ TEST_CASE("Each mistake is named with line, key, value and what is right") {
   }
 }
 
-TEST_CASE("All mistakes come at once, in the order of the lines, without what only follows from them") {
+TEST_CASE("One error lists all mistakes in line order, and omits follow-on errors") {
   const Result result = Parse(
       "process.roles=broker,controller\nnode.id=x\nlisteners=nonsense\nnum.partitions=-4\n"
       "controller.quorum.voters=1@h:1\ncontroller.listener.names=CONTROLLER\nlog.dirs=/d\n");
@@ -459,7 +459,7 @@ TEST_CASE("None of Kafka's keys is mistaken for a typo") {
   CHECK(count == 353);
 }
 
-TEST_CASE("A key that is nearly a known one causes a warning, with its line and what was probably meant") {
+TEST_CASE("A misspelled key causes a warning that gives the line and suggests the correct key") {
   const Result result = Parse(absl::StrCat(kCombined, "controller.quorum.voter=1\nmy.own.key=1\n"));
   REQUIRE(result.options.ok());
   INFO(result.warnings);
@@ -570,7 +570,7 @@ TEST_CASE("The HTTP listener is off by default, and is an address") {
                           "quorate.http.listener=9404: '9404' has no port"));
 }
 
-TEST_CASE("Options that a host filled in go through the same rules") {
+TEST_CASE("An application's NodeOptions get the same checks as a file") {
   NodeOptions options;
   const absl::Status status = ValidateNodeOptions(options);
   CHECK(ReasonOf(status) == Reason::kInvalidArgument);
@@ -582,7 +582,7 @@ TEST_CASE("Options that a host filled in go through the same rules") {
   CHECK(ValidateNodeOptions(*Parse(kCombined).options).ok());
 }
 
-TEST_CASE("What the quorum or the controller would refuse later is refused with its line") {
+TEST_CASE("The parser enforces the quorum's and the controller's limits, and names the offending line") {
   const Result result = Parse(absl::StrCat(kCombined, "controller.quorum.fetch.timeout.ms=3600001\nbroker.rack=",
                                            std::string(limits::kRackNameBytesMax + 1, 'r'), "\n"));
   REQUIRE_FALSE(result.options.ok());

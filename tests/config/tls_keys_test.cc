@@ -31,7 +31,7 @@ absl::StatusOr<NodeOptions> ParseTlsNode(const std::string& more, std::vector<st
   return ParseServerProperties(kTlsNode + more, "f", {}, warnings);
 }
 
-TEST_CASE("A listener's own ssl key overrides the same key without a prefix, and leaves other keys alone") {
+TEST_CASE("An ssl key with a listener prefix overrides only the matching unprefixed key") {
   std::vector<std::string> warnings;
   const auto options = ParseTlsNode(R"(ssl.client.auth=REQUIRED
 ssl.principal.mapping.rules=RULE:^CN=(.*?),.*$/$1/,DEFAULT
@@ -82,7 +82,7 @@ TEST_CASE("An unusable ssl setting prevents startup") {
   CHECK_THAT(refusal("quorate.http.listener=:9644\nlistener.name.http.ssl.client.auth=required"), Contains("https://"));
 }
 
-TEST_CASE("No warning shows a multi-line private key that lacks its continuation backslashes") {
+TEST_CASE("Warnings don't leak a multi-line private key when its continuation backslashes are missing") {
   for (const std::string start : {"ssl.keystore.key=", "ssl.keystore.key=\n"}) {
     std::vector<std::string> warnings;
     const auto options = ParseTlsNode(

@@ -17,7 +17,7 @@ class WorldReferee {
   explicit WorldReferee(Stage& stage) : stage_(stage) {}
 
   void Complain(std::string what);
-  // Checks one response. `floor` holds the offsets whose commits were acknowledged before `request` arrived. An
+  // Checks one response. `floor` holds each partition's highest acknowledged commit from before `request` arrived. An
   // OffsetFetch response must not return a lower offset.
   void CheckAnswer(const Request& request, const OffsetByPartition& floor, const Response& response);
   void LookAtLog(const std::vector<Record>& records);

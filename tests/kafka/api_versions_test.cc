@@ -54,7 +54,7 @@ std::string Ranges(const ApiVersionsResponse& response) {
   return text;
 }
 
-TEST_CASE("ApiVersions names what a listener serves, and nothing else", "[kafka]") {
+TEST_CASE("ApiVersions lists exactly the APIs that the listener serves", "[kafka]") {
   const ApiTable table = Table();
   CHECK(Ranges(DescribeApis(table, kBrokerListeners, Facts(), 4, Request())) == "0:0-13 3:0-12 18:0-5 ");
   CHECK(Ranges(DescribeApis(table, kControllerListeners, Facts(), 0, {})) == "3:0-12 18:0-5 ");

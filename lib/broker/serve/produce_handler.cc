@@ -40,7 +40,7 @@ void Refuse(wire::BatchError error, Slot* slot) {
   }
 }
 
-// Runs the batch checks that Kafka runs before it checks that the broker leads the partition (K-L2, K-L1, K-P9, K-T9).
+// As in Kafka, these checks come before the leadership check (K-L2, K-L1, K-P9, K-T9).
 wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, const TopicRules& rules,
                               std::optional<absl::string_view> records, wire::Batch* batch) {
   if (wire::BatchError error = wire::TakeProducedBatch(records, version, batch); !error.ok()) return error;
@@ -54,8 +54,8 @@ wire::BatchError CheckRequest(const ProduceRequest& request, int16_t version, co
   return {};
 }
 
-// Whether the response includes the log start offset. Kafka omits the offset for errors that it finds before it
-// accesses the log, and for errors that don't concern the log.
+// Whether the response includes the log start offset. Kafka omits the offset if the error arises before the log is
+// accessed, or is unrelated to the log.
 bool ReportsLogStart(wire::ErrorCode error) {
   switch (error) {
     case wire::kUnknownTopicOrPartition:
@@ -80,7 +80,7 @@ wire::BatchError TooEarly(const MetadataImage& image) {
   return {wire::kUnsupportedVersion, std::string(early.message()), {}};
 }
 
-// The batch as it is to be stored. It stays in the request's frame, unless the topic requires another codec.
+// Prepares the batch for storage. Its bytes stay in the request's frame, unless the topic requires another codec.
 NewBatch ToStore(const wire::Batch& batch, const wire::AcceptedBatch& accepted, std::shared_ptr<const void> frame) {
   NewBatch out;
   out.info = ToInfo(accepted.header);

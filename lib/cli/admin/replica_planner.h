@@ -34,8 +34,8 @@ struct Layout {
 
 // If a function below fails, it may leave the layout partly changed.
 
-// Moves each replica off the `leaving` brokers. The replica goes to the least loaded broker in the rack that has the
-// fewest of the partition's replicas.
+// Moves each replica off the `leaving` brokers. The planner picks the rack with the fewest replicas of that partition,
+// and then the least loaded broker in that rack.
 absl::Status PlanEvacuation(const std::set<NodeId>& leaving, Layout* layout);
 
 // Adds or drops replicas until each partition of `topics` has `factor` replicas. New replicas are placed as in
@@ -43,9 +43,8 @@ absl::Status PlanEvacuation(const std::set<NodeId>& leaving, Layout* layout);
 // last.
 absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t factor, Layout* layout);
 
-// First spreads each partition's replicas over the racks. Then evens out the numbers of replicas and of preferred
-// leaders among the brokers that accept replicas. The replicas to move are taken from the topics that are spread least
-// evenly.
+// First spreads each partition's replicas over the racks. Then balances replicas and preferred leaders across the
+// brokers that accept replicas. The most unevenly spread topics have their replicas moved first.
 void PlanRebalance(Layout* layout);
 
 }  // namespace quorate::cli

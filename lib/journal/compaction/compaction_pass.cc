@@ -242,9 +242,9 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
   CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
-  // A partial pass omits earlier segments, which may hold older values, so it must not drop tombstones or markers. The
-  // pass pretends that the time is 0, so that no delete horizon has passed. It adds the real time to the retention, so
-  // that new horizons are the same as in a full pass.
+  // A partial pass must not drop tombstones or markers, because the segments that it skips may hold older values.
+  // Setting `now_ms` to 0 keeps every delete horizon in the future. A new horizon is `now_ms + delete_retention_ms`, so
+  // the real time moves into `delete_retention_ms` to keep that sum unchanged.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
   // The first segment after a damaged range must not become empty, because its base offset marks where the damage ends.
