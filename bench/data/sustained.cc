@@ -15,8 +15,7 @@ namespace quorate::bench {
 namespace {
 
 constexpr size_t kRecordBatchBytes = 180;  // one record of about 100 bytes
-// The JVM is considered warm once its JIT compiler threads use little CPU time. This is the limit, as a fraction of the
-// CPU time of all other threads.
+// The JVM counts as warm once its JIT compiler threads use less than this fraction of the other threads' CPU time.
 constexpr double kWarmCompilerShare = 0.2;
 
 double Megabytes(uint64_t bytes) { return static_cast<double>(bytes) / 1e6; }

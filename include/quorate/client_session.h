@@ -10,8 +10,9 @@
 // attempt, so the results must depend only on the records. A remote client can set ProposalClientOptions::exactly_once,
 // and ProposalClient then manages the session and the retries.
 //
-// The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When a limit is reached, the
-// least recently used session expires, and its proposals fail with kSessionExpired. No clock is involved.
+// The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When the quorum holds too
+// many sessions or proposals, the least recently used session expires, and its proposals fail with kSessionExpired. No
+// clock is involved.
 #ifndef QUORATE_CLIENT_SESSION_H_
 #define QUORATE_CLIENT_SESSION_H_
 
@@ -45,7 +46,7 @@ struct ProposalId {
 // These limits are fixed as part of the log's format, because all members must expire the same sessions.
 namespace limits {
 inline constexpr uint32_t kSessionsMax = 1u << 18;
-// The largest distance from settled_below to sequence. A proposal beyond it is refused with kOverloaded.
+// The largest distance from settled_below to sequence. A larger distance gets kOverloaded.
 inline constexpr uint64_t kSessionWindowMax = 1u << 16;
 // The most proposals that the quorum remembers, over all sessions. Proposals below settled_below don't count.
 inline constexpr size_t kSessionProposalsMax = 1u << 18;

@@ -38,7 +38,8 @@ void ResponseBudget::Charge::MoveTo(std::shared_ptr<ResponseBudget> budget) {
 }
 
 // Grants are computed from only three quarters of the budget. The last quarter is a reserve for two kinds of excess.
-// Every response gets at least kResponseGrantMin, and its first batch is sent however large that batch is.
+// First, every response gets at least kResponseGrantMin. Second, a response's first batch is sent even if it exceeds
+// the grant.
 uint64_t ResponseBudget::Grant(uint64_t held) const {
   const uint64_t grantable = bytes_max_ / 4 * 3;
   const uint64_t others = used() - held;

@@ -70,7 +70,7 @@ using Values = std::map<std::string, std::string, std::less<>>;
 // All keys of a resource, sorted by name.
 absl::Span<const Key> Keys(Resource resource);
 const Key* FindKey(Resource resource, absl::string_view name);  // returns null if there is no such key
-// The key that was probably meant; empty when none is near enough to be a typo.
+// Returns the known key of which `name` is probably a misspelling. Returns an empty string if no key is similar enough.
 absl::string_view NearestKey(Resource resource, absl::string_view name);
 absl::string_view NearestName(absl::Span<const absl::string_view> names, absl::string_view name);
 

@@ -1,8 +1,8 @@
 // File: config/properties_reader.h
 //
 // Reads one server.properties file. It remembers each value's line number, and collects problems so that all are
-// reported at once. Keys that the caller never reads are checked against the key table. server_properties.cc gives the
-// keys their meaning.
+// reported at once. JudgeTheRest checks the keys that the caller didn't read against the key table (keys.h).
+// server_properties.cc gives the keys their meaning.
 //
 // Not thread-safe.
 #ifndef QUORATE_CONFIG_PROPERTIES_READER_H_
@@ -79,7 +79,7 @@ class PropertiesReader {
   std::map<std::string, Property> properties_;
   std::set<std::string> bad_keys_;
   std::set<std::string> used_keys_;
-  std::set<std::string> unnamed_keys_;  // keys that may be part of a secret; messages show only their line numbers
+  std::set<std::string> unnamed_keys_;             // key names that may be fragments of a secret; messages omit them
   std::map<std::string, std::string> unresolved_;  // the original text of each value that has a ${…} reference
   std::vector<std::pair<int, std::string>> problems_;
 };

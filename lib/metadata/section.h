@@ -7,10 +7,10 @@
 //   apply     Apply(record, image, changes) for each type in `Applied`; any other type is a compile error
 //   records   `Written`, the section's record types in a snapshot, and a Cursor that returns them one by one
 //   digest    the sum of the hashes of its entries, kept up to date
-//   delta     Changes: the changes that Apply recorded, and their description for publishers
+//   delta     a Changes, in which Apply notes each change; Changes::Describe turns them into a MetadataDelta
 //
-// image_state.h lists the sections, and fails to compile if there is a record type that none of them applies. A new
-// record type therefore has to join a section, which takes care of snapshots, the digest and deltas.
+// image_state.h lists the sections, and fails to compile unless each record type is applied by some section. So every
+// new record type must belong to a section. That section then handles the type in snapshots, the digest and deltas.
 //
 // A section may read the other sections of its image, but changes only itself. A record may concern several sections:
 // both the topics section and the configs section apply a topic's deletion.

@@ -60,8 +60,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   static std::shared_ptr<FrameStream> Make(IoThread* thread, int socket, FrameStreamOptions options);
   virtual ~FrameStream() = default;
 
-  // `first_bytes` were already read from the socket, and follow Connection::first_bytes. The stream keeps the receiver
-  // until OnClosed.
+  // The caller has already read `first_bytes` from the socket. The stream delivers them after Connection::first_bytes.
+  // The stream keeps the receiver until OnClosed.
   virtual void Start(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) = 0;
   void Start(std::shared_ptr<FrameReceiver> receiver) { Start(std::move(receiver), ""); }
   // Sends whole frames, length prefix included, in the order of the calls. Does nothing once the connection is closed.

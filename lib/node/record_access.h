@@ -41,7 +41,7 @@ class RecordAccess final : public client::LocalNode {
     std::function<bool()> is_in_host;
     // Receives the exceptions that application code throws.
     std::function<void(absl::Status)> on_exception;
-    // Auto-creates a topic, as for a Kafka client that names a missing one. It is null if auto-creation is disabled.
+    // Auto-creates a missing topic, as the broker does for Kafka clients. Null if auto-creation is disabled.
     std::function<void(std::string topic, absl::AnyInvocable<void(absl::Status) &&> done)> create_topic;
     // Creates __consumer_offsets or __transaction_state. Calls `done` when the attempt has ended, even if it failed.
     std::function<void(absl::string_view name, Task done)> create_internal_topic;
@@ -98,7 +98,7 @@ class RecordAccess final : public client::LocalNode {
                      Done<wire::TxnOffsetCommitResponse> done) override;
 
  private:
-  // The parts that the node provides after this object is made.
+  // Pointers that become available only after construction.
   struct Running {
     Executor* worker = nullptr;            // set by the first Register
     broker::Replicas* replicas = nullptr;  // Open sets this field and the next two

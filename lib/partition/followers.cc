@@ -37,7 +37,7 @@ void Followers::SetReplicas(const PartitionInfo& partition, NodeId self, Offset 
   }
   for (Follower& follower : followers_) {
     const bool was_in_isr = std::exchange(follower.in_isr, Contains(partition.isr, follower.id));
-    // Mark a lagging follower that has just left the ISR as stalled. Otherwise its recent fetch would make it look
+    // A lagging follower counts as stalled when it leaves the ISR. Otherwise its recent fetch would make it look
     // ready to rejoin, and the high watermark would keep waiting for it.
     if (was_in_isr && !follower.in_isr && follower.end < leader_end) follower.stalled = true;
   }

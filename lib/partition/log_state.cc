@@ -139,8 +139,9 @@ void LogState::RaiseStart(Offset offset, Effects* out) {
 void LogState::OnStartDurable(Offset start) {
   // The log may have been reset to a lower offset while `start` was being written. Cap `start` at start_ for that case.
   durable_start_ = std::max(durable_start_, std::min(start, start_));
-  // Drop old epochs only now, when other replicas begin to see the new log start offset. If they were dropped earlier,
-  // a follower's diverging records below the start would go unnoticed, and the follower would briefly serve them.
+  // Old epochs are needed until other replicas can see the new log start offset. Without those epochs, the leader
+  // couldn't detect that a follower diverges below that offset. The follower would then briefly serve its diverging
+  // records.
   epochs_.RaiseStart(durable_start_);
 }
 
@@ -158,7 +159,7 @@ void LogState::Reset(Offset offset, Effects* out) {
   QUORATE_INVARIANT(open_, "offset=", offset.value());
   QUORATE_INVARIANT(offset >= Offset(0), "offset=", offset.value());
   start_ = high_watermark_ = end_ = durable_start_ = offset;
-  durable_ = kNoOffset;  // not durable until the reset is: a crash might bring the old log back
+  durable_ = kNoOffset;  // until the reset is on disk, a crash might bring the old log back
   epochs_ = EpochList();
   producers_ = Producers();
   damaged_.clear();

@@ -56,7 +56,8 @@ class WaitingWrites {
 
 class WaitingReaders {
  public:
-  // Wakes the reader `token` once, as soon as the offset that `limit` selects exceeds `after`.
+  // Wakes the reader `token` once, as soon as a log offset exceeds `after`. `limit` selects that offset, such as the
+  // log end or the high watermark.
   void Add(uint64_t token, ReadLimit limit, Offset after);
   void Remove(uint64_t token);
   void Reach(ReadLimit limit, Offset reached, std::vector<uint64_t>* out);
@@ -93,16 +94,17 @@ class LogState {
   // The first offset from `offset` on that lies in no damaged range.
   [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
-  // The producer state is partial if some batches were damaged, and so unreadable, when it was built. The state is
-  // outdated if some of those batches have been repaired since.
+  // The producer state is built from the log's batches. The state is partial if damaged batches had to be skipped, and
+  // outdated if some of the skipped batches have since been repaired.
   [[nodiscard]] bool producers_partial() const { return producers_partial_; }
   [[nodiscard]] bool producers_outdated() const { return producers_outdated_; }
   [[nodiscard]] bool IsStillDamaged(const Producers::Hole& hole) const {
     return SkipDamage(std::max(hole.begin, start_)) >= hole.end;
   }
 
-  // Returns the response for a reader whose log diverges from this one before `from`, or whose offset is out of range.
-  // Otherwise returns nullopt. `last_epoch` is the leader epoch of the reader's previous record (K-R11).
+  // Checks a read at offset `from`. If `from` is out of range, or the reader's log diverges from this log before
+  // `from`, returns the response to send. Otherwise returns nullopt. `last_epoch` is the leader epoch of the reader's
+  // previous record (K-R11).
   [[nodiscard]] std::optional<ReadPlan> CheckHistory(Offset from, int32_t last_epoch) const;
   void CheckInvariants() const;
 

@@ -1,6 +1,6 @@
 // A new quorum is formed by appending one control batch to a surviving replica's log, in an epoch far ahead of the old
-// quorum's. This gap in the epochs fences the old quorum. Any replica with a non-empty log halts when it sees an epoch
-// that far ahead of its own (raft/epoch_gaps.h).
+// quorum's. This gap in the epochs fences the old quorum. Any replica with a non-empty log halts when it sees such a
+// gap between its own epoch and a newer one (raft/epoch_gaps.h).
 #include "quorate/quorum_recovery.h"
 
 #include <algorithm>
@@ -79,8 +79,8 @@ class StoppedReplica {
     if (stored_.log_end.end == Offset(0)) {
       return RefuseRecovery("the log in ", options_.path, " is empty: choose a directory that has records");
     }
-    // Randomize the epoch. Two quorums that are formed from copies of one directory get different records at the same
-    // offsets, and a replica can detect that only if their epochs differ.
+    // Randomize the epoch. An operator may form two quorums from copies of one directory. Those quorums write different
+    // records at the same offsets. A replica can detect the conflict only if the two epochs differ.
     const auto jitter = static_cast<int64_t>(SystemRandom()->Below(raft::kLeftBehindEpochGap / 2));
     const int64_t next = int64_t{stored_.epoch.value()} + raft::kRecoveryEpochGap - jitter;
     if (next + raft::kLeftBehindEpochGap > raft::kEpochJumpMax) {

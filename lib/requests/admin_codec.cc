@@ -32,8 +32,8 @@ std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request) {
     to->set_name(topic.name);
     to->set_partitions(topic.partitions);
     to->set_replication_factor(topic.replication_factor);
-    // Sort the assignments, because release 0.1 accepts them only in partition order. Sorting can't close gaps in the
-    // partition numbers, but every release refuses a list with gaps.
+    // Sort the assignments, because release 0.1 accepts them only in partition order. A list that skips a partition
+    // number needs no such care, because every release refuses it.
     std::vector<controller::CreateTopicsRequest::Assignment> partitions = topic.assignments;
     std::stable_sort(partitions.begin(), partitions.end(),
                      [](const auto& a, const auto& b) { return a.partition < b.partition; });

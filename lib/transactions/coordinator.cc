@@ -35,9 +35,9 @@ wire::ErrorCode CheckProducer(const Transaction& t, int64_t id, int16_t epoch) {
   return epoch == current_epoch && epoch != kEpochMax ? wire::kNone : wire::kProducerFenced;
 }
 
-// Returns whether `id` and `epoch` are the producer's values from before the last epoch bump. Such a producer isn't
-// fenced. The bump came from its own request or from a transaction timeout, so it may simply not have learned the new
-// epoch yet.
+// Returns whether `id` and `epoch` are the producer's values from before the last epoch bump. A producer that sends
+// these values isn't fenced, because it may not have learned the new epoch yet. The bump came from the producer's own
+// request or from a transaction timeout.
 bool IsPredecessor(const Transaction& t, int64_t id, int16_t epoch) {
   const int64_t last_id = t.producer_epoch == 0 ? t.previous_producer_id : t.producer_id;
   return t.last_producer_epoch >= 0 && epoch == t.last_producer_epoch && id == last_id;
@@ -226,8 +226,8 @@ std::optional<AddResponse> Coordinator::CheckPartitions(const AddRequest& reques
   return response;
 }
 
-// Handles AddPartitionsToTxn, which adds all of the partitions or none (K-T22). With `verify_only` it only confirms
-// that the transaction already has them (K-T10).
+// Handles AddPartitionsToTxn, which adds all of the partitions or none (K-T22). A `verify_only` request only checks
+// that the partitions are already in the transaction (K-T10).
 void Coordinator::AddPartitions(Now now, Call call, Effects* out) {
   const auto& request = std::get<AddRequest>(call.request);
   if (std::optional<AddResponse> refusal = CheckPartitions(request)) {

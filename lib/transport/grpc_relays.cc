@@ -198,8 +198,8 @@ void GrpcTunnel::State::OnDialled(net::IoThread* thread, net::Dialled dialled, i
     const MutexLock closing(self->mutex);
     self->closed = true;
     self->relay = nullptr;
-    // Count a TLS error before the server's first data as a failure to connect. With TLS 1.3, a server refuses the
-    // client's certificate only after the client's handshake has finished.
+    // A TLS error counts as a failure to connect if the server hasn't sent any data yet. With TLS 1.3, a server refuses
+    // the client's certificate only after the client's handshake has finished.
     if (absl::IsUnauthenticated(why) && !self->server_spoke) self->FailLocked(why.message());
   };
   relay = net::Relay::Start(thread, std::move(dialled.connection), local, std::move(callbacks));

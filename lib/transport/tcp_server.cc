@@ -314,8 +314,8 @@ void TcpServer::Log(const std::string& kind, absl::string_view address, absl::st
 
 namespace {
 
-// Caps a connection's unsent responses. The server stops reading requests while responses are unsent. That alone is no
-// bound, because calls in flight still add their responses.
+// Caps a connection's unsent responses. The server stops reading requests while responses are unsent. But calls that
+// are already in flight keep adding responses, so this cap is needed too.
 constexpr uint64_t kUnsentResponseBytesMax = 8 * limits::kRpcMessageBytesMax;
 
 }  // namespace

@@ -86,7 +86,7 @@ TEST_CASE("Kafka's Java client writes records and reads them back in order", "[c
 
 constexpr char kTransactionsOutcome[] = "offsets [1, 4], values first first first last last last";
 
-TEST_CASE("Python's confluent-kafka commits and aborts records and offsets, and is fenced", "[clients]") {
+TEST_CASE("Python's confluent-kafka commits and aborts transactions, and its old producer gets fenced", "[clients]") {
   if (!Have("python3-confluent-kafka", {"/usr/bin/python3", "-c", "import confluent_kafka"})) return;
   const std::string topic = MakeTopic("python-transactions", 3);
   const CommandOutput output = RunCommand(

@@ -30,8 +30,8 @@ class TransactionLoops {
   // Starts reading the output partitions again from the beginning.
   void Rewind();
 
-  // The final checks, which the caller repeats until they pass. Each check sends the requests that it needs. It returns
-  // a description of the problem, or "" if there is none.
+  // The caller repeats these final checks until they pass. Each check sends the requests that it needs, and returns a
+  // description of the problem, or "" if there is none.
   std::string OpenTransaction();
   std::string UnstableOffset();
   std::string PartialTransaction();

@@ -42,7 +42,7 @@ Read ParseKafkaFile(const std::string& name, const std::string& more = "") {
   return read;
 }
 
-TEST_CASE("Twelve configuration files that Kafka accepts are accepted") {
+TEST_CASE("quorate accepts twelve configuration files written for Kafka") {
   int count = 0;
   for (const auto& entry : std::filesystem::directory_iterator(QUORATE_KAFKA_FILES)) {
     const Read read = ParseKafkaFile(entry.path().filename().string());

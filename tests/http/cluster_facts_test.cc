@@ -59,7 +59,7 @@ TEST_CASE("Partitions with the same problem are reported together, and the grave
   CHECK(absl::StartsWith(FindProblems(facts)[1].remedy, "The brokers run."));
 }
 
-TEST_CASE("A leader that lacks records is reported before under-replication is", "[http]") {
+TEST_CASE("The problem list puts leader_lacks_records before under_replicated", "[http]") {
   ClusterFacts facts;
   facts.partitions.Add("orders", 0, PartitionOn({1, 2, 3}, {1, 3}), 1);
   facts.partitions.Add("orders", 1, PartitionOn({1, 2, 3}, {2}), 1);
@@ -111,7 +111,7 @@ TEST_CASE("A user without rights sees an authorization error, not an outage", "[
   CHECK(KindsOf(facts) == Kinds{"unreachable"});
 }
 
-TEST_CASE("A disk is low within 5 % of its reserve, and full at the reserve", "[http]") {
+TEST_CASE("A disk is low if free space is under the reserve plus 5 % of the disk, and full at the reserve", "[http]") {
   const auto kinds = [](int64_t free, int64_t total) {
     ClusterFacts facts;
     facts.disks = {{.node = NodeId(1), .path = "/d", .free_bytes = free, .total_bytes = total, .reserve_bytes = 100}};
@@ -124,7 +124,7 @@ TEST_CASE("A disk is low within 5 % of its reserve, and full at the reserve", "[
   CHECK(kinds(-1, -1).empty());
 }
 
-TEST_CASE("Histograms are cumulative, and any bytes make a valid and distinct label", "[http]") {
+TEST_CASE("Histograms are cumulative, and label values stay valid and distinct for any bytes", "[http]") {
   LatencyHistogram histogram;
   for (const int64_t micros : {100, 101, 20'000'000}) histogram.Observe(Instant(), Instant::FromNanos(micros * 1000));
   MetricsBuilder builder;

@@ -261,7 +261,7 @@ TEST_CASE("After a request has closed the connection, later pipelined requests g
   CHECK(client.IsClosed());
 }
 
-TEST_CASE("A client that reads late gets everything in the end", "[kafka]") {
+TEST_CASE("A client that delays reading still gets all its responses", "[kafka]") {
   Parked parked;
   TestPort port(parked.Table());
   TestClient slow(port.port());
@@ -345,7 +345,7 @@ TEST_CASE("Hundreds of connections at once", "[kafka]") {
   CHECK(WaitUntil([&] { return port.server->counters().live == 0; }, absl::Seconds(10)));
 }
 
-TEST_CASE("Stop sends the responses that are in flight, and waits for no others", "[kafka]") {
+TEST_CASE("Stop closes idle connections at once, and waits a limited time for responses in flight", "[kafka]") {
   Parked parked;
   TestPort port(parked.Table());
   TestClient client(port.port());

@@ -66,7 +66,7 @@ TEST_CASE("Clients share a per-user quota if their users match, and a per-client
   CHECK(by_id.Produce(100, "v", "c") == absl::Seconds(1));
 }
 
-TEST_CASE("A client that obeys its throttle gets its rate", "[security]") {
+TEST_CASE("A client that waits out each throttle time achieves the quota's rate", "[security]") {
   Budgets budgets({QuotaOf({QuotaName::Of("u")}, kProducerByteRate, 1000)});
   const Instant end = budgets.clock.Now() + absl::Seconds(600);
   double sent = 0;
@@ -75,7 +75,7 @@ TEST_CASE("A client that obeys its throttle gets its rate", "[security]") {
   CHECK(sent / 600 < 1050);
 }
 
-TEST_CASE("A Fetch over the quota is held back and not counted, but one that can never fit is sent eventually",
+TEST_CASE("A Fetch over the quota waits uncounted, and a Fetch larger than the whole quota is sent eventually",
           "[security]") {
   Budgets budgets({QuotaOf({QuotaName::Of("u")}, kConsumerByteRate, 100)});
   const auto fetch = [&](uint64_t bytes) {
@@ -90,7 +90,7 @@ TEST_CASE("A Fetch over the quota is held back and not counted, but one that can
   CHECK(fetch(5000) == std::pair<bool, int64_t>(true, 40'000));
 }
 
-TEST_CASE("Request time delays the next request by at most a second", "[security]") {
+TEST_CASE("The request-time quota throttles a client for at most a second", "[security]") {
   Budgets budgets({QuotaOf({QuotaName::Of("u")}, kRequestPercentage, 10)});
   const auto record = [&](double percent) {
     return budgets.quotas.Record(QuotaKind::kRequestTime, Budgets::Client(), percent);

@@ -188,7 +188,7 @@ class Server:
                 for line in SETUP if life == "first start" else []:
                     output = self.run("admin", line)
                     require(output.endswith("exit code 0"), f"{line}: {output}")
-                # Kafka's brokers learn of new ACLs and of their partition leaderships with a delay.
+                # A Kafka broker needs some time to learn the new ACLs, and to learn which partitions it leads.
                 wait_until("the ACLs apply",
                            lambda: "audit" in self.run("operator", "consumer-groups --describe --group audit")
                            and "User:operator" in self.run("admin", "acls --list --group *"))

@@ -106,11 +106,11 @@ TEST_CASE("a follower resets its log if the log starts above an unclean leader's
   Troubled t;
   t.info.lossy_leader_epoch = 5;
   t.Assign(2, 5, {2});
-  SECTION("the follower learns it from the diverging epoch") {
+  SECTION("the diverging epoch shows the leader's end offset") {
     t.Open({}, 90);
     t.Diverge(10);
   }
-  SECTION("the follower learns it from the leader's offsets") {
+  SECTION("OnLeaderOffsets reports the leader's end offset") {
     t.Open({}, 90);
     t.Answer({.error = wire::kOffsetOutOfRange});
     const FetchPosition asked = t.Position();
@@ -184,8 +184,8 @@ TEST_CASE("readers skip a damaged range only if no other replica can serve that 
     t.Assign(1, 5, {1});
     CHECK(t.replica.PlanRead(consumer).error == wire::kKafkaStorageError);
     CHECK(t.replica.PlanRead({.from = Offset(30)}).error == 0);
-    // Broker 3 may still have the damaged records, so readers may skip that range only after broker 3's fetch shows
-    // that it has no copy.
+    // Broker 3 may still have the damaged records, so readers can't skip the range yet. A fetch from broker 3 must
+    // first show that broker 3 has no copy.
     CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);
     t.replica.OnFollowerFetch(t.now, {.replica = NodeId(3), .from = Offset(25), .start = Offset(0)}, &t.effects);
     CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);
@@ -285,7 +285,7 @@ TEST_CASE("a leader skips only the offsets that are damaged on every replica", "
   CHECK(t.Reported(Incident::Kind::kGapCopied));
 }
 
-TEST_CASE("a leader that lacks records and is alone in the ISR resigns to an eligible replica", "[failures]") {
+TEST_CASE("a sole ISR member resigns to an eligible replica if a follower has more committed records", "[failures]") {
   Troubled t;
   t.Open();
   const bool has_eligible = GENERATE(false, true);
@@ -298,7 +298,7 @@ TEST_CASE("a leader that lacks records and is alone in the ISR resigns to an eli
   CHECK((proposal.has_value() && proposal->isr.empty()) == has_eligible);
 }
 
-TEST_CASE("a leader that is alone in the ISR resigns to an eligible replica if its log keeps failing", "[failures]") {
+TEST_CASE("a sole ISR member with a repeatedly failing log resigns to an eligible replica", "[failures]") {
   Troubled t;
   if (GENERATE(false, true)) t.Open();
   t.info.elr = {NodeId(2)};

@@ -62,7 +62,7 @@ class SoleVoter final : private CommitSink {
     }
   }
   void Wait(absl::Duration span) { executor_.RunFor(span); }
-  // Pauses or resumes the applying of committed records. Resuming applies the records that have queued up.
+  // While `hold` is true, committed records queue up unapplied. A call with false applies the queued records.
   void HoldApplying(bool hold) {
     hold_ = hold;
     if (hold) return;

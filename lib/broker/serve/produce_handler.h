@@ -38,7 +38,7 @@ namespace quorate::broker {
 // Thread-safe.
 class RefusedBatches {
  public:
-  // `partition` is a hash of the partition's index and the topic name or id in the request.
+  // `partition` is a hash of two fields of the request: the topic (its name or id) and the partition index.
   void Add(Instant now, size_t partition, const wire::BatchHeader& batch);
   // Returns false if no refused batch is remembered. Takes no lock.
   [[nodiscard]] bool active() const { return active_.load(std::memory_order_acquire); }
@@ -56,7 +56,7 @@ class RefusedBatches {
   Mutex mutex_;
   absl::flat_hash_map<Key, Refusal> refusals_ QUORATE_GUARDED_BY(mutex_);
   Instant until_ QUORATE_GUARDED_BY(mutex_);           // when the newest refusal expires
-  Instant overflow_until_ QUORATE_GUARDED_BY(mutex_);  // until then every batch counts as having a refused predecessor
+  Instant overflow_until_ QUORATE_GUARDED_BY(mutex_);  // until this time, HasPredecessor is true for every batch
 };
 
 class TransactionVerifier;

@@ -33,7 +33,7 @@ void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRa
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr || log->generation != generation) return std::nullopt;
     // ClearDamage would cancel a running compaction, whose new segments could then be deleted as unlisted files. So
-    // leave the range marked. The scrubber, which verifies segments in the background, clears it on its next pass.
+    // leave the range marked. The scrubber (the background check of segments) clears the mark on its next pass.
     if (log->pass != 0 || !log->ClearDamage(range)) return std::nullopt;
     return PartitionDirectoryName(log->topic, key.partition);
   });

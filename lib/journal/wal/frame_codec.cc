@@ -148,11 +148,11 @@ constexpr size_t kFramePositionAt = 8;
 constexpr size_t kFrameKindAt = 44;
 constexpr size_t kFrameChecksumAt = FrameHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kCancelsFromAt = 32;
-// The largest body in which a bit error is corrected. The size is limited because a torn body may be mistaken for a
-// body with one flipped bit. Each bit of the body adds 1 in 2^32 to that risk.
+// CorrectBySyndrome corrects a flipped bit in a body without batches only up to this body size. The limit exists
+// because a torn write may be mistaken for one flipped bit. Each bit of the body adds 1 in 2^32 to that risk.
 constexpr size_t kCorrectedBodyBytesMax = 4096;
-// The largest body length that CorrectLengthOrKind tries for a frame without batches. Each candidate length costs a
-// checksum over the whole body.
+// For a frame without batches, CorrectLengthOrKind tries body lengths only up to this limit. Each candidate length
+// costs a checksum over the whole body.
 constexpr size_t kTriedBodyBytesMax = 2u << 20;
 
 // The syndrome is the stored checksum XOR the computed one. This function moves the syndrome back by one byte, by
@@ -179,7 +179,7 @@ bool IsWholeFrame(const FrameCodec& codec, const FrameHeader& header, absl::stri
 }
 
 // A batch's length and magic fields decide which bytes the frame's checksum covers, so the syndrome can't locate damage
-// in them. Instead, try every single-byte change of these fields in the first invalid batch.
+// in them. This function instead finds the first invalid batch, and tries every single-byte change of those two fields.
 bool CorrectLengthOrMagic(const FrameCodec& codec, const FrameHeader& header, std::string* frame) {
   absl::string_view rest = absl::string_view(*frame).substr(FrameHeader::kBytes);
   for (absl::string_view next = rest; const std::optional<wire::Batch> batch = wire::TakeBatch(&next); rest = next) {
