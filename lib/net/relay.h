@@ -7,7 +7,7 @@
 // the data of at most one read. The relay closes both sockets when either side closes, or when either side accepts no
 // bytes for 30 s.
 //
-// Thread-safe. Close every relay before its thread is destroyed.
+// Thread-safe. Close every relay before its IoThread is destroyed.
 #ifndef QUORATE_NET_RELAY_H_
 #define QUORATE_NET_RELAY_H_
 

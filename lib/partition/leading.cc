@@ -11,7 +11,8 @@
 namespace quorate::partition {
 namespace {
 
-// For this long after a batch is refused, later batches get the same error. That covers a producer's in-flight batches.
+// After a batch is refused, out-of-order batches get the same error for this long. The time is enough for a producer's
+// in-flight batches to arrive.
 constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
 
 }  // namespace
@@ -47,8 +48,8 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
     epoch_durable_ = false;
     out->log.push_back(
         {.kind = LogChange::Kind::kStartEpoch, .epoch = assignment_.leader_epoch, .offset = epoch_start_});
-    // This broker or the previous leader may have refused a producer's batch just before this epoch began. Remember a
-    // refusal, so that the producer's following batches get a retriable error too.
+    // This broker or the previous leader may have refused a producer's batch just before this epoch began. Assume that
+    // this happened, so that the producer's following batches get a retriable error too.
     if (assignment_.leader_epoch > 0) refusal_.Remember(now, wire::kNotLeaderOrFollower);
   }
   AdvanceWatermark(now, out);
@@ -64,7 +65,7 @@ void Leading::OnPlacement(Instant now, Effects* out) {
   out->isr = true;
 }
 
-// The next leader may still commit a written batch, so the error carries the batch's offset (K-P4).
+// Fails the waiting requests. A failed write still reports its offset, because the next leader may commit it (K-P4).
 void Leading::End(wire::ErrorCode error, Effects* out) {
   committed_writes_.FailAll(error, &out->finished);
   durable_writes_.FailAll(error, &out->finished);
@@ -107,9 +108,9 @@ void Leading::CheckInvariants() const {
 // ---- Writing ----
 
 bool Leading::HasMinIsr() const {
-  // min.insync.replicas is capped at the number of replicas (K-P11). That number normally leaves out the replicas that
-  // a reassignment is adding. It includes them while the partition has eligible leader replicas (ELR), because a
-  // controller of an older release includes them when it maintains the ELR.
+  // min.insync.replicas is capped at the number of replicas (K-P11). Replicas that a reassignment is adding normally
+  // don't count. However, a controller of an older release counts them when it maintains the eligible leader replicas
+  // (ELR). To agree with such a controller, count them while the ELR isn't empty.
   const size_t adding = assignment_.elr.empty() ? assignment_.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(options_.min_insync_replicas, 1)),
                               std::max<size_t>(assignment_.replicas.size() - adding, 1));
@@ -168,7 +169,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
     QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
                       " log_end=", log_.end().value());
     if (!round_.has_value() && end > log_.high_watermark()) {
-      last_round_end_ = log_.high_watermark();  // time the replication of the previous leader's batch
+      last_round_end_ = log_.high_watermark();  // makes TrackRound time the previous leader's batch
       TrackRound(now);
       TrackRound(now);  // the first call starts the timing; this one counts replicas that already have the batch
     }
@@ -265,7 +266,7 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   if (shares_damage && DamageEndOf(fetch.replica, fetch.from) < fetch.high_watermark) {
     shared_damage_.push_back({fetch.replica, {fetch.from, fetch.high_watermark}});
   }
-  // A follower that works through a backlog isn't stalled, as long as no producer waits for it.
+  // If no producer is waiting, any progress through a backlog restarts the stall timeout.
   const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
   if (gains && committed_writes_.size() == 0 && Contains(assignment_.isr, fetch.replica)) {
     round_->waited = absl::ZeroDuration();
@@ -420,9 +421,8 @@ ReplicaList Leading::FollowersToWake() const {
 // ---- Replicas that hold up the others ----
 //
 // The leader detects a stalled replica by timing rounds. A round begins with an append, and ends when every replica
-// that counts for the high watermark has that append. Replicas are judged against each other. The timeout starts only
-// once enough of them have the records, so no replica is dropped if all disks are slow. An idle partition has no round
-// and no timer.
+// that counts for the high watermark has that append. The stall timeout starts only once enough ISR members have the
+// append, so no replica is dropped if all disks are equally slow. An idle partition has no round and no timer.
 
 size_t Leading::EarlyIsrFloor() const { return static_cast<size_t>(std::max(options_.min_insync_replicas, 2)); }
 
@@ -471,8 +471,8 @@ void Leading::TrackRound(Instant now) {
       timeout_.Observe(now, now - round_->began);
     }
     if (progress.leader_lags || progress.follower_lags) return;
-    // Cap the slowest replica's effect on the timeout. Otherwise a replica that keeps slowing down would never be
-    // dropped.
+    // The timeout adapts to the durations of rounds. Cap each duration, or a replica that keeps slowing down would keep
+    // raising the timeout and would never be dropped.
     if (!round_->found_stall) timeout_.Observe(now, std::min(now - round_->began, options_.silence.min / 2));
     const bool has_more = log_.end() > round_->end;
     round_.reset();
@@ -493,7 +493,8 @@ void Leading::CheckRound(Instant now, Effects* out) {
   const RoundProgress progress = ProgressOfRound(now);
   const bool is_early_allowed = progress.members_done >= EarlyIsrFloor();
   if (progress.leader_lags && !disk_stalled_ && progress.members_done > 0) {
-    // If resigning would leave fewer than EarlyIsrFloor members, the leader waits for replica.lag.time.max.ms first.
+    // A leader with a stalled disk resigns. If fewer than EarlyIsrFloor members would remain, it first waits for
+    // replica.lag.time.max.ms.
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
   }

@@ -4,14 +4,14 @@
 //
 // The leader first waits until its successor has nearly caught up. It then holds back proposals until the successor has
 // the whole log on disk. Finally the leader resigns, and lists that successor first in its EndQuorumEpoch request. A
-// named successor skips the pre-vote (election.cc), so the gap in service is two syncs and two round trips. Without the
-// wait the successor could lose against another voter, or win without records that the old leader had promised. If the
-// successor stops fetching, or the deadline passes first, nothing has changed and this node keeps leading.
+// named successor skips the pre-vote (election.cc), so the gap in service is two syncs and two round trips. A successor
+// with an incomplete log could lose the election, or win it and drop records that the old leader had accepted. If the
+// successor stops fetching, or the deadline passes before the leader resigns, this node simply keeps leading.
 //
-// A successor has nearly caught up when it has the committed records, or meets the criterion for a new voter
-// (raft/running_change.h). Until then proposals are accepted as usual, so writes don't stop while a successor loads a
-// snapshot. Proposals are held back for at most an election timeout, which is what a failover would cost (thesis,
-// 3.10).
+// A successor has nearly caught up when it has the committed records, or passes the catch-up test that new voters must
+// pass (raft/running_change.h). Until then proposals are accepted as usual, so writes don't stop while a successor
+// loads a snapshot. Proposals are held back for at most an election timeout, which is what a failover would cost
+// (thesis, 3.10).
 #ifndef QUORATE_RAFT_TRANSFER_H_
 #define QUORATE_RAFT_TRANSFER_H_
 
@@ -35,9 +35,8 @@ namespace quorate::raft {
 // requested, and when the leader starts a transfer itself.
 //
 // The operator's priority decides between equally suitable replicas. A successor's log matters only if the leader can't
-// wait for it to catch up. A leader that leaves at once names the replicas with the longest logs first, because a
-// replica that lacks records can't win. A transfer waits until its target has everything, so the log doesn't affect the
-// choice.
+// wait for it to catch up. If the leader resigns at once, the longest logs rank first, because a replica that lacks
+// records can't win. A transfer waits until its target has the whole log, so log length doesn't affect that choice.
 // The functions below have no side effects.
 
 struct Successor {

@@ -20,8 +20,8 @@ constexpr absl::Duration kFreshnessWaitMax = absl::Seconds(2);
 // The timeout for a caller without a deadline.
 constexpr absl::Duration kTimeoutDefault = absl::Seconds(30);
 
-// Returns the part of a caller's timeout that is left for the work. The rest gives the response time to reach the
-// caller. The caller then gets a definite error, such as "no leader is known", instead of a timeout.
+// Shortens a caller's timeout, so that the response can reach the caller before the full timeout expires. The caller
+// then gets a definite error, such as "no leader is known", instead of a timeout.
 absl::Duration WithoutWayBack(absl::Duration timeout) {
   return timeout - std::min(timeout / 10, absl::Milliseconds(200));
 }
@@ -244,7 +244,7 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
   const double taken = CountMutations(row, call.request.get(), nullptr, *image, parts_.file);
   if (taken == 0) return absl::OkStatus();
   if (const absl::Duration wait = parts_.quotas->TakeMutations(*call.client, taken); wait > absl::ZeroDuration()) {
-    // Cap the wait. The client may be over its quota only because of an invalid request that is still in flight. That
+    // Cap the wait. An invalid request that is still in flight may be all that puts the client over its quota. That
     // request's charge is refunded when it fails.
     const StatusDetail detail{.reason = Reason::kRefused,
                               .outcome = Outcome::kNotApplied,

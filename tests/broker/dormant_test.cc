@@ -46,7 +46,7 @@ TEST_CASE("The first record opens a dormant partition on all brokers, including 
   CHECK(cluster.totals().isr_changes == 0);
 }
 
-TEST_CASE("A broker that was down when a partition woke opens the partition after it restarts") {
+TEST_CASE("If a partition wakes while a broker is down, the broker opens it after restarting") {
   ReplicasCluster cluster({.partitions = kDormant});
   cluster.Crash(2, testing::Survival::kNone);
   REQUIRE(IsrsBecome(cluster, 2));
@@ -99,7 +99,7 @@ struct DormantLeader {
   OneBroker one;
 };
 
-TEST_CASE("K-R22: the first write waits for a follower that was proposed for the ISR of the dormant partition") {
+TEST_CASE("K-R22: the first write to a dormant partition also waits for a proposed ISR member") {
   DormantLeader leader;
   REQUIRE(leader.controller.open.size() == 1);
   SECTION("the request is on its way") { CHECK(leader.Write() == std::nullopt); }

@@ -37,9 +37,9 @@ absl::Duration Wanted() {
 const std::string kSoonAgain = "reconnect.backoff.max.ms=500";
 
 // With QUORATE_GROUP_KILLS_SECONDS set, members use the shortest session timeout that Kafka allows, so that a dead
-// member is detected soon. Otherwise the timeout is longer, because a busy machine could get a live member expelled in
-// the middle of a record. Member 1 is static (KIP-345): after a restart it gets the same partitions without a
-// rebalance.
+// member is detected soon. Otherwise the timeout is longer, because on a busy machine a live member's session could
+// expire while it processes a record. Member 1 is static (KIP-345): after a restart it gets the same partitions without
+// a rebalance.
 std::vector<std::string> SettingsOf(int member) {
   std::vector<std::string> settings = {
       absl::StrCat("session.timeout.ms=", Wanted() > absl::ZeroDuration() ? 6000 : 12'000), "heartbeat.interval.ms=500",

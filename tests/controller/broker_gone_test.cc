@@ -51,7 +51,7 @@ TEST_CASE("a broker that can't reach the others can't get them fenced") {
   CHECK(cluster.log().size() == logged);
 }
 
-TEST_CASE("after a silence, one report fences a broker, unless the reporter runs on the controller's node") {
+TEST_CASE("one report fences a broker whose heartbeats have stopped, unless it comes from the controller's node") {
   ControllerConfig config = TestConfig();
   config.self = NodeId(GENERATE(3, 9));
   Cluster cluster(config);
@@ -62,7 +62,7 @@ TEST_CASE("after a silence, one report fences a broker, unless the reporter runs
   CHECK(Fences(cluster, Report(cluster, 3, 1)) == (config.self == NodeId(9)));
 }
 
-TEST_CASE("a broker that two others can't reach loses its leaderships, and leaves ISRs that stay large enough") {
+TEST_CASE("if two others can't reach a broker, it loses its leaderships and leaves each ISR that can spare it") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   const PartitionId three = cluster.CreateOn("three", {1, 2, 3});
@@ -185,7 +185,7 @@ TEST_CASE("a new controller that has had no heartbeat yet accepts a report that 
 
 // A broker behind a firewall reports all other brokers as dead. Such reports must not get a healthy broker fenced again
 // and again.
-TEST_CASE("a broker that returned after a false report is fenced again only when its heartbeats stop") {
+TEST_CASE("once a report has proved false, further reports fence the broker only if its heartbeats stop") {
   Cluster cluster;
   cluster.Start({1, 2});
   cluster.Pass(absl::Milliseconds(100));
@@ -200,7 +200,7 @@ TEST_CASE("a broker that returned after a false report is fenced again only when
   CHECK(Fences(cluster, Report(cluster, 2, 1)));
 }
 
-TEST_CASE("F-B06: a broker that returns after a power loss needn't wait for the session of a broker that stays down") {
+TEST_CASE("F-B06: after a power loss, restarted brokers needn't wait for a dead broker's session to expire") {
   Cluster cluster;
   cluster.Start({1, 2, 3});
   const PartitionId id = cluster.CreateOn("t", {1, 2, 3});

@@ -42,7 +42,7 @@ size_t Tick(Cluster& cluster) {
   return records;
 }
 
-TEST_CASE("A preferred leader that is in sync again leads after the interval, and no sooner") {
+TEST_CASE("An in-sync preferred replica regains leadership after the balance interval, and no sooner") {
   Cluster cluster(Config(absl::Seconds(60)));
   cluster.Start({1, 2});
   const PartitionId moved = cluster.CreateOn("moved", {1, 2});

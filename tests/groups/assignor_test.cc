@@ -131,8 +131,8 @@ void CheckComplete(const AssignedWorld& world) {
   CHECK(readers.empty());  // no member owns a partition that doesn't exist
 }
 
-// Checks that the assignment is balanced. If member A has at least two partitions more than member B, then B must not
-// subscribe to the topic of any of A's partitions.
+// Checks that the assignment is balanced. If member A has at least two partitions more than member B, then A must have
+// no partition that B could take over. B can take over any partition of a topic that it subscribes to.
 void CheckEven(const AssignedWorld& world) {
   for (size_t reader = 0; reader < world.members.size(); ++reader) {
     for (size_t other = 0; other < world.members.size(); ++other) {

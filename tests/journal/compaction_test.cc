@@ -222,7 +222,7 @@ TEST_CASE("A tombstone stays until the delete retention time has passed", "[jour
   CHECK(left.at(3) == Record{kNow + 8, "c", "3"});
 }
 
-TEST_CASE("Compaction removes aborted records at once, and a marker once its transaction has no records left",
+TEST_CASE("Compaction removes aborted records at once, but keeps a marker while its transaction has records",
           "[journal]") {
   Compacted log;
   log.limits.delete_retention = absl::Hours(1);
@@ -268,7 +268,8 @@ TEST_CASE("Compaction removes aborted records at once, and a marker once its tra
   CHECK(markers() == std::set<int64_t>{2});
 }
 
-TEST_CASE("A record whose marker is lost doesn't supersede older records when a later epoch commits", "[journal]") {
+TEST_CASE("If a transaction's marker is lost, compaction treats it as aborted although a later epoch commits",
+          "[journal]") {
   Compacted log;
   log.Append({}, {{kNow, "a", "old"}});
   log.Append({.producer_id = 1, .producer_epoch = 0, .transactional = true}, {{kNow, "a", "without a marker"}});
@@ -320,7 +321,7 @@ TEST_CASE("Compaction skips records from the last stable offset on, and records 
   for (int64_t offset = 4; offset < 10; ++offset) CHECK(left.contains(offset));
 }
 
-TEST_CASE("A log whose first batch has no marker in the closed segments is left as it is", "[journal]") {
+TEST_CASE("Compaction changes nothing if the log starts with a transaction that is still open", "[journal]") {
   Compacted log;
   log.Append({}, {{kNow, "deleted", std::string(6000, 'x')}});
   log.Append({.producer_id = 1, .producer_epoch = 0, .base_sequence = 0, .transactional = true}, {{kNow, "a", "open"}});
@@ -367,7 +368,7 @@ TEST_CASE("Compaction waits until the disk has space for the new segments beside
   CHECK(log.Bytes().size() < before.size());
 }
 
-TEST_CASE("On a full disk compaction takes the newest segment too, and records are accepted again", "[journal]") {
+TEST_CASE("On a full disk, the newest segment is compacted too, and records are accepted again", "[journal]") {
   constexpr uint64_t kReserve = 1u << 20;
   Compacted log;
   log.machine.Stop();

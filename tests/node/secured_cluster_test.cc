@@ -61,7 +61,7 @@ TEST_CASE("A secured cluster replicates, and admits only its users", "[node]") {
   }
 }
 
-TEST_CASE("A node logs one warning that lists the listeners open to unauthenticated remote clients", "[node]") {
+TEST_CASE("One warning lists all listeners that accept remote clients without authentication", "[node]") {
   testing::MemoryLog log;
   NodeOptions options = SingleNodeOptions("/data");
   options.listeners.insert(options.listeners.end(), {{"SASL", "", 1}, {"MUTUAL", "", 2}, {"LOCAL", "127.0.0.2", 3}});

@@ -32,7 +32,7 @@ def wait_until(what: str, condition: Callable[[], bool], timeout_s: float = TIME
 
 
 def reserve_ports() -> Iterator[int]:
-    """Yields free ports below the ephemeral range. A file lock keeps other tests off each port until this one ends."""
+    """Yields free ports below the ephemeral range. A file lock reserves each port until this test ends."""
     first, span = 12_000, 18_000
     locks = os.open(Path(tempfile.gettempdir()) / "quorate-test-ports", os.O_RDWR | os.O_CREAT, 0o666)
     for step in range(span):

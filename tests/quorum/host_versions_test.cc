@@ -37,7 +37,7 @@ bool AwaitLowest(QuorumCluster& cluster, int at, const HostVersion& lowest) {
   return cluster.Await([&] { return cluster.At(at).node->LowestHostVersion() == lowest; });
 }
 
-TEST_CASE("New records wait until the programs of all voters can read them, and no member stops", "[quorum]") {
+TEST_CASE("A new kind of record is refused until all voters can read it, so no member halts", "[quorum]") {
   QuorumCluster cluster(3);
   for (int id = 1; id <= 3; ++id) StartProgram(cluster, id, id == 3 ? 0 : 1);
   for (const int updated : {1, 2, 3}) {
@@ -50,7 +50,7 @@ TEST_CASE("New records wait until the programs of all voters can read them, and 
     cluster.Crash(updated);
     StartProgram(cluster, updated, 2);
     if (updated == 3) break;
-    // Member 3 still reports version 0, as a member of release 0.1 does. So every member must name it as the lowest.
+    // Member 3 still reports version 0, as a member of release 0.1 does. So LowestHostVersion names member 3.
     for (int id = 1; id <= 3; ++id) {
       CHECK(AwaitLowest(cluster, id, {0, NodeId(3), id == 3 ? Source::kItself : Source::kConnected}));
     }

@@ -170,8 +170,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// Converts `found` to a map, or returns its first error. If a partition has no offset, the entry in `otherwise` is
-// used, unless `otherwise` is null.
+// Converts `found` to a map, or returns its first error. The optional map `otherwise` supplies a fallback for each
+// partition that has no offset.
 absl::StatusOr<Offsets> Known(const absl::StatusOr<std::vector<PartitionOffset>>& found, const Offsets* otherwise) {
   if (!found.ok()) return OfRead(found.status());
   Offsets offsets;
@@ -182,7 +182,7 @@ absl::StatusOr<Offsets> Known(const absl::StatusOr<std::vector<PartitionOffset>>
   return offsets;
 }
 
-// Returns the offsets that the user requested for one group's `partitions`. An offset may still lie outside its log.
+// Returns the offsets that the user requested for one group's `partitions`. The caller clamps them to the log's range.
 absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, AdminClient& admin,
                                const std::vector<TopicPartition>& partitions, const Offsets& committed,
                                const Offsets& earliest, const Offsets& latest) {

@@ -121,8 +121,8 @@ void PrintPartitions(std::ostream& out, absl::string_view what, const std::vecto
   out << ".\n";
 }
 
-// Reports the partitions that lose records. The surviving metadata may be outdated, so the report gives the time of its
-// last append.
+// Reports the partitions that lose records. The surviving metadata may be outdated, so the report also says when the
+// metadata log was last appended to.
 absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const RecoveryArgs& args, const Context& context) {
   const absl::StatusOr<MetadataImagePtr> image = ReadMetadataDirectory(survivors.front().storage);
   if (!image.ok()) return image.status();

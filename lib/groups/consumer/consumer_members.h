@@ -57,8 +57,8 @@ class ConsumerMembers {
   ConsumerMembers(const std::string& group_id, ConsumerTopics* topics, Alarm* alarm)
       : group_id_(group_id), topics_(*topics), alarm_(alarm) {}
 
-  // Replays one record of a member. The log may still hold some records of a member that has left. Start discards such
-  // members.
+  // Replays one record of a member. The log may still hold some records of a member that has left. Start() discards
+  // such members after the replay.
   absl::Status Replay(RecordType type, const std::string& member_id, std::optional<absl::string_view> value);
   void Start(Event* event);
 
@@ -68,7 +68,7 @@ class ConsumerMembers {
   // Adds a member regardless of the limits.
   ConsumerMember* Add(const std::string& id, const std::optional<std::string>& instance_id);
   void Remove(Event* event, const std::string& id);
-  // Returns whether a member was removed.
+  // Removes members that have missed a deadline. Returns whether a member was removed.
   bool DropLate(Event* event);
   void KeepAlive(const Event& event, ConsumerMember* member);
   void SetTask(const Event& event, ConsumerMember* member);  // starts the member's rebalance timeout

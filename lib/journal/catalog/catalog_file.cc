@@ -55,7 +55,7 @@ bool TakePartition(ByteReader* reader, PartitionLog* log) {
   log->sweep = (flags & kSweepFlag) != 0;
   log->epochs_fell = (flags & kEpochsFellFlag) != 0;
   log->damage = DecodeDamage(reader->TakeString<uint16_t>(kDamageBytesMax), &log->damaged);
-  // Release 0.2.0 doesn't update the damage text when the log's start or end moves, so clip the ranges to the log.
+  // A catalog written by release 0.2.0 may list damaged ranges outside the log's start and end, so clip the ranges.
   RemoveRange({Offset(0), log->start}, &log->damaged);
   RemoveRange({log->end, Offset(INT64_MAX)}, &log->damaged);
   TakeList(reader, &log->epochs, [&] {

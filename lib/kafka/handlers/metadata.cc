@@ -135,7 +135,7 @@ std::vector<std::string> TopicsToCreate(const Backend& backend, const MetadataIm
   std::vector<std::string> names;
   if (!backend.auto_create_topics || !request.allow_auto_topic_creation || !request.topics.has_value()) return names;
   for (const MetadataRequest::Topic& topic : *request.topics) {
-    // Skip internal topics. They need special settings, so the handlers that use them create them.
+    // Skip internal topics. Each needs special settings, and is created by the handler that uses it.
     if (!topic.name.has_value() || IsInternalTopic(*topic.name) || image.FindTopic(*topic.name).has_value()) continue;
     if (controller::CheckTopicName(*topic.name).ok()) names.push_back(*topic.name);
   }

@@ -190,9 +190,9 @@ bool QuorumFaults::LetAStrangerCome(const FaultAction& fault) {
   return true;
 }
 
-// Returns whether a majority of the voters would still have intact disks after node `index` is removed. This check
-// plays the operator's part. The leader can't make it, because the leader doesn't know whether a machine that is down
-// will ever come back.
+// Returns whether a majority of the voters would still have intact disks after node `index` is removed. In a real
+// cluster the operator checks this. The leader can't, because it doesn't know whether a machine that is down will ever
+// come back.
 bool QuorumFaults::CanDoWithout(int index, int leader) {
   size_t left = 0;
   size_t sound = 0;
@@ -206,7 +206,7 @@ bool QuorumFaults::CanDoWithout(int index, int leader) {
 }
 
 bool QuorumFaults::ChangeVoters(FaultKind kind, int index) {
-  // Send the change even if the leader is too new to be allowed to change voters. That tests its refusal (M-32).
+  // A newly elected leader must refuse voter changes. Send the change anyway, to test that refusal (M-32).
   const int leader = target_.cluster->ActingLeader();
   if (leader < 0 || target_.plan.config.dynamic_voters == 0 || target_.cluster->At(leader).process == nullptr ||
       target_.cluster->At(leader).machine.paused()) {
