@@ -86,8 +86,8 @@ absl::Status KafkaClient::WaitFor(int16_t events) {
 
 absl::Status KafkaClient::SendSome(absl::string_view* bytes) {
   if (tls_ != nullptr) {
-    // SSL_write reports success only after it has sent all bytes. It remembers its own progress between calls, so
-    // `bytes` stays unchanged until then.
+    // SSL_write reports success only after it has sent all bytes. OpenSSL tracks the progress between calls, so
+    // `bytes` stays unchanged until the write succeeds.
     const int sent = SSL_write(tls_, bytes->data(), static_cast<int>(bytes->size()));
     if (sent <= 0) return TlsStatus(sent);
     *bytes = {};

@@ -29,8 +29,8 @@ namespace quorate {
 struct HostVersion {
   enum class Source : uint8_t {
     kNotHeard,    // the member hasn't connected since this node started, and counts as version 0
-    kRemembered,  // the member reported it, then disconnected, and may return with another version
-    kConnected,   // the member reported it on a connection that is still open
+    kRemembered,  // the member reported the version, then disconnected; it may return with another one
+    kConnected,   // the member reported the version on a connection that is still open
     kItself,      // the member is this node
   };
   int32_t version = 0;

@@ -43,8 +43,8 @@ class LeaderCheck {
   LeaderCheck(std::weak_ptr<PartitionTable> table, MetadataLease::Barrier barrier, std::shared_ptr<PeerContact> contact)
       : table_(std::move(table)), barrier_(std::move(barrier)), contact_(std::move(contact)) {}
 
-  // `done` runs once, on any thread, possibly before Confirm returns. It gets true if no leader epoch after
-  // `leader_epoch` had begun at the time of the call, or if the partition has no other replica.
+  // `done` runs once, on any thread, possibly before Confirm returns. It gets true if `leader_epoch` was still the
+  // newest epoch when Confirm was called. It also gets true if the partition has only one replica.
   void Confirm(const PartitionId& id, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&> done) const;
 
  private:
@@ -133,9 +133,9 @@ class NodeGroups final : public GroupCoordinators {
   const std::shared_ptr<CoordinatorShards<OfGroups>> shards_;
 };
 
-// Delays the responses to probes while this broker's disk hangs, so that the probing brokers suspect this broker. A
-// probe is an empty ListOffsets request from another broker's failure detector. This class holds at most one probe per
-// sender.
+// Delays the responses to probes while this broker's disk hangs. A probe is an empty ListOffsets request from another
+// broker's failure detector. The delay makes the sender suspect that this broker has failed. This class holds at most
+// one probe per sender.
 //
 // Thread-safe.
 class HeldProbes : public std::enable_shared_from_this<HeldProbes> {

@@ -60,9 +60,9 @@ class ServerConnections {
   ServerConnections(std::unique_ptr<RpcClient> rpc, absl::Duration connect_timeout, const ClientSecurity& security);
   ~ServerConnections();
 
-  // Finds out what the server supports, and caches the result until the server can't be reached. Without `accepts_rpc`
-  // it fails unless the server speaks Kafka's protocol. The probe also fails while a broker is starting, or has reached
-  // its connection limit.
+  // Finds out what the server supports, and caches the result until the server becomes unreachable. If `accepts_rpc` is
+  // false, the probe fails on a server that speaks only gRPC. The probe also fails while a broker is starting, or has
+  // reached its connection limit.
   absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc);
 
   // Sends a request once. It fills in the request's timeout_ms, and returns a top-level error_code as a status.

@@ -19,8 +19,8 @@ bool HasOpenPemBlock(absl::string_view value) {
   return begin != absl::string_view::npos && !absl::StrContains(value.substr(begin), "-----END");
 }
 
-// Guesses whether a line is a real setting. A password that has slipped onto its own line also parses as a key, but it
-// rarely has dots or a value.
+// Guesses whether a line is a real setting. A password that has slipped onto its own line also parses as a key, but
+// such a key rarely contains dots or has a value.
 bool LooksLikeKey(const Property& property) {
   const auto is_usual = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; };
   return std::ranges::all_of(property.key, is_usual) &&
@@ -48,10 +48,10 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
   bool in_pem = false;
   bool follows_secret = false;
-  bool lacks_secret = false;  // the previous key had an empty value, so its value may be on this line
+  bool lacks_secret = false;  // the previous key's value is empty, and may have slipped onto this line
   for (Property& property : parsed.properties) {
     // If PEM text lacks its continuation backslashes, its lines are parsed as keys. Those lines are secret, so skip
-    // them instead of quoting them in a warning. They can be recognized because Base64 has no dots, unlike real keys.
+    // them instead of quoting them in a warning. A line without a dot counts as PEM text, since real keys have dots.
     const bool was_in_pem = in_pem;
     const bool is_pem_line = (in_pem && !absl::StrContains(property.key, '.')) || property.key == "-----BEGIN";
     in_pem = is_pem_line ? property.key != "-----END" : HasOpenPemBlock(property.value);

@@ -6,10 +6,10 @@
 // The metadata record that changes the broker's state is written first. From then on, a fenced broker joins no ISR and
 // gains no leadership. The partition records follow, starting with the partitions that the broker leads.
 //
-// The remaining work can be read from the metadata: a fenced leader or ISR member, or a leaderless partition that could
-// have a leader. A new controller therefore resumes where the previous one stopped. If the metadata log rejects a
-// slice, that slice is simply redone. This class only remembers each sweep's position, so that the next slice needn't
-// scan from the beginning.
+// The metadata itself shows which partitions still need a change. Such a partition has a fenced leader or ISR member,
+// or has no leader although one could be elected. A new controller therefore resumes where the previous one stopped. If
+// the metadata log rejects a slice, that slice is simply redone. This class only remembers each sweep's position, so
+// that the next slice needn't scan from the beginning.
 //
 // If only a few partitions are affected, registry.h changes them together with the broker's record, and no sweep is
 // needed.
@@ -55,8 +55,8 @@ class PartitionSweeper {
   // Returns true once the removal is complete. Until then the caller must keep calling Drop.
   bool Drop(const MetadataImage& image, NodeId broker);
 
-  // Adds the records of the next slice. All earlier records of `draft` must already be applied to draft.image(), which
-  // draft.is_settled() checks.
+  // Adds the records of the next slice to `draft`. Requires draft.is_settled(), which means that draft.image() already
+  // reflects all records in `draft`.
   void Decide(Draft& draft) const;
   // Moves each sweep's position past the partitions that need no more changes. Call it after each metadata change. One
   // call scans at most one slice.

@@ -1,6 +1,6 @@
 // File: http/snapshot.h
 //
-// Everything that the HTTP listener shows of a node and its cluster, at one moment.
+// The state of a node and its cluster at one moment. It holds everything that the HTTP listener shows.
 // These types only hold data, and do no locking.
 #ifndef QUORATE_HTTP_SNAPSHOT_H_
 #define QUORATE_HTTP_SNAPSHOT_H_

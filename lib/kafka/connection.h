@@ -1,8 +1,8 @@
 // File: kafka/connection.h
 //
-// One client's connection. Responses leave in request order (K-B4). Requests are handled one at a time, unless their
-// API is pipelined, as Produce and a follower's Fetch are. A pipelined request may begin while earlier requests of the
-// same API are in flight.
+// One client's connection. Responses leave in request order (K-B4). Requests are handled one at a time, except for
+// Produce and a follower's Fetch, which are pipelined. A pipelined request may begin while earlier requests of the same
+// API are in flight.
 //
 // The thread that produces a response also writes it to the socket. That thread wakes the I/O thread only if another
 // request is waiting to begin. A client that waits for each response never causes such a wake-up.

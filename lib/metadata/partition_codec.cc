@@ -147,8 +147,8 @@ absl::string_view Encode(const PartitionChangeRecord& record, Writer& out) {
   return out.Take(kPartitionChange);
 }
 
-// Reads fields in the order in which Writer emits them. Reader needn't detect all malformed input, because the function
-// Checked re-encodes the decoded record and compares the result with the input.
+// Reads fields in the order in which Writer emits them. This class needn't detect all malformed input: `Checked()`
+// encodes the decoded record again and compares the result with the input.
 class Reader {
  public:
   explicit Reader(absl::string_view bytes) : rest_(bytes) {}

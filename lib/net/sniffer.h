@@ -1,7 +1,7 @@
 // File: net/sniffer.h
 //
-// Identifies a connection's protocol by its first bytes. A new protocol needs an enumerator here and a consumer in the
-// accept loop.
+// Identifies a connection's protocol by its first bytes. A new protocol needs a WireProtocol value here and a handler
+// in the accept loop.
 //
 // A Kafka request begins with a four-byte length and a two-byte API key. Text and TLS can't be mistaken for such a
 // request. Their first four bytes would mean a length of 350 MiB or more.

@@ -89,8 +89,8 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
 // Concatenates buffer slices, and reads from disk the slices that refer to a file.
 absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices);
 
-// Serves the three methods that nodes of release 0.2.0 call instead of kKafkaCall. `replicas` must outlive the server.
-// With an authorizer, callers need CLUSTER_ACTION.
+// Serves the RPC methods Fetch, ListOffsets and Produce. Nodes of release 0.2.0 call them instead of kKafkaCall.
+// `replicas` must outlive the server. With an authorizer, callers need CLUSTER_ACTION.
 void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
                    const std::shared_ptr<security::Authorizer>& authorizer = nullptr);
 
@@ -105,10 +105,10 @@ void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
 
 inline constexpr char kKafkaCall[] = "/quorate.v1.Kafka/Ask";
 
-// `listener` is the port's name. Where a broker would close a real connection, the call gets an error. A request that
-// expects no response gets an empty reply. A halted node keeps its listeners open, so all calls must fail once
-// `is_stopped` returns true. Otherwise the node would pass liveness probes and keep leading its partitions until its
-// broker session expired.
+// Serves kKafkaCall on the listener named `listener`. If a request would make the broker close a real connection, the
+// call fails instead. A request that expects no response gets an empty reply. All calls fail once `is_stopped` returns
+// true. A halted node keeps its listeners open, so it would otherwise pass liveness probes, and keep leading its
+// partitions until its broker session expired.
 void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
                      Clock* clock, std::function<bool()> is_stopped = nullptr);
 

@@ -11,8 +11,8 @@ LostRecords::LostRecords(const RecoveredState& recovered)
     : lost_end_(recovered.lost_end),
       blank_(recovered.log.end.end == Offset(0)),
       ran_before_(recovered.election.has_value() && recovered.election->epoch > Epoch(0)) {
-  // A replica with an empty log votes only when voting is safe. A stored vote therefore shows that the replica has lost
-  // no record from the vote's epoch or a later epoch.
+  // An empty log may mean that the disk was replaced. A stored vote shows that the current disk has been in use since
+  // the vote's epoch. So the replica has lost no record of that epoch or a later one.
   const std::optional<ElectionState>& election = recovered.election;
   if (blank_ && election.has_value() && election->voted_for.id != kNoNode) there_since_ = election->epoch;
 }

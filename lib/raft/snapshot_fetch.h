@@ -2,12 +2,12 @@
 //
 // Downloads a snapshot from the leader, and replaces the log with it. docs/internals/snapshots.md has the details.
 //
-// During the download the follower keeps its fetch session open. The leader responds to each keep-alive with the id of
-// the available snapshot. So neither side times out while the follower writes or verifies the file, and a dead leader
-// is detected as usual.
+// During the download the follower keeps its fetch session open by sending keep-alives. The leader responds to each one
+// with the id of the available snapshot. So neither side times out while the follower writes or verifies the file, and
+// a dead leader is detected as usual.
 //
-// The partial file and any write or verification in flight survive a role change, so a download continues with the next
-// leader. A role change cancels only the request for the next chunk, because that request went to the old leader.
+// A download continues with the next leader. A role change keeps the partial file, and lets a write or verification
+// finish. It cancels only the request for the next chunk, because that request went to the old leader.
 #ifndef QUORATE_RAFT_SNAPSHOT_FETCH_H_
 #define QUORATE_RAFT_SNAPSHOT_FETCH_H_
 
@@ -50,7 +50,7 @@ class SnapshotFetch {
   // Continues a download after a restart. `bytes` is the size of the part that is already on disk.
   void Resume(const SnapshotInfo& info, uint64_t bytes);
   void AbandonIfCommitted();
-  // Called when the role ends.
+  // Cancels the request for the next chunk. Called when this replica's Raft role changes.
   void ForgetRequest();
   // The leader reports that its log no longer reaches back to this replica's position, and offers a snapshot.
   void OnSnapshotOffered(Follower& role, LogPosition id);

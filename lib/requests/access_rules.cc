@@ -21,8 +21,8 @@ using controller::CreateTopicsRequest;
 using controller::DeleteTopicsRequest;
 using security::Resource;
 
-// Authorizes each item of a request whose response has one result per item, in order. `judge` returns an item's result,
-// with an OK status if the item is allowed.
+// Authorizes each item of a request separately. The response must have one result per item, in the request's order.
+// `judge` returns an item's result, with an OK status if the item is allowed.
 template <typename Request, typename Item, typename Response, typename Result, typename Judge>
 Verdict EachItem(const Petition& petition, std::vector<Item> Request::*items, std::vector<Result> Response::*results,
                  Judge judge) {

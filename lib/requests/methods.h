@@ -8,8 +8,8 @@
 
 namespace quorate::requests {
 
-// Marks a serialized admin request as forwarded, by appending the encoding of field 15 (`forwarded`) with the value
-// true. Protobuf merges appended fields into the message, so the request needn't be decoded.
+// Marks a serialized admin request as forwarded. The two appended bytes encode `forwarded = true`, which is
+// field 15. Protobuf merges appended fields into the message, so the request needn't be decoded.
 inline void MarkForwarded(std::string* payload) { payload->append("\x78\x01", 2); }
 
 inline constexpr char kCreateTopics[] = "/quorate.v1.Admin/CreateTopics";

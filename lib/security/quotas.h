@@ -1,8 +1,8 @@
 // File: security/quotas.h
 //
 // Enforces the client quotas on one node, with Kafka's lookup order and arithmetic (Q45 to Q48). A Budget tracks the
-// usage under one quota. The functions return the throttle time: how long the client has to wait. If no quota of a kind
-// is set, a check for that kind costs only one atomic load.
+// usage under one quota. The functions return the throttle time: how long the client has to wait. Checking a QuotaKind
+// costs only one atomic load if no quota of that kind is set.
 //
 // Thread-safe.
 #ifndef QUORATE_SECURITY_QUOTAS_H_
@@ -50,7 +50,7 @@ class Quotas {
     return (kinds_.load(std::memory_order_relaxed) >> static_cast<int>(kind) & 1) != 0;
   }
 
-  // Records usage of kProduce or kRequestTime. An amount of 0 only queries the wait.
+  // Records usage of kProduce or kRequestTime. Returns the throttle time; pass 0 to query it without recording.
   absl::Duration Record(QuotaKind kind, const CallContext& client, double amount);
 
   // The most bytes that one Fetch can return within the client's quota; nullopt if the client has no fetch quota.
@@ -64,7 +64,7 @@ class Quotas {
   // Counts `partitions` against the controller mutation quota, and returns zero. If the budget is already overdrawn,
   // counts nothing and returns the throttle time.
   absl::Duration TakeMutations(const CallContext& client, double partitions);
-  // Refunds a part of what TakeMutations counted. Returns the time until the budget is no longer overdrawn.
+  // Refunds `partitions` after a TakeMutations call. Returns the time until the budget is no longer overdrawn.
   absl::Duration ReturnMutations(const CallContext& client, double partitions);
 
   // Counts a connection from `address`. If the address is over its quota, counts nothing and returns false.

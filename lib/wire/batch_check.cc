@@ -15,7 +15,7 @@ namespace quorate::wire {
 namespace {
 
 constexpr int16_t kProduceVersionWithZstd = 7;
-constexpr int32_t kBatchLengthMin = 14;  // applies to every magic, because Kafka checks the length first
+constexpr int32_t kBatchLengthMin = 14;  // Kafka checks this minimum before it reads the magic byte
 constexpr size_t kMagicEnd = 17;
 constexpr int16_t kProducerBits = kCompressionBits | kLogAppendTimeBit | kTransactionalBit;
 constexpr size_t kRecordErrorsMax = 100;  // caps the errors reported, since a batch can have a million bad records

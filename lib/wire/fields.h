@@ -2,7 +2,7 @@
 //
 // Connects a struct's Describe function (wire/describe.h) to the code that reads, writes and prints messages. Each
 // field is passed as an address and a constant that describes its type. This type erasure lets the reader, writer and
-// printer be compiled once for all messages. A new message adds little more code than one call per field.
+// printer be compiled once for all messages. A new message costs only about one call per field.
 //
 // If the reader, writer and printer were templates, they would be instantiated for each of 330 structs. That would take
 // half a megabyte of code, and be the longest step of the build.
@@ -148,7 +148,7 @@ Value ValueOf(const T& value) {
   return {const_cast<T*>(&value), &kTypeOf<T>};
 }
 
-// A visitor that a Describe function calls for each field of a struct. It skips fields that the version lacks.
+// A visitor that a Describe function calls for each field of a struct. It skips fields that `version` doesn't have.
 class Fields {
  public:
   template <typename T>

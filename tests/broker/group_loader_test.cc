@@ -102,7 +102,7 @@ TEST_CASE("transactional offsets take effect at the commit marker, and aborted o
         std::vector<std::string>{"overtaken=2", "between=1", "committed=2", "gone=(gone)", "aborted=2", "open of 7=1"});
 }
 
-TEST_CASE("offsets whose marker is lost aren't committed by the marker of a later producer epoch", "[groups]") {
+TEST_CASE("if a transaction's marker is lost, a later producer epoch doesn't commit that transaction", "[groups]") {
   Log log;
   log.InTransaction(5, "lost", "1");
   log.InTransaction(5, "committed", "1", 1);

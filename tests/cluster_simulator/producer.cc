@@ -62,8 +62,8 @@ void ProducerClient::Send() {
   }
 
   if (std::exchange(leader_epoch_, info->leader_epoch) != info->leader_epoch) {
-    // A new leader may make followers truncate the copies that earlier attempts wrote. Each simulated Disk tracks which
-    // records it holds, but doesn't notice a truncation. So remove this batch from that tracking.
+    // Earlier attempts may have written this batch to some replicas, and the new leader may make them truncate it. A
+    // simulated Disk tracks which records it holds, but doesn't notice a truncation. So every Disk forgets the batch.
     for (const auto& machine : cluster_->machines()) {
       for (const RecordId id : records_) machine->disk().Forget(id);
     }
@@ -102,8 +102,8 @@ void ProducerClient::OnResponse(const wire::ProduceResponse::PartitionProduceRes
     if (!partition_->lossy && !partition_->unclean) {
       return report.Violate("in-sequence", absl::StrCat(partition_->name, " refuses the sequence number ", sequence_));
     }
-    // The broker lacks the previous batch, so start over with a new producer id. The safety checker (Ledger) decides
-    // whether that loss is acceptable when the consumer reads the partition.
+    // The broker lacks the previous batch, so start over with a new producer id. Later, when the consumer reads the
+    // partition, the Ledger decides whether the loss of that batch is acceptable.
     report.Count("producer ids given up");
     producer_id_ = -1;
     records_.clear();

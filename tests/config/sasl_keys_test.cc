@@ -97,7 +97,7 @@ TEST_CASE("An unusable SASL setting prevents startup, and no error shows a passw
   CHECK_FALSE(absl::StrContains(message, "hunter2"));
 }
 
-TEST_CASE("Validation refuses security settings for an unknown listener, and an unsecured listener named SASL_SSL") {
+TEST_CASE("Validation fails if security settings name an unknown listener, or a SASL_SSL listener is unsecured") {
   NodeOptions options = SingleNodeOptions("/data");
   options.security.listeners["plaintext"].sasl = SaslServerOptions{{SaslMechanism::kScramSha512}};
   CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "isn't among the listeners"));
@@ -106,7 +106,7 @@ TEST_CASE("Validation refuses security settings for an unknown listener, and an 
   CHECK(absl::StrContains(ValidateNodeOptions(options).message(), "NodeOptions::security is for PLAINTEXT"));
 }
 
-TEST_CASE("The JAAS file of KAFKA_OPTS has a section for each listener") {
+TEST_CASE("Each listener uses its own section of the JAAS file named in KAFKA_OPTS") {
   CHECK(ParseServerProperties(kSaslNode, "f", {}, nullptr).ok());  // `storage format` needs no JAAS file
   CHECK(absl::StrContains(ParseSaslNode("").status().message(), "KAFKA_OPTS"));
   const cli::TempDir dir;

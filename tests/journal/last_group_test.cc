@@ -1,6 +1,6 @@
-// Recovery can't tell a corrupt last group commit from a torn write. If recovery drops a group that may have been
-// acknowledged, the directory can no longer prove that its data is complete. LastBrokerEpoch() then returns nullopt
-// instead of the stored broker epoch.
+// Recovery can't tell whether the journal's last group commit was corrupted or never fully written. If recovery drops a
+// group that may have been acknowledged, the directory can no longer prove that its data is complete. LastBrokerEpoch()
+// then returns nullopt instead of the stored broker epoch.
 #include <optional>
 #include <string>
 #include <vector>
@@ -59,7 +59,7 @@ struct LastGroup {
   uint64_t frame = 0;  // the position of the last batch's frame in the journal file
 };
 
-TEST_CASE("After a kill, corrupt records in the last group commit become a damaged range of their partition",
+TEST_CASE("After a kill, recovery marks the offsets of corrupt records in the last group commit as damaged",
           "[journal]") {
   LastGroup last(3000);
   last.Crash(Survival::kAll);

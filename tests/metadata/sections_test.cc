@@ -61,7 +61,7 @@ TEST_CASE("configs are stored per resource, and can be replaced and removed") {
   CHECK_FALSE(change.empty());
 }
 
-TEST_CASE("a topic's configs are deleted with it, and a new topic of that name starts without them") {
+TEST_CASE("a topic's configs are deleted with it, and a new topic of the same name has no configs") {
   auto [image, ignored] =
       PlayAndCheck(MetadataImage::Empty(), {TopicRecord{Topic(1), "email"}, OfTopic("email", "retention.ms", "100")});
   auto [without, deleted] = PlayAndCheck(image, {OfTopic("email", "retention.ms", "1"), RemoveTopicRecord{Topic(1)}});

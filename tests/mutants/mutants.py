@@ -68,9 +68,9 @@ class Hunk:
 
 
 def rank(hunk: Hunk, source: Sequence[str]) -> list[tuple[int, int]]:
-    """Returns the two best places for a hunk. A place is (index of the first line, matching context lines).
+    """Returns the two best places for a hunk, each as (index of the first line, number of matching context lines).
 
-    A place counts only if the lines that the hunk changes match exactly.
+    The context may differ at a place, but the lines that the hunk changes must match exactly.
     """
     old = hunk.old()
     before, behind = hunk.margins()
@@ -226,7 +226,7 @@ class Series:
             yield f"tests/mutants/{bug}.patch has no switch"
 
     def refresh(self) -> list[str]:
-        """Rewrites each patch that can still be placed. Returns a message for each patch that needs a manual edit."""
+        """Regenerates the patches from the current sources. Returns a message for each one that needs a manual edit."""
         named = self.named()
         misfits: list[str] = []
         for patch in self.patches:
@@ -252,7 +252,7 @@ def bug_of(switch: str) -> str:
 
 
 def diff(path: str, source: Sequence[str], edits: Sequence[Edit]) -> str:
-    """Returns a unified diff with the fewest context lines (at least one) that identify each hunk's place."""
+    """Returns a unified diff. Its context starts at one line, and grows until each hunk matches only one place."""
     for context in range(1, len(source)):
         hunks = [hunk_of(source, group, context) for group in groups_of(edits, context)]
         if all(fits(Hunk("", path, lines), source) for _, lines in hunks):

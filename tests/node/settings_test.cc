@@ -96,7 +96,7 @@ std::vector<std::string> BoundsOfKey(const config::Key& key) {
   }
 }
 
-// Settings that must make the workload fail. Each maps to a prefix of the expected failure message.
+// Returns the settings under which the workload must fail, each with a prefix of the expected failure message.
 const std::map<std::string, std::string>& ForbiddingSettings() {
   static const auto* const kSettings = new std::map<std::string, std::string>{
       {"initial.broker.registration.timeout.ms=1", "start"},
@@ -120,7 +120,7 @@ TEST_CASE("a cluster works with every key at Kafka's default", "[settings]") {
   CHECK(RunSettingsWorkload(cluster).empty());
 }
 
-TEST_CASE("a cluster works at both bounds of every effective key", "[settings]") {
+TEST_CASE("a cluster works at the minimum and the maximum of every key that has an effect", "[settings]") {
   for (const config::Key& key : config::Keys(config::Resource::kBroker)) {
     const bool is_identity = key.name == "node.id" || key.name == "broker.id" || key.name == "process.roles";
     if (!key.idle.empty() || is_identity) continue;

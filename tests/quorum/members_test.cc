@@ -14,7 +14,7 @@ absl::Status StartWith(int id, std::function<void(QuorumOptions&)> adjust) {
   return cluster.Start(id);
 }
 
-TEST_CASE("F-N15: a voter whose address the others can't reach is refused with the reason", "[quorum]") {
+TEST_CASE("F-N15: a voter with an unusable address is refused, and the error says why", "[quorum]") {
   struct Case {
     const char* host;
     const char* why;
@@ -46,7 +46,7 @@ TEST_CASE("A voter list may mix loopback addresses with host names, which may na
   CHECK(StartWith(1, [&](QuorumOptions& options) { options.initial_voters[1].endpoints[0].host = host; }).ok());
 }
 
-TEST_CASE("A member's own voter entry may be 0.0.0.0 if it advertises a real address", "[quorum]") {
+TEST_CASE("A member may list itself as a voter at 0.0.0.0 if its advertised address is a real one", "[quorum]") {
   const auto own = [](QuorumOptions& options) { options.initial_voters[0].endpoints[0].host = "0.0.0.0"; };
   CHECK(StartWith(1, own).ok());
   CHECK(ReasonOf(StartWith(2, own)) == Reason::kInvalidArgument);

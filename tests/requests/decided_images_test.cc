@@ -49,11 +49,11 @@ TEST_CASE("Decisions that commit together give the same image and delta as a rep
   CHECK(taken->delta.topics_created[0].name == replayed.delta.topics_created[0].name);
 }
 
-TEST_CASE("A commit is replayed unless it consists only of whole cached decisions") {
+TEST_CASE("A cached image is reused only if the commit consists of whole cached decisions") {
   Decisions d;
   SECTION("another leader wrote these offsets") { CHECK_FALSE(d.decided.Take(d.base, {Offset(5), Epoch(4)})); }
   SECTION("the commit ends inside a decision") { CHECK_FALSE(d.decided.Take(d.base, {Offset(3), Epoch(3)})); }
-  SECTION("a commit with a no-op record is replayed, but the next commit isn't") {
+  SECTION("a commit with a no-op record is replayed, but the next commit reuses its image") {
     d.Decide({metadata::NoOpRecord{}});
     d.Decide({d.change});
     const MetadataImagePtr replayed = d.Replayed().image;

@@ -6,8 +6,8 @@
 //
 // A response doesn't prove that the replica is open. The follower may not know the topic yet, or may know an older
 // topic of that name. So the leader repeats the call until it sees a fetch. The backoff starts at 2 ms and doubles up
-// to replica.fetch.backoff.ms. The backoff is longer if many calls are pending. One request per broker is in flight,
-// for up to a thousand partitions.
+// to replica.fetch.backoff.ms. The backoff is longer if many calls are pending. Each broker has at most one request in
+// flight, which covers up to a thousand partitions.
 //
 // Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_REPLICATION_WAKEUPS_H_
@@ -32,10 +32,10 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
   Wakeups(std::shared_ptr<BrokerContext> context, ReplicaChannel* channel)
       : context_(std::move(context)), channel_(channel) {}
 
-  // Call it on the partition's strand (its serial executor) when the replica may have followers to wake.
+  // Call it whenever `replica` may have followers to wake. It must run on the partition's strand (serial executor).
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
-  // Allows wake-ups to be sent. Call it once this broker may lead. Until then, other brokers may still run an older
-  // release that stores no records.
+  // Allows wake-ups to be sent. Call it once this broker is allowed to lead. Until then, other brokers may still run
+  // an older release that stores no records.
   void Start();
   void Stop();
 

@@ -153,8 +153,8 @@ bool FetchSession::IsComplete() const {
   const wire::FetchRequest& request = request_->request;
   const auto enough = static_cast<uint64_t>(std::max(std::min(request.min_bytes, request.max_bytes), 0));
   if (urgent_ || unknown_ + full_ >= entries_.size() || available_ >= enough) return true;
-  // Respond early when memory is short. The response budget can reclaim a response's memory once a connection holds the
-  // response, but not while the request waits here.
+  // Respond early when memory is short. The response budget can't reclaim the records of a request that waits here. It
+  // can reclaim them only after the response has been handed to a connection.
   if (response_bytes_ > 0 && response_budget() != nullptr && response_budget()->IsUnderPressure()) return true;
   return context_->clock->Now() >= request_->deadline;
 }
@@ -186,8 +186,8 @@ void FetchSession::SendResponse() {
   std::move(request.respond)(std::move(response));
 }
 
-// Partitions that had something to report are queued again for the next request, even if their result was sent. The
-// client may have missed the response, and then fetches from the same offset without naming the partition.
+// A partition that had something to report is queued again for the next request, even if its result was sent. If the
+// client misses that response, its fetch offset doesn't change, so its next request doesn't list the partition.
 FetchSession::Call FetchSession::EndRequest() {
   if (timer_ != Executor::kNoTimer) context_->executor->Cancel(std::exchange(timer_, Executor::kNoTimer));
   // Partitions whose records didn't fit go first next time (K-F1).
@@ -303,8 +303,8 @@ void FetchSession::OnRead(const EntryPtr& entry) {
   if (response_budget() != nullptr) charge_.Set(response_bytes_);
   if ((entry->is_full() && throttled_) || entry->result().preferred_read_replica >= 0) urgent_ = true;
   // Respond to a follower as soon as the high watermark rises, because consumers that read from the follower need the
-  // new value (KIP-392). Only offsets above the follower's own count as a change. Otherwise a follower without a
-  // session would fetch in a busy loop.
+  // new value (KIP-392). The high watermark and the log start offset count as changed only if they exceed the values
+  // that the follower knows. Otherwise a follower without a session would fetch in a busy loop.
   const bool has_changes = params_.follower != kNoNode && entry->HasHigherOffsets();
   if (has_changes || entry->result().error_code != wire::kNone || entry->result().diverging_epoch.end_offset >= 0)
     urgent_ = true;
@@ -317,8 +317,8 @@ void FetchSession::OnEntryRead() {
     if (!QUORATE_INVARIANT(entry != nullptr, "request=", number_)) return;
     if (closed_) return entry->StopWaiting();
     OnRead(entry);
-    // Begin every queued request, even one that the next request supersedes at once. Each carries partition changes
-    // that the client won't send again.
+    // Begin every queued request, although only the last one will be served. Each request carries changes to the
+    // session's partitions, and the client won't send those changes again.
     for (Call& request : std::exchange(next_, {})) Begin(std::move(request));
     Turn();
   });
@@ -443,8 +443,8 @@ void FetchSessionCache::EvictSessionOf(NodeId follower) {
   sessions_.erase(found);
 }
 
-// Makes space for a new session by evicting an idle session, or else one with fewer partitions than the new one. An
-// active follower's session is evicted only for another follower (K-F13).
+// Makes space for a new session. Evicts an idle session if there is one, or else a session with fewer partitions than
+// the new session. A follower's active session is evicted only to make space for another follower (K-F13).
 bool FetchSessionCache::EvictFor(bool follower, size_t partitions) {
   if (sessions_.size() < context_->options.fetch_sessions_max) return true;
   if (sessions_.empty()) return false;

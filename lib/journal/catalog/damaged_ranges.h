@@ -1,7 +1,7 @@
 // File: journal/catalog/damaged_ranges.h
 //
-// Maintains a sorted list of disjoint ranges of damaged offsets. Also converts the list to and from the text that the
-// catalog, a data directory's manifest, stores (docs/internals/formats/catalog.md).
+// Maintains a sorted list of disjoint ranges of damaged offsets. Also converts the list to and from its text form in
+// the catalog. The catalog is a data directory's manifest (docs/internals/formats/catalog.md).
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_JOURNAL_CATALOG_DAMAGED_RANGES_H_

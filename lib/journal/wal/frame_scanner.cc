@@ -14,8 +14,8 @@ namespace {
 constexpr uint64_t kFrameWindowBytes = 1u << 20;
 constexpr size_t kOwnPositionAt = 8;
 constexpr size_t kFrameMarkAt = 16;
-// A group is the set of frames that were written and synced together. The scanner notices a damaged group even if the
-// damage has zeroed up to this many of the group's first bytes.
+// A group is the set of frames that were written and synced together. Damage may zero the start of a group. The scanner
+// searches this many bytes for the rest of such a group.
 constexpr uint64_t kZeroedBytesMax = 64u << 10;
 
 std::optional<FrameScanner::Frame> ToFrame(absl::string_view bytes, uint64_t position) {
@@ -110,8 +110,8 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::Next(uint64_t l
     const bool is_padding = padding->size() == next_group - end_ && IsZero(*padding);
     frame = FrameAt(next_group);
     if (!frame.ok()) return frame.status();
-    // A group's synced_through tells where the previous group ended. If it lies beyond end_, frames were lost in
-    // between. If it equals end_, nothing was lost, even if the padding is damaged.
+    // A group's synced_through is the end of the previous group. If synced_through exceeds end_, the frames after end_
+    // were lost. If it equals end_, nothing was lost, even if the padding is damaged.
     if (!frame->has_value()) return std::nullopt;
     const uint64_t mark = (*frame)->header.synced_through;
     if (mark > end_ || (!is_padding && mark != end_)) return std::nullopt;
@@ -153,8 +153,8 @@ absl::StatusOr<FrameScanner::Rest> FrameScanner::ScanRest() {
   const absl::StatusOr<bool> is_broken = HasBrokenSuccessor();
   if (!is_broken.ok()) return is_broken.status();
   rest.has_remains = *is_broken;
-  // A sync marker is written behind each synced group, and the next group overwrites it. If the marker is still there,
-  // no later group was synced.
+  // A sync marker is written after each synced group, and the next group overwrites that marker. So a surviving marker
+  // shows that no later group was synced.
   bool is_last_group = false;
   const uint64_t first = RoundUp(end_, kBlockBytes);
   for (uint64_t position = first; position + FrameHeader::kBytes <= segment_->end(); position += kBlockBytes) {
