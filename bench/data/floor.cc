@@ -57,8 +57,8 @@ class SyncedFile {
   int file_ = -1;
 };
 
-// Receives one or more whole requests into `chunk`, and stores their number in `count`. Returns their bytes, or an
-// empty view if the connection has closed.
+// Receives one or more whole requests into `chunk`, and sets `count` to the number of requests. Returns the received
+// bytes, or an empty view if the connection has closed.
 absl::string_view ReceiveRequests(int socket, Chunk& chunk, int* count) {
   const ssize_t got = ::recv(socket, chunk.bytes, kChunkBytes / 2, 0);
   if (got <= 0) return {};

@@ -26,8 +26,8 @@ class Leaders {
     newest_ = std::max(newest_, epoch);
     changed_.notify_all();
   }
-  // Waits until a leader commits a record in an epoch after `epoch`, and returns that epoch. Returns nullopt on a
-  // timeout.
+  // Waits until a leader commits a record in an epoch after `epoch`, and returns the leader's epoch. Returns nullopt on
+  // a timeout.
   std::optional<Epoch> AwaitAfter(Epoch epoch) {
     std::unique_lock<std::mutex> lock(mutex_);
     if (!changed_.wait_for(lock, absl::ToChronoSeconds(kAnswerPatience), [&] { return newest_ > epoch; })) return {};

@@ -40,7 +40,7 @@ absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);
 
 // Makes this replica the only voter, and commits its whole log, including records that the old quorum never committed.
 // Returns the new quorum's first epoch. After a crash, the directory holds either the old quorum or the new one. Call
-// it on one directory only.
+// FormNewQuorum on one directory only.
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage);
 
 // Empties this replica's log, so that the replica can copy the new quorum's log. `epoch` is the result of

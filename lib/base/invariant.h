@@ -5,17 +5,17 @@
 // quorate.
 //
 //   QUORATE_INVARIANT(durable_end <= log_end, "durable_end=", durable_end.value(), " log_end=", log_end.value());
-//   if (!QUORATE_INVARIANT(found != calls.end(), "id=", id)) return;   // where going on would be undefined
+//   if (!QUORATE_INVARIANT(found != calls.end(), "id=", id)) return;   // if continuing would be undefined behavior
 //
 // The arguments after the condition form the error message. They are evaluated only if the condition is false, and are
 // passed to absl::StrCat. The macro returns the condition's value. Don't use it to validate input. Invalid data from
 // peers, files, options or the application must be refused with an ordinary error.
 //
-// Invariants are always checked, so a condition may cost only a few instructions. A condition that walks a whole list
-// needs QUORATE_COSTLY_INVARIANT, which is skipped if NDEBUG is defined.
+// Invariants are always checked, so a condition must cost no more than a few instructions. A condition that walks a
+// whole list needs QUORATE_COSTLY_INVARIANT, which is skipped if NDEBUG is defined.
 //
 // The macro doesn't stop the node itself. The code that drives a state machine puts an InvariantScope around each
-// event. If an invariant broke, that code halts the node before it sends any output of the event. Tasks that run on a
+// event. If an invariant broke, that code halts the node without sending the event's output. Tasks that run on a
 // Strand (base/strand.h) are already inside a scope.
 //
 //   InvariantScope invariants;

@@ -7,8 +7,8 @@
 // addresses look right on the machine where they were typed: "0.0.0.0" and "localhost" connect every caller to its own
 // machine. They work only as long as all voters run on one machine.
 //
-// The Find functions return a finding, or an empty string if nothing is wrong. A finding is an error message without
-// its subject. The caller puts the input's name in front ("voter 3 " + …). Values from disk or from peers don't need
+// The Find functions return a finding, or an empty string if nothing is wrong. A finding is the second half of an error
+// message. The caller puts the input's name in front ("voter 3 " + finding). Values from disk or from peers don't need
 // these checks, because they were validated when they first entered the cluster. They are checked only against
 // limits.h.
 //
@@ -38,10 +38,10 @@ std::string FindAddressFault(const Endpoint& endpoint);
 std::string FindVoterFault(const Voter& voter);
 // Checks a voter set: its size, duplicate ids, and each voter. Returns all findings.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
-// Finds a voter with a loopback or wildcard address, if another voter in the set has a remote address. Other nodes may
-// be unable to reach the first voter. An example finding is "has voter 1 at localhost, …". `reader` is the node that
-// uses the set, and its own entry isn't reported. Pass kNoNode to check all entries. A finding warrants only a warning,
-// because the remote address may be another name of the same machine.
+// Checks for a voter set that mixes remote addresses with loopback or wildcard addresses. Reports a voter with a
+// loopback or wildcard address, which remote nodes may be unable to reach. An example finding is "has voter 1 at
+// localhost, …". `reader` is the node that uses the set, and its own entry isn't reported. Pass kNoNode to check all
+// entries. A finding warrants only a warning, because the remote address may be another name of the same machine.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 // Like FindLocalAddress, but finds only wildcard addresses. These warrant an error.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);

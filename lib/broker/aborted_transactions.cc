@@ -13,8 +13,9 @@
 namespace quorate::broker {
 namespace {
 
-// Finds the markers that end a Fetch response's transactions. It replays the response's batches into a new producer
-// state. For transactions that are still open after that, it also replays later batches from the log.
+// Finds the commit or abort marker of each transaction in a Fetch response. The search replays the response's batches
+// into a new producer state. For transactions that are still open after that, it also replays later batches from the
+// log.
 struct MarkerSearch {
   void Observe(const partition::BatchInfo& batch) {
     producers.Observe(batch, 0);
@@ -68,8 +69,8 @@ AbortedInResponse::AbortedInResponse(const std::vector<BufferSlice>& slices) {
     end_ = Offset(header.next_offset());
     if (!header.is_transactional()) continue;
     batches_.push_back(ToInfo(header, walk));
-    // ToInfo returns kEmptied both for a marker whose record was removed and for a marker that it can't read. If the
-    // header says that the record is still there, the read must have failed.
+    // ToInfo returns kEmptied in two cases: the marker's record was removed, or the record can't be read. A positive
+    // records_count rules out the first case.
     if (batches_.back().marker == partition::Marker::kEmptied && header.records_count > 0) is_readable_ = false;
   }
   if (bytes != SizeOf(slices)) is_readable_ = false;

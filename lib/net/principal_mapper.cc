@@ -30,7 +30,8 @@ constexpr size_t kShownSubjectBytesMax = 200;
 // A name must fit into a string of Kafka's protocol.
 constexpr size_t kNameBytesMax = 32'000;
 
-// The attributes that Java writes by keyword. It writes all others as an OID with a hexadecimal value.
+// Java writes these attributes of a certificate's subject by keyword, such as CN. Java writes any other attribute as an
+// OID with a hexadecimal value.
 constexpr std::pair<int, absl::string_view> kKeywords[] = {
     {NID_commonName, "CN"},          {NID_countryName, "C"},      {NID_localityName, "L"},
     {NID_stateOrProvinceName, "ST"}, {NID_organizationName, "O"}, {NID_organizationalUnitName, "OU"},
@@ -96,8 +97,8 @@ std::optional<absl::string_view> ConsumeField(absl::string_view* text) {
   return std::nullopt;
 }
 
-// Consumes the group reference after a '$'. Returns -1 for an unknown group number, which stays literal text, as in
-// Kafka.
+// Consumes the group reference after a '$'. Returns -1 if the regex has no group with that number. The reference then
+// stays literal text, as in Kafka.
 absl::StatusOr<int> ConsumeGroup(absl::string_view* text, const RE2& regex) {
   if (const size_t end = text->find('}'); absl::StartsWith(*text, "{") && end != absl::string_view::npos) {
     const auto found = regex.NamedCapturingGroups().find(std::string(text->substr(1, end - 1)));
@@ -178,7 +179,7 @@ absl::StatusOr<std::string> ToRe2(absl::string_view regex) {
     } else if (regex.front() == '[') {
       in_class = true;
       copy(absl::StartsWith(regex, "[^") ? 2 : 1);
-      if (absl::StartsWith(regex, "]")) copy(1);  // a bracket in the first place doesn't close the class
+      if (absl::StartsWith(regex, "]")) copy(1);  // a ']' at the start of a class is a literal
     } else if (absl::StartsWith(regex, "(?<") && regex.size() > 3 && absl::ascii_isalpha(regex[3])) {
       copy(2);
       result += 'P';

@@ -57,8 +57,8 @@ struct NodePorts {
   absl::StatusOr<std::shared_ptr<NodeNetwork>> Configure(NetworkContext context, std::shared_ptr<NodeNetwork> network);
 
   // Makes the transport for Raft messages. Over real sockets, the transport accepts connections on all controller
-  // listeners. On other networks it uses only the first. A node without a controller listener only makes outgoing
-  // connections.
+  // listeners. On other networks, the transport uses only the first controller listener. A node without a controller
+  // listener only makes outgoing connections.
   [[nodiscard]] std::unique_ptr<Transport> MakeTransport(const NodeOptions& options, NodeNetwork* network) const;
   // The endpoints at which other quorum members reach this node, in the order of controller.listener.names.
   [[nodiscard]] std::vector<Endpoint> ControllerEndpoints(const NodeOptions& options) const;

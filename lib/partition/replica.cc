@@ -39,7 +39,7 @@ void Replica::OnOpened(Instant now, StoredLog log, Effects* out) {
   if (closed_with_ != wire::kNone) return;
   failed_ = false;
   log_.Open(std::move(log), out);
-  // A truncation closes the log for a moment, and the follower keeps its role state.
+  // The log also reopens after a follower's truncation. That follower keeps its role state and needs no new role.
   if (following() == nullptr) BeginRole(now, out);
   out->fetch = out->fetch || following() != nullptr;
   HandOverIfDamaged(now, out);
@@ -238,8 +238,8 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
     for (const NodeId member : assignment().isr) {
       if (member != options_.self) others.isr.push_back({member, kNoBrokerEpoch});
     }
-    // An empty ISR asks the controller to elect an eligible leader replica. Don't ask right after a failure: the log
-    // may be back in a moment, with acks=1 records that those replicas lack.
+    // An empty ISR asks the controller to elect an eligible leader replica. Don't ask right after a failure: this log
+    // may reopen in a moment, and may hold acks=1 records that the eligible replicas lack.
     const bool has_eligible = std::any_of(placement_.peers.begin(), placement_.peers.end(), [this](const Peer& peer) {
       return peer.active && Contains(assignment().elr, peer.id);
     });
@@ -253,7 +253,7 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
 
 void Replica::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
   if (leading() != nullptr) leading()->OnIsrResponse(now, proposal, error, out);
-  // A closed replica gets no metadata, so only the response ends its resignation.
+  // A closed replica gets no metadata, so only the controller's response can tell it to stop resigning.
   const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
   // A controller of release 0.2 doesn't accept a resignation. Retrying would keep the leader from changing its ISR.
   const bool is_refused = error == wire::kInvalidRequest && leading() != nullptr;
@@ -310,8 +310,8 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
 Offset Replica::UndecidedFrom(Offset from) const {
   for (const Producers::Hole& hole : producers().holes()) {
     if (hole.end <= from) continue;
-    // A sole replica can't repair lost markers, so the affected transactions count as aborted, and a read may go up to
-    // the damaged range.
+    // A partition with one replica can't recover the transaction markers in a damaged range. The affected transactions
+    // count as aborted, so a read may continue up to that range.
     return assignment().replicas.size() <= 1 && log_.IsStillDamaged(hole) ? hole.begin : hole.undecided_from;
   }
   return Offset(INT64_MAX);
@@ -324,8 +324,9 @@ bool Replica::LeadsWithOutdatedProducers() const {
 
 bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }
 
-// Finds the offsets, starting at the fetch offset, that no replica on a registered broker has. Returns the end of that
-// range. A follower proves that it lacks offsets by fetching from below them, or by sending a repair fetch for them.
+// Returns the end of the lost range that starts at `fetch.from`. An offset is lost if no replica on a registered broker
+// has it. A follower is known to lack an offset if the follower fetches from an earlier offset, or asks to repair that
+// offset.
 Offset Replica::LostEverywhereUntil(const FollowerFetch& fetch) const {
   Offset end = log_.SkipDamage(fetch.from);
   for (const Peer& peer : placement_.peers) {
@@ -342,8 +343,8 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   ReadPlan plan = leading()->PlanFollowerRead(fetch);
   const Offset intact = log_.SkipDamage(fetch.from);
   if (plan.error != wire::kNone || plan.diverging.has_value() || intact == fetch.from) return plan;
-  // Return an error to a follower that is only checking its log against this log. Otherwise it would mistake the damage
-  // for a compaction gap.
+  // Return an error to a follower that is only checking its log against this log. Otherwise the follower would mistake
+  // the damage for a compaction gap.
   const bool repairs = fetch.last_epoch == kRepairEpoch;
   if (fetch.start == kNoOffset && !repairs) return {.error = wire::kCorruptMessage};
   // Let the follower skip the damage only where no replica has the records. The skipped range becomes an ordinary gap

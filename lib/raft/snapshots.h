@@ -17,9 +17,9 @@ namespace quorate::raft {
 
 // Limits the rate at which a leader sends snapshots. It is a token bucket that counts time instead of tokens.
 //
-// Each chunk advances `paid_at_` by the time that its bytes take at the configured rate. Sending pauses while
-// `paid_at_` is further in the future than a short burst would take. This design needs no refill timer and no
-// fractional tokens, and gives the next send time directly.
+// Each chunk advances `paid_at_` by the time that its bytes take at the configured rate. To allow a short burst,
+// `paid_at_` may run a little ahead of the clock. Sending pauses while it is further ahead than that. This design needs
+// no refill timer and no fractional tokens, and gives the next send time directly.
 //
 // Without a limit a few followers that load a large snapshot could fill the leader's link, and its own records would
 // queue behind the chunks.
@@ -51,8 +51,8 @@ class Snapshots {
   LogPosition snapshot() const;
   void SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to);
   void SnapshotDamaged(LogPosition id);
-  // Returns true if the leader has trimmed the part of its log that it needs to serve or verify the follower's
-  // position.
+  // Returns true if the follower needs a snapshot. That is the case when the leader has trimmed the records that the
+  // follower must fetch, or can no longer check that the two logs match.
   bool NeedsSnapshot(const FetchRequest& request) const;
   void On(const Message& message, const SnapshotRequest& request);
   // Starts the chunk reads that are allowed now.

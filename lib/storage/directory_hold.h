@@ -1,10 +1,10 @@
 // File: storage/directory_hold.h
 //
-// The lock on a data directory, shared by the DataDirectory and all stores that were made from it. The lock is released
-// when the last of these objects is destroyed, so the application may destroy them in any order. No other process can
-// open the directory while a store can still write.
+// The lock on a data directory, shared by the DataDirectory and all stores that the DataDirectory has made. The lock is
+// released when the last of these objects is destroyed, so the application may destroy them in any order. No other
+// process can open the directory while a store can still write.
 //
-// Thread-safe, because StartLedger, its only mutable member, is thread-safe.
+// DirectoryHold is thread-safe, because its only mutable member is a thread-safe StartLedger.
 #ifndef QUORATE_STORAGE_DIRECTORY_HOLD_H_
 #define QUORATE_STORAGE_DIRECTORY_HOLD_H_
 
@@ -45,8 +45,8 @@ class DirectoryHold {
 // Locks the directory for as long as the returned file is open, and writes this process's identity into the lock file.
 // Fails with kInUse, naming the holder, if the directory is already locked.
 absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std::string& directory, Clock* clock);
-// Whether any segment of the metadata log was ever written to. If so, the directory is more than the remains of an
-// interrupted format.
+// Whether any segment of the metadata log was ever written to. A directory that an interrupted format command left
+// behind has no such segment.
 absl::StatusOr<bool> HoldsLog(FileSystem* files, const std::string& directory);
 
 }  // namespace quorate::storage

@@ -1,19 +1,18 @@
 // File: storage/lost_tail.h
 //
-// Detects that a log's last batch was written completely and corrupted later, even though nothing on disk records that
-// it was durable.
+// Detects whether a log's invalid last batch was written completely and corrupted later.
 //
-// Recovery treats a bad frame at the very end as a torn write, and truncates it, since it was never acknowledged
-// . That assumption may be wrong for a batch from the last second, because nothing on disk marks such a batch as
-// durable yet. A write torn by a power cut lacks whole sectors, or has garbage in them. A batch with a single wrong
+// Recovery treats a bad frame at the very end as a torn write, and truncates it, since a torn write was never
+// acknowledged. But a batch written in the last second may have been acknowledged before anything on disk marked
+// it as durable. A write torn by a power cut lacks whole sectors, or has garbage in them. A batch with a single wrong
 // byte was written completely and corrupted later, and it may well have been acknowledged. The CRC distinguishes the
 // two cases, because it shows whether one wrong byte explains the mismatch.
 //
 // Recovery truncates a corrupt batch too. But this replica must remember that the batch existed, because the batch may
 // have been committed. So recovery first saves the old log end in a small file. While the log ends before that
 // position, this replica neither campaigns nor votes for a candidate whose log ends earlier (R-05,
-// raft/lost_records.cc). If the batch was never acknowledged after all, the only cost is that the replica withholds its
-// vote. It does so until the other voters confirm that they lack the batch too.
+// raft/lost_records.cc). If the batch was never acknowledged after all, the replica merely withholds its vote until the
+// other voters confirm that they lack the batch too.
 #ifndef QUORATE_STORAGE_LOST_TAIL_H_
 #define QUORATE_STORAGE_LOST_TAIL_H_
 
@@ -29,7 +28,7 @@
 
 namespace quorate::storage {
 
-// Examines the invalid bytes at `position`, which follow the valid frames that `chain` describes. If the bytes are a
+// Examines the invalid bytes at `position`. `chain` describes the valid frames before that position. If the bytes are a
 // complete frame that was corrupted later, returns the log's end including that frame.
 std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec& codec, uint64_t position,
                                          const ChainEnd& chain);

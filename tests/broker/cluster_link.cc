@@ -150,7 +150,8 @@ void ClusterLink::AlterPartition(AlterPartitionRequest request, absl::Duration /
       });
 }
 
-// Tells the controller that `broker` is dead. A real node does this when a broker refuses its attempt to reconnect.
+// Tells the controller that `broker` is dead. A real node does this when it tries to reconnect to a broker and the
+// connection is refused.
 void ClusterLink::ReportGone(NodeId broker) {
   const MetadataImage& image = *controller_.newest().image;
   const BrokerInfo* gone = image.FindBroker(broker);

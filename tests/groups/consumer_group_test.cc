@@ -1,6 +1,6 @@
-// Tests the coordinator's responses to members of KIP-848 groups. Where a response was recorded from Kafka 4.4, the
-// test expects the same values. The tests write each response as a short string, such as "2 t:0,1" for member epoch 2
-// with partitions 0 and 1 of topic t. consumer_fixture.h has more examples.
+// Tests the coordinator's responses to members of KIP-848 groups. Some of the expected responses were recorded from
+// Kafka 4.4. The tests write each response as a short string, such as "2 t:0,1" for member epoch 2 with partitions 0
+// and 1 of topic t. consumer_fixture.h has more examples.
 #include "groups/consumer/consumer_group.h"
 
 #include <string>
@@ -21,7 +21,8 @@ TEST_CASE("the first member is assigned all partitions at once") {
   CHECK(a.Beat() == "2");
   CHECK(a.Join({"t"}) == "2 t:0,1,2,3");  // a retry after a lost response
   CHECK(a.Beat({.owns = "t:0,1,2,3"}) == "2");
-  // A heartbeat that repeats all of the member's fields gets the assignment again, even though it is unchanged.
+  // A heartbeat that repeats all of the member's fields gets the assignment again, even though the assignment is
+  // unchanged.
   CHECK(a.Beat({.topics = {{"t"}}, .owns = "t:0,1,2,3", .rebalance_timeout_ms = 60'000}) == "2 t:0,1,2,3");
 }
 

@@ -184,7 +184,7 @@ TEST_CASE("A connection that never finishes its request is closed, and the reaso
   patient.Receive<ProduceResponse>(9, 1);
 }
 
-// Returns server options whose metadata lists broker 2, so the client id "broker-2" identifies a follower.
+// Returns server options whose metadata lists broker 2. The server then treats client id "broker-2" as a follower.
 ServerOptions WithSecondBroker() {
   BrokerInfo broker;
   broker.id = NodeId(2);
@@ -202,7 +202,7 @@ void SendAs(TestClient* client, const std::string& client_id, const Request& req
   client->Write(wire::Join(wire::EncodeRequestFrame({&wire::ApiOf(Request::kKey), version, 1, client_id}, request)));
 }
 
-TEST_CASE("A listener's own max.connections counts only its clients", "[kafka]") {
+TEST_CASE("A per-listener max.connections limits that listener's clients, but not followers", "[kafka]") {
   Keeper keeper;
   ServerOptions options = WithSecondBroker();
   options.listener_connections_max = {{"PLAINTEXT", 1}, {"OTHER", 0}};
@@ -225,8 +225,8 @@ TEST_CASE("Followers and peers can connect even when clients have used up max.co
   Keeper keeper;
   ServerOptions options = WithSecondBroker();
   options.connections_max = options.connections_per_address_max = 2;
-  // With 1,024 descriptors, the server keeps up to 16 connections beyond the client limit. These extra connections get
-  // a chance to identify themselves as nodes.
+  // With 1,024 descriptors, the server keeps up to 16 connections beyond the client limit. These extra connections stay
+  // open only if they turn out to come from other nodes.
   rlimit before{};
   REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
   const rlimit low{1024, before.rlim_max};

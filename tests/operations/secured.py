@@ -28,7 +28,7 @@ AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 @dataclass
 class Clients:
-    """The clients' login settings. `stranger` has invalid credentials. The other fields log in as a super user."""
+    """The clients' login settings. `stranger` has invalid credentials. The other fields are for a super user."""
 
     user: Path  # the properties file for the admin commands
     stranger: Path
@@ -174,8 +174,8 @@ def check(nodes: Nodes, user: Path, stranger: Path) -> None:
     wait_until("the topic is created", lambda: command(
         user, "topics", "--create", "--if-not-exists", "--topic", "t", "--replication-factor", 3,
         "--config", "min.insync.replicas=2").returncode == 0)
-    # This producer has no security settings, so it must fail and print a hint. The command waits a second for
-    # librdkafka before it prints the hint. Running it in the background saves the test that second.
+    # This producer has no security settings, so it must fail and print a hint. The command prints the hint only after
+    # waiting a second for librdkafka, so the test runs the command in the background.
     careless = write_properties(nodes.folder / "careless.properties", {"max.block.ms": 3_600_000, PASSWORD: ""})
     nodes.commands.append(subprocess.Popen(
         [nodes.program, "console-producer", "--topic", "t", "--bootstrap-server", nodes.servers, "--command-config",

@@ -89,7 +89,7 @@ TEST_CASE("leader watch: a leader that resigns stays deposed for its epoch, but 
   CHECK(watch.id() == NodeId(3));
 }
 
-TEST_CASE("leader watch: a silent leader isn't reported or waited for until it sends a message") {
+TEST_CASE("leader watch: a leader that is marked silent keeps the mark until that leader sends a message") {
   Watch watch;
   watch.Lead(2, kStart);
   watch.Heard(kStart, true);
@@ -190,7 +190,7 @@ TEST_CASE("a voter change: each requester waits until its own deadline, and a re
 
 LogPosition End(int epoch, int64_t offset) { return {Epoch(epoch), Offset(offset)}; }
 
-TEST_CASE("R-05: a voter whose log lost its end rejects shorter logs, until it knows that no voter has more") {
+TEST_CASE("R-05: after losing its log's end, a voter rejects shorter logs unless all voters lack the lost records") {
   RecoveredState recovered;
   recovered.election = ElectionState{Epoch(3), ReplicaKey(), kNoNode};
   recovered.log = {End(0, 0), End(3, 8)};
@@ -211,8 +211,7 @@ TEST_CASE("R-05: a voter whose log lost its end rejects shorter logs, until it k
   CHECK_FALSE(lost.Lacks(end));
 }
 
-TEST_CASE(
-    "R-05: an empty log votes for empty logs, and for a log with records only if it voted before they were written") {
+TEST_CASE("R-05: an empty replica rejects a log with records, unless the replica's first vote predates the records") {
   LostRecords blank{RecoveredState()};
   CHECK(blank.IsBlankBefore(End(1, 3)));
   CHECK_FALSE(blank.IsBlankBefore(End(0, 0)));
@@ -220,7 +219,8 @@ TEST_CASE(
   present.VotedFor(End(0, 0), Epoch(4));
   CHECK(present.IsBlankBefore(End(3, 3)));
   CHECK_FALSE(present.IsBlankBefore(End(4, 3)));
-  // An empty replica votes normally again once it has every record that a leader of its epoch committed.
+  // An empty replica votes normally again once its log reaches the leader's high watermark. That high watermark must
+  // cover a record of the leader's own epoch.
   ReplicaLog log{RecoveredState(), Voters({1, 2, 3}), 1000};
   REQUIRE(log.Append(OneCore::Data(0, 1)).ok());
   blank.Followed(log, Epoch(1), Offset(2));

@@ -86,7 +86,7 @@ TEST_CASE("Each gRPC call over TLS has the principal and the address of its own 
   CHECK(came_back);
 }
 
-TEST_CASE("A gRPC client with gRPC's own credentials is served", "[transport]") {
+TEST_CASE("The listener serves a stock gRPC client that uses grpc::SslCredentials", "[transport]") {
   const TestAuthority authority;
   const auto listener = StartWhoListener(authority.Server(TlsClientAuth::kRequired));
   const TlsOptions bob = authority.Client("bob");

@@ -18,7 +18,7 @@ namespace {
 
 constexpr absl::string_view kBlanks = " \t\f";
 
-// Whether the line continues on the next line: it ends with a backslash that isn't itself escaped.
+// Whether `line` ends with an unescaped backslash, and so continues on the next line.
 bool Continues(absl::string_view line) {
   const size_t last = line.find_last_not_of('\\');
   const size_t count = line.size() - (last == absl::string_view::npos ? 0 : last + 1);

@@ -23,10 +23,10 @@ namespace quorate::groups {
 
 // ---- Mixed group ----------------------------------------------------------------------------------------------------
 //
-// A KIP-848 group may have members on the classic protocol, so that it can be upgraded one member at a time (K-G9). The
-// broker assigns their partitions, too. Such a member learns of a rebalance from a Heartbeat response. It then reports
-// its owned partitions in JoinGroup, and gets its assignment with SyncGroup. The group has no leader, and no member
-// waits for the others.
+// A KIP-848 group may have members on the classic protocol, so that the group can be upgraded one member at a time
+// (K-G9). The broker assigns partitions to these members too. A classic member learns of a rebalance from a Heartbeat
+// response. It then reports its owned partitions in JoinGroup, and gets its assignment with SyncGroup. The group has no
+// leader, and no member waits for the others.
 //
 // Calls must come from one thread at a time.
 
@@ -130,7 +130,7 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
   info.rebalance_timeout_ms = RebalanceTimeoutMs(request);
   info.classic = MemberValue::Classic{.session_timeout_ms = request.session_timeout_ms, .protocols = {}};
   for (const auto& protocol : request.protocols) info.classic->protocols.push_back({protocol.name, protocol.metadata});
-  // A member that reports no owned partitions uses eager rebalancing, so it has revoked them all before joining.
+  // With eager rebalancing, a member revokes all its partitions before it joins, so `owned` is empty.
   const Partitions owned = IdsOf(*event->image, wants->owned);
   epochs.Advance(event, member, std::move(info), members.size() != members_before, &owned);
   members.KeepAlive(*event, member);
@@ -368,7 +368,8 @@ wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller,
 }
 
 // A member may send a commit just before it learns its next epoch from a heartbeat response. Such a commit carries a
-// stale epoch. It is still accepted for a partition that the member has owned since that epoch or earlier.
+// stale epoch. The coordinator still accepts the commit for a partition if the member already owned that partition in
+// the stale epoch.
 bool ConsumerGroup::HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
   const MemberAssignmentValue& has = members_.Find(request.member_id)->has;
   const int32_t epoch = request.generation_id_or_member_epoch;

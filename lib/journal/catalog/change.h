@@ -1,7 +1,7 @@
 // File: journal/catalog/change.h
 //
 // The body of a `change` frame, which is an entry in the journal (the shared write-ahead log). Such a frame describes
-// any change to a partition other than new batches or a producer snapshot. One struct serves all types of change,
+// a change to a partition. New batches and producer snapshots use other frames. One struct serves all types of change,
 // because the journal's writer and recovery apply them with the same code. The comment beside each type lists the
 // fields that the type uses.
 //
@@ -29,7 +29,7 @@ struct Change {
     kTruncate = 5,         // offset: the new end; segment_base and segment_bytes if a segment is truncated
     kReset = 6,            // offset
     kBrokerEpoch = 7,      // offset: the broker epoch; this type has no partition
-    kReplace = 8,          // `segment` replaces the segments from its base up to `offset`. Also uses cleaned_to.
+    kReplace = 8,          // `segment` replaces all segments in [segment.base, offset). Also uses cleaned_to.
                            // A repair also sets segment_base (first repaired offset) and segment_bytes (offset count).
     kImport = 9,           // segments; start; offset: the log end; epoch: the epoch of all batches
     kDamage = 10,          // damage. Only recovery applies it; a running broker has already marked the ranges.

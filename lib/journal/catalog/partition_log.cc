@@ -117,7 +117,7 @@ void PartitionLog::AdvanceLogStart(Offset offset) {
     ++generation;
   }
   ClearDamage({Offset(0), start});
-  // The last epoch that begins at or below the log start offset stays, and now begins at that offset.
+  // Keep the epoch that contains the log start offset, and move the epoch's start up to that offset.
   while (epochs.size() > 1 && epochs[1].start <= start) epochs.erase(epochs.begin());
   if (!epochs.empty()) epochs.front().start = std::max(epochs.front().start, start);
   DropUselessSnapshots();
@@ -235,7 +235,8 @@ void PartitionLog::DropUselessSnapshots() {
                               [](Offset offset, const LogSegment& segment) { return offset < segment.base; });
     };
     const bool last_of_segment = i + 1 == snapshots.size() || segment_of(snapshots[i]) != segment_of(snapshots[i + 1]);
-    // A truncation never goes below the high watermark. Keep the snapshot on either side of the high watermark.
+    // A truncation never goes below the high watermark. Keep the two snapshots nearest to the high watermark, one on
+    // each side.
     const bool at_watermark = (i == 0 || snapshots[i - 1].offset <= high_watermark) &&
                               (i + 1 == snapshots.size() || snapshots[i + 1].offset > high_watermark);
     if (!below_start && (newest || last_of_segment || at_watermark)) {
@@ -302,7 +303,7 @@ SegmentBounds PartitionLog::BoundsAt(Offset offset) const {
 }
 
 Epoch PartitionLog::LastBatchEpoch() const {
-  // A leader that has written nothing yet has an epoch that begins at the end.
+  // Skip an epoch that begins at the log end, because its leader has written nothing yet.
   const auto last =
       std::find_if(epochs.rbegin(), epochs.rend(), [&](const EpochStart& one) { return one.start < end; });
   return last == epochs.rend() ? Epoch(-1) : last->epoch;

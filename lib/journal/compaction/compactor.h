@@ -1,15 +1,15 @@
 // File: journal/compaction/compactor.h
 //
-// Chooses the partition to compact next, and replaces the old segments with the result (K-L40, K-L47). Passes run one
-// at a time, the dirtiest log first. A pass runs in small steps, because it shares a thread with the settler. The
-// settler copies batches from the journal (the shared write-ahead log) to the segments.
-// Recovery may start from either of the two catalog files (checkpoints) on disk. A pass touches only segments that both
-// files list, so that recovery never replays a compacted batch from the journal.
+// Chooses a partition, runs a compaction pass, and replaces the old segments with the pass's output (K-L40, K-L47).
+// Passes run one at a time, the dirtiest log first. A pass runs in small steps, because it shares a thread with the
+// settler. The settler copies batches from the journal (the shared write-ahead log) to the segments. Recovery may start
+// from either of the two catalog files (checkpoints) on disk. A pass touches only segments that both files list, so
+// that recovery never replays a compacted batch from the journal.
 //
 // On a full disk, appends are refused, so the active segment would never roll. A pass then compacts that segment too,
 // and ignores the minimum dirty ratio.
 //
-// A pass that fails, or whose partition is truncated meanwhile, discards its unfinished output.
+// A pass discards its unfinished output if the pass fails, or if the partition is truncated during the pass.
 //
 // Compact may be called from any thread. The work runs on `executor`, which the compactor shares with the settler.
 #ifndef QUORATE_JOURNAL_COMPACTION_COMPACTOR_H_

@@ -95,8 +95,9 @@ bool LogScanner::IsAtZeroTail() {
   return true;
 }
 
-// Imported producer ids are shifted above any id that a cluster hands out. The shift is added to the id, rather than
-// set as a flag bit. Ids therefore stay distinct when a log with shifted ids is imported again.
+// Imported producer ids are shifted above any id that a cluster hands out. The source log may already hold shifted ids
+// from an earlier import, beside unshifted ids. Adding the shift keeps those ids distinct, whereas setting a flag bit
+// would not.
 constexpr int64_t kImportedIdShift = int64_t{1} << 48;
 
 void ShiftProducerId(const wire::Batch& batch, char* copy) {
@@ -147,7 +148,7 @@ class Copier {
   uint64_t all_bytes_ = 0;
   uint64_t reported_bytes_ = 0;
   Offset end_;          // end offset of the batches copied so far
-  int32_t epoch_ = -1;  // leader epoch that the last copied batch had in the source
+  int32_t epoch_ = -1;  // the original leader epoch of the last copied batch
   CopiedLog out_;
 };
 
@@ -201,7 +202,7 @@ absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
   return Offset(0);
 }
 
-// Takes the log start offset from Kafka's checkpoint file, because that offset may lie inside a segment.
+// Takes the log start offset from Kafka's checkpoint file, because the log may start in the middle of a segment.
 absl::Status Copier::FindStart() {
   const absl::StatusOr<Offset> start = ReadCheckpoint(kStartsName);
   if (!start.ok()) return start.status();
@@ -210,8 +211,8 @@ absl::Status Copier::FindStart() {
 }
 
 // Returns true if zeros at the end of `source` are harmless. A crash can leave preallocated zeros in the active
-// segment. The zeros count as damage if offsets are missing, judging by the next segment's base offset or Kafka's
-// high-watermark checkpoint.
+// segment. The zeros count as damage if the batches end before the next segment's base offset. For the last segment,
+// the batches must reach Kafka's checkpointed high watermark instead.
 bool Copier::MayEndInZeros(const LogSegment& source) const {
   if (&source != &sources_.back()) return (&source + 1)->base == end_;
   const absl::StatusOr<Offset> committed = ReadCheckpoint(kWatermarksName);

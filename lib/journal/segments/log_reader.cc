@@ -63,8 +63,9 @@ constexpr int kAttempts = 16;              // a read is retried if its batches m
 constexpr size_t kResumePointsMax = 1024;  // limit on the size of one segment's `resume_at` map
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // the most that is read into memory at once, unless one batch is larger
-// Returning a file range instead of bytes costs one system call to send the range. It costs another for each batch
-// header that the broker inspects. Copying is cheaper if the range or its batches are smaller than these sizes.
+// A read can return a file range for sendfile instead of copied bytes. A range costs one system call to send, and one
+// more for each batch header that the broker inspects. Copying is cheaper if the range is smaller than
+// kSendFileBytesMin, or if its average batch is smaller than kSendFileBatchBytesMin.
 constexpr size_t kSendFileBytesMin = 64u << 10;
 constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
@@ -170,7 +171,7 @@ absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(size_t lane, const Part
     if (!slices.ok()) return slices.status();
     if (!slices->has_value()) continue;
     if (!(*slices)->empty()) return **std::move(slices);
-    // The whole source lies before `from`, so continue with the first batch after it.
+    // Every batch in `source` ends before `from`, so continue with the first batch after `source`.
     const Offset behind = source->kind == Source::Kind::kSegment ? AfterSegment(key, source->bounds.segment, from)
                                                                  : source->runs.back().last + 1;
     from = std::min(behind, source->readable_end);
@@ -258,8 +259,8 @@ LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& sou
     const absl::string_view all = **bytes;
     size_t taken = 0;
     for (absl::string_view rest = all.substr(0, CountedBytes(run, all)); const auto batch = wire::TakeBatch(&rest);) {
-      // Take the batch's end from the next base offset, which the frame's checksum covers. The batch's own offset count
-      // may be corrupt.
+      // This batch's own offset count may be corrupt. Use the next batch's base offset as the end instead, because the
+      // frame's checksum has verified that field.
       const OffsetRange offsets{Offset(batch->header.base_offset),
                                 rest.empty() ? run.last + 1 : Offset(wire::ReadBatchHeader(rest.data()).base_offset)};
       if (offsets.end <= from) continue;
@@ -296,7 +297,7 @@ absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> LogReader::OpenSegment(const P
   std::string index_path;
   absl::StatusOr<std::unique_ptr<File>> index =
       OpenSegmentFile(files_, source.directory, source.bounds.segment, kIndexSuffix, &index_path);
-  // If the partition has changed since the catalog was read, the name may now belong to another file.
+  // If the partition has changed since the catalog was read, the segment's path may now refer to another file.
   if (!StillThere(key, source)) return std::shared_ptr<OpenSegmentFiles>();
   if (!file.ok()) return file.status();
   if (IsOutOfDescriptors(index.status())) return index.status();
@@ -528,8 +529,8 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
   if (!log.has_value()) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
   PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
                        {},         log->damage,         log->damaged};
-  // If a producer snapshot is lost, fall back to an older snapshot. After a transient error, fail the call instead. The
-  // newer snapshot may be the only source of state for producers whose records were deleted.
+  // If a producer snapshot is lost, fall back to an older snapshot. After a transient read error, fail the call
+  // instead: if a producer's records were deleted, only the newer snapshot may still have that producer's state.
   for (size_t i = log->snapshots.size(); i-- > 0 && state.snapshot_offset == kNoOffset;) {
     absl::StatusOr<std::string> snapshot = ReadSnapshot(key, log->topic, log->snapshots[i]);
     if (MayPass(snapshot.status())) return snapshot.status();

@@ -93,9 +93,9 @@ class LogReader {
   [[nodiscard]] Offset SeekTime(const PartitionKey& key, Offset from, int64_t timestamp) const;
   // Returns the truncation that removes everything at or above `offset`.
   absl::StatusOr<Change> FindTruncation(const PartitionKey& key, Offset offset) const;
-  // Reads a run (consecutive batches in the journal) for the settler, which copies it to the segments. Only the batch
-  // headers are checked, since later reads check the rest. On kCorruption the batches are lost, and `*raw` holds the
-  // damaged bytes.
+  // Reads a run (consecutive batches in the journal) so that the settler can copy the run to the segments. Only the
+  // batch headers are checked, since later reads check the rest. On kCorruption the batches are lost, and `*raw` holds
+  // the damaged bytes.
   absl::StatusOr<std::string> ReadToSettle(const Run& run, std::string* raw) const;
   absl::StatusOr<std::string> ReadSnapshot(const PartitionKey& key, const std::string& topic,
                                            const ProducerSnapshot& snapshot) const;
@@ -106,7 +106,7 @@ class LogReader {
   // Whether Read has had to use a segment of any partition within the last `time`.
   [[nodiscard]] bool WasSegmentReadWithin(absl::Duration time) const;
 
-  // Closes the files that a change of the catalog has made obsolete, so that deleting them frees their space.
+  // Closes the files that became obsolete when the catalog changed. A deleted file frees its space only once closed.
   void CloseObsoleteFiles();
   void CloseFilesOf(const PartitionKey& key);
   void CloseAllFiles();
@@ -136,18 +136,19 @@ class LogReader {
   Pieces ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
   Pieces ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
                   size_t max_bytes) const;
-  // Reads the run's frame into `*frame`, and returns the batches in it. `*path` and `*position` get their location.
-  // Returns nullopt if the run has been copied to the partition's segments, and its journal file has been recycled.
+  // Reads the run's frame into `*frame`, and returns its batches. Sets `*path` and `*position` to the journal file and
+  // the position of the first batch. Returns nullopt if the run has been copied to the partition's segments, and its
+  // journal file has been recycled.
   absl::StatusOr<std::optional<absl::string_view>> ReadRun(const Run& run, std::string* frame, std::string* path,
                                                            uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
-  // Finds the batch or the damaged range that holds or follows `offset`. The caller may use only the batch's parsed
+  // Finds the first batch or damaged range that ends after `offset`. The caller may use only the batch's parsed
   // header. The batch's bytes are freed before Locate returns.
   absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
                                                              Offset offset) const;
   // Returns null if the partition's segments have changed since `source` was looked up.
   absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> OpenSegment(const PartitionKey& key, const Source& source) const;
-  // The first offset that lies after the segment and isn't below `from`.
+  // Returns the segment's end offset or `from`, whichever is greater.
   [[nodiscard]] Offset AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const;
 
   FileSystem* const files_;

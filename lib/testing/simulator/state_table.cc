@@ -11,7 +11,7 @@
 namespace quorate::testing::simulator {
 namespace {
 
-// The description of a difference shows at most this many bytes per record, and this many records per node.
+// When two states differ, the report shows at most kBytesShown bytes per record and kRecordsShown records per node.
 constexpr size_t kBytesShown = 80;
 constexpr size_t kRecordsShown = 5;
 
