@@ -1,5 +1,5 @@
 // Measures two limits of this machine. The first is the disk's own write rate. The second is the write rate of the
-// "floor", a minimal server that does only the work that a durable write needs.
+// "floor", a server that does the bare minimum for a durable write.
 #ifndef QUORATE_BENCH_DATA_FLOOR_H_
 #define QUORATE_BENCH_DATA_FLOOR_H_
 

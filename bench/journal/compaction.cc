@@ -72,7 +72,7 @@ class Load {
     limits.last_stable = Offset(end_);
     return Wait<absl::Status>([&](auto done) { journal_->Compact(kKey, limits, std::move(done)); });
   }
-  // Reads the whole log back, and checks that each key's newest record is the last record written for that key.
+  // Reads the whole log back, and checks that the log still holds the latest write of each key.
   absl::Status Check();
 
   [[nodiscard]] double megabytes() const { return static_cast<double>(bytes_) / 1e6; }

@@ -147,7 +147,7 @@ class Server {
 #define RETURN_IF_ERROR(call) \
   if (const absl::Status status = (call); !status.ok()) return status
 
-// "append" isn't idempotent. The client can still retry it safely after a leader dies, because it sets exactly_once.
+// "append" isn't idempotent. Retrying it after a leader dies is still safe, because the client sets exactly_once.
 absl::Status Write(q::ProposalClient& client, const std::string& record) {
   const auto written = q::Await<absl::StatusOr<q::Proposed>>(
       [&](auto done) { client.Propose(record, {.timeout = absl::Seconds(30)}, std::move(done)); });

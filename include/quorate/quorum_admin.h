@@ -4,7 +4,7 @@
 //
 //   auto admin = quorate::QuorumAdmin::Create({.node = node.get(), .listener = listener.get()});
 //   ...                                                 // before listener->Start()
-//   (*admin)->Stop();                                   // before the node and the listener end
+//   (*admin)->Stop();                                   // before destroying the node and the listener
 //
 // The quorate command and AdminClient can then manage this quorum as they manage a cluster's controller quorum. They
 // can describe the leader and the members' progress, change the voters and transfer the leadership:

@@ -34,7 +34,7 @@ namespace quorate {
 enum class TlsClientAuth : uint8_t { kNone, kRequested, kRequired };
 
 struct TlsOptions {
-  // ---- This side's key and certificate chain. A listener needs them. Set one of the three forms. ----
+  // ---- This side's key and certificate chain, which a listener needs. Set a key store, PEM files or PEM text. ----
   // ssl.keystore.location, ssl.keystore.password: a PEM, PKCS12 or JKS file. The format is detected from the content.
   std::string key_store_file = {};
   std::string key_store_password = {};
@@ -44,10 +44,10 @@ struct TlsOptions {
   // ssl.keystore.key, ssl.keystore.certificate.chain: PEM text, with or without its line breaks.
   std::string key_pem = {};
   std::string certificate_pem = {};
-  // ssl.key.password: decrypts an encrypted key. If it is empty, key_store_password is used.
+  // ssl.key.password: decrypts an encrypted key. If key_password is empty, key_store_password is used.
   std::string key_password = {};
 
-  // ---- The trusted certificate authorities. If neither form is set, the system's authorities are trusted. ----
+  // ---- The trusted certificate authorities. The default is the system's authorities. ----
   // ssl.truststore.location, ssl.truststore.password: PEM, PKCS12, JKS, or a directory of PEM files.
   std::string trust_store_file = {};
   std::string trust_store_password = {};

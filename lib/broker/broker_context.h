@@ -77,12 +77,12 @@ struct PartitionHooks {
   std::function<void(const std::shared_ptr<Partition>&)> on_isr;
   // Runs on the partition's strand when a leader may have followers to wake.
   std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_followers;
-  // Runs on BrokerContext::executor when partitions that haven't been opened may have ISR changes to propose.
+  // Runs on BrokerContext::executor when dormant (not yet opened) partitions may have ISR changes to propose.
   std::function<void()> on_dormant_isrs;
   // Runs on the executor, with the partition table's lock held, when a reassignment has removed this broker's replica.
   std::function<void(const PartitionId&)> on_removed;
-  // Asks the quorum whether `leader_epoch` is still the partition's newest, and passes the result to the callback (see
-  // LeaderCheck::Confirm). If the hook is null, callers trust this broker's metadata and skip the check.
+  // Asks the quorum whether `leader_epoch` is still the partition's newest epoch, and passes the result to the callback
+  // (see LeaderCheck::Confirm). If the hook is null, callers trust this broker's metadata and skip the check.
   std::function<void(const PartitionId&, int32_t leader_epoch, absl::AnyInvocable<void(bool) &&>)> confirm_leader;
 };
 
@@ -99,8 +99,8 @@ struct BrokerContext {
   std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
-  // Whether the metadata records which leader elections may have lost data. This is true once quorate.version has
-  // reached kQuorateVersionElr.
+  // True once quorate.version has reached kQuorateVersionElr. From that version on, the metadata marks each leader
+  // election that may have lost data.
   std::atomic<bool> knows_lossy_elections{false};
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }

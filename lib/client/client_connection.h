@@ -6,7 +6,7 @@
 //
 // A broken connection fails all its calls and reconnects at once. If the reconnect is refused, the broker is considered
 // down, and `on_gone` runs. Later attempts use a growing backoff, and each call waits for a connection until its
-// deadline. A call that times out closes the connection, because all later responses are queued behind its response.
+// deadline. A timeout closes the connection, because the missing response blocks all later responses.
 //
 // Thread-safe. The calling thread writes the request. `done` runs exactly once, mostly on the I/O thread, never with a
 // lock held.
@@ -50,7 +50,8 @@ struct ClientConnectionOptions {
   absl::Duration connect_timeout = absl::Seconds(2);
   absl::Duration backoff_min = absl::Milliseconds(10);
   absl::Duration backoff_max = absl::Milliseconds(500);
-  // The default is no limit: each request limits its own response, and memory is allocated only as bytes arrive.
+  // The default is no limit: each request sets a size limit for its response, and memory is allocated only as bytes
+  // arrive.
   size_t response_bytes_max = INT32_MAX;
 };
 
@@ -86,7 +87,7 @@ class ClientConnection {
   // Checks whether the broker is up by connecting to it, unless already connected. `on_gone` runs if the broker refuses
   // the connection.
   virtual void Look() = 0;
-  // Fails all current and later calls. Returns when no callback runs any more. Don't call it on the I/O thread.
+  // Fails all current and later calls. Waits for running callbacks to finish. Don't call it on the I/O thread.
   virtual void Stop() = 0;
 };
 

@@ -210,7 +210,7 @@ void ReadAuthorizer(PropertiesReader& reader, AuthorizerOptions& options) {
 // Reads all keys that hold a single plain value.
 void ReadFields(PropertiesReader& reader, NodeOptions& options) {
   for (const Field& field : FieldsOf(options)) reader.Into(field);
-  // The default of silence_min is lowered to the fetch timeout if that timeout is shorter.
+  // Unless silence_min is set explicitly, it is capped at the fetch timeout.
   if (!reader.Has("quorate.quorum.silence.min.ms")) {
     options.timeouts.silence_min = std::min(options.timeouts.silence_min, options.timeouts.fetch);
   }

@@ -58,7 +58,7 @@ absl::StatusOr<ConfigMap> PresentConfigs(const ConfigResource& resource, const M
   return *broker == kNoNode ? image.ClusterConfigs() : image.BrokerConfigs(*broker);
 }
 
-// Call this last, as Kafka does, so that an invalid change is reported even if its resource doesn't exist.
+// Call this after validating the values. As in Kafka, an invalid value takes precedence over a missing resource.
 absl::Status CheckExists(const ConfigResource& resource, const MetadataImage& image) {
   if (resource.type == ConfigResourceType::kTopic) {
     if (image.FindTopic(resource.name).has_value()) return absl::OkStatus();

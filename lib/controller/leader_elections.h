@@ -27,8 +27,8 @@ namespace quorate::controller {
 absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& request, const ControllerConfig& config,
                                                   const LogReports& reports, Portion& portion, Draft& draft);
 
-// Moves leaderships back to the preferred replicas automatically (auto.leader.rebalance.enable). Otherwise, after a
-// rolling restart, the last broker to restart would lead nothing, and the other brokers would do its work.
+// Moves leaderships back to the preferred replicas automatically (auto.leader.rebalance.enable). Without balancing, the
+// last broker of a rolling restart would lead no partitions, and the other brokers would do its work.
 //
 // A periodic pass scans all partitions. The pass is skipped if the previous pass found no work and nothing has changed
 // since. A pass runs in short steps, so that the controller can handle heartbeats in between. A leadership moves only

@@ -71,8 +71,8 @@ absl::Status StartReassignment(const ReassignedPartition& partition, const Repli
 }
 
 // Returns true if an original replica is known to have every committed record, so that the added replicas can be
-// dropped. For a leaderless partition, returns false while an added replica is in the ISR or is an eligible leader
-// replica (ELR). That added replica might be the only replica that ever comes back.
+// dropped. A leaderless partition must also have no added replica in its ISR or among its eligible leader replicas
+// (ELR). Such an added replica might be the only replica that ever comes back.
 bool OriginalsSuffice(const PartitionInfo& partition, const MetadataImage& image) {
   const auto is_added = [&](NodeId replica) {
     return std::ranges::find(partition.adding_replicas, replica) != partition.adding_replicas.end();
@@ -130,8 +130,8 @@ absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassig
       break;
     }
     const AlterReassignmentsRequest::Partition& requested = request.partitions[i];
-    // If the request names a partition twice, apply the pending records first, so that the second change sees the
-    // first.
+    // If the request names a partition twice, apply the pending records first, so that the second change builds on the
+    // first change.
     if (!seen.emplace(requested.topic, requested.partition).second) {
       if (absl::Status status = draft.Settle(); !status.ok()) return status;
     }

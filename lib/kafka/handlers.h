@@ -60,8 +60,8 @@ struct Call {
   [[nodiscard]] int16_t version() const { return header.api_version; }
 };
 
-// One request and the path for its response. Exactly one of Respond, RespondWithNothing and Close is called, once, on
-// any thread.
+// Holds one request, and sends its response back to the client. Exactly one of Respond, RespondWithNothing and Close is
+// called, once, on any thread.
 class Exchange {
  public:
   virtual ~Exchange() = default;
@@ -144,8 +144,8 @@ struct ServeOptions {
   Listeners listeners = kBrokerListeners;
   // The newest version to offer. The default is the newest version that wire/api.h lists.
   int16_t newest = std::numeric_limits<int16_t>::max();
-  // The next request of this API may begin before this one completes. The handler still sees a connection's requests in
-  // order. Without this flag a connection has one request in flight at a time (K-B4).
+  // If set, a request of this API may begin while the previous one is still in flight. The handler still sees a
+  // connection's requests in order. Without this flag a connection has one request in flight at a time (K-B4).
   bool pipelined = false;
   bool pipelined_for_brokers = false;  // like `pipelined`, but only for requests from other brokers
 };

@@ -11,9 +11,9 @@
 
 namespace quorate::node {
 
-// Formats nothing if any of the node's directories has been used before. A directory that is missing then indicates an
-// unmounted or lost disk, which the node reports when it opens that directory. The caller must already have replaced
-// the unset fields of `dependencies` with their defaults.
+// Formats nothing if any of the node's directories has been used before. In that case, a missing directory means an
+// unmounted or lost disk. The node reports that error when it opens the directory. The caller must already have
+// replaced the unset fields of `dependencies` with their defaults.
 absl::Status FormatIfEmpty(const NodeOptions& options, const NodeDependencies& dependencies);
 
 }  // namespace quorate::node

@@ -30,7 +30,8 @@ namespace quorate::quorum {
 
 // ---- Commit sink ----------------------------------------------------------------------------------------------------
 //
-// CommitSink receives the records that an engine commits (engine.h). The structs below pass between the two.
+// CommitSink receives the records that an engine commits (engine.h). The engine and the sink exchange the structs
+// below.
 
 // Committed batches and the local proposals that they carry. The sink completes each proposal with
 // ProposalWaiter::Complete, and then calls Engine::Applied.
@@ -40,7 +41,7 @@ struct CommittedChunk {
   [[nodiscard]] Offset end() const { return batches.back().end_offset(); }
 };
 
-// A sink's state at a moment between two batches, to be written out while the sink continues.
+// A sink's state between two batches. The engine writes it to a snapshot while the sink keeps applying batches.
 struct CapturedState {
   LogPosition position;                    // the end of the applied records; {0, 0} if there are none
   int64_t append_time_ms = 0;              // the append time of the last applied batch
@@ -65,8 +66,8 @@ class CommitSink {
   virtual void Commit(CommittedChunk chunk) = 0;
   // Captures the applied state, now or a little later. `done` runs once, on any thread. The engine retries a failure.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }
-  // Returns the time until which the sink expects urgent work. A scheduled snapshot is postponed until then, up to a
-  // limit.
+  // Returns the expected end of the sink's urgent work. The engine postpones a scheduled snapshot until then, but
+  // only for a limited time.
   [[nodiscard]] virtual Instant busy_until() const { return {}; }
   // Starts replacing the state with a snapshot, after all earlier chunks. The sink calls Engine::Loaded on success, or
   // Engine::Halt on failure. No chunk arrives during the load. The next chunk begins at the snapshot's end (I-23).

@@ -42,15 +42,15 @@ struct ImageView {
   bool stale = false;
   NodeId self;
   const config::Values& file;                          // this node's static broker configuration
-  const security::Access& access;                      // the client's rights, which filter an ImageRow's response
+  const security::Access& access;                      // an ImageRow omits anything that the client may not see
   const std::function<config::Values()>& own_configs;  // returns read-only configs that change at run time; may be null
 };
 
 struct Row {
   absl::string_view method;   // "/quorate.v1.Admin/CreateTopics"
   const void* tag = nullptr;  // identifies the request type; see TagOf in requests.h
-  // True for brokers' own requests, which only controller listeners serve. Brokers find the active controller
-  // themselves.
+  // True for requests that a broker sends to the controller, such as heartbeats. Only controller listeners serve them.
+  // The broker finds the active controller itself.
   bool of_brokers = false;
   // Runs the checks that need no cluster state, so that the receiving node can refuse an invalid request itself.
   std::function<absl::Status(const void* request)> check;
@@ -67,12 +67,12 @@ struct Row {
   std::function<std::string(const void* response, const void* request)> encode_response;
   std::function<absl::StatusOr<AnyResponse>(absl::string_view bytes)> decode_response;
 
-  // Either `decide` or `serve` is set. `decide` runs on the node that believes that it is the leader. The Deciders
-  // check that it really is. `timeout` is the time left until the request's deadline.
+  // Either `decide` or `serve` is set. `decide` runs on the presumed leader, and the Deciders verify that this node
+  // really is the leader. `timeout` is the time left until the request's deadline.
   std::function<void(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout,
                      Done<AnyResponse> done)>
       decide;
-  // Runs on the node that received the request, from its own state.
+  // Runs on the node that received the request, and builds the response from that node's state.
   std::function<AnyResponse(const ImageView& view, const void* request)> serve;
 };
 

@@ -33,8 +33,8 @@ namespace {
 
 constexpr size_t kSecretLetters = 25;  // 129 bits, and as long as Kafka's salts
 constexpr size_t kScramMessageBytesMax = 64u << 10;
-// The highest iteration count that the client accepts, so that a server can't force a long computation on it. The limit
-// is well above the highest count that Kafka allows for a credential.
+// The highest iteration count that the client accepts. Without a limit, a server could force a long computation. The
+// limit is well above the highest count that Kafka allows for a credential.
 constexpr int32_t kClientIterationsMax = 4 * kScramIterationsMax;
 
 const unsigned char* UnsignedBytes(absl::string_view text) {
@@ -203,9 +203,9 @@ class ScramServer final : public SaslServer {
     const std::string client_key = ExclusiveOr(*proof, ScramHmac(digest, credential_.stored_key, transcript_));
     const bool matches = SecretsEqual(ScramHash(digest, client_key), credential_.stored_key);
     if (!matches || client_key.empty() || credential_.stored_key.empty()) return WrongCredentials();
-    // Refuse a user who was deleted since the first message. Accept a user whose keys have changed, because that
-    // happens when a new cluster starts. The metadata log's credentials then replace the credentials from `storage
-    // format` while the nodes are logging in.
+    // Refuse a user who was deleted since the first message. Accept a user whose keys have only changed. Keys can
+    // change during a login when a new cluster starts, because the metadata log's credentials then replace the initial
+    // credentials from `storage format`.
     if (accounts_->CredentialOf(mechanism_, user_).stored_key.empty()) return WrongCredentials();
     state_ = State::kDone;
     return absl::StrCat("v=", absl::Base64Escape(ScramHmac(digest, credential_.server_key, transcript_)));

@@ -5,7 +5,7 @@
 namespace quorate::broker {
 namespace {
 
-TEST_CASE("A coordinator's batches are committed in order, as the high watermark reaches the end of each") {
+TEST_CASE("A coordinator's batch is committed when the high watermark reaches its end") {
   CoordinatorBatches batches;
   NewBatch batch;
   batch.size = 100;

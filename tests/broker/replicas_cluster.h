@@ -35,7 +35,7 @@ class ReplicasCluster {
   void Start(int broker);
 
   [[nodiscard]] size_t LogsOn(int broker) { return stage_.node(broker).journal->Partitions().size(); }
-  // Returns true if all replicas are in sync and all batches that the producers sent are acknowledged.
+  // Returns true if all replicas are in sync and the producers have no unacknowledged batches.
   [[nodiscard]] bool Settled();
   [[nodiscard]] const Totals& totals() const { return stage_.totals; }
   [[nodiscard]] testing::ManualClock& clock() { return stage_.clock; }

@@ -9,7 +9,7 @@
 #   shared         with BUILD_SHARED_LIBS=ON
 #   posix          with QUORATE_POSIX_FALLBACKS=ON
 #   conda          with conda-forge's compiler and libraries; needs micromamba
-#   aarch64        cross-compiled, with the core's and storage's tests; needs g++-aarch64-linux-gnu and qemu-user
+#   aarch64        cross-compiled, runs the base, raft and storage tests; needs g++-aarch64-linux-gnu and qemu-user
 #
 # Builds are unoptimised: `quorum` takes about 1 CPU minute and `node` about 5. Set QUORATE_WAYS_DIR to reuse them.
 set -euo pipefail

@@ -17,7 +17,7 @@ import time
 from pathlib import Path
 
 # The commands run in order. A command with the prefix "wait" is repeated for up to five seconds, until both outputs
-# agree. Kafka needs this, because its brokers learn of a change a moment after the controller does.
+# agree. Kafka needs the retries, because its brokers learn of a change a moment after the controller does.
 COMMANDS = """
 cluster cluster-id
 cluster list-endpoints

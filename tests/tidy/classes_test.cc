@@ -1,5 +1,5 @@
-// A class that outgrows its file must be split into classes. Spreading its methods over files hides which code changes
-// which member.
+// A class that outgrows its file must be split into classes. If its methods are spread over several files, a reader
+// can't easily find the code that changes a member.
 #include <map>
 #include <string>
 #include <utility>
@@ -10,7 +10,7 @@
 namespace quorate::tidy {
 namespace {
 
-// Returns the class of the member function whose definition begins in this line, or an empty text.
+// If `line` begins the definition of a member function, returns the class name. Otherwise returns an empty string.
 std::string ClassDefinedIn(const std::string& line) {
   const size_t bracket = line.find('(');
   if (bracket == std::string::npos || line[0] == ' ' || line[0] == '#' || line.find('=') < bracket) return "";
@@ -29,7 +29,7 @@ TEST_CASE("The functions of a class are defined in one file", "[tidy]") {
     if (!file.path.ends_with(".cc")) continue;
     for (const std::string& line : file.code) {
       const std::string name = ClassDefinedIn(line);
-      // QuorumMember has a factory in each of two libraries, so that one of them needs no gRPC.
+      // QuorumMember has a factory in each of two libraries, so that one library needs no gRPC.
       if (name.empty() || name == "QuorumMember") continue;
       const std::string& home =
           homes.try_emplace({file.path.substr(0, file.path.rfind('/')), name}, file.path).first->second;

@@ -23,8 +23,8 @@ using Environment = std::map<std::string, std::string>;
 Environment ProcessEnvironment();
 
 struct KafkaVariables {
-  // The names of the variables that set a key. JVM options and the service variables that Kubernetes injects are left
-  // out.
+  // The names of the variables that set a configuration key. The list omits JVM options and Kubernetes service
+  // variables.
   std::vector<std::string> names = {};
   std::map<std::string, std::string> properties = {};
   std::string cluster_id = {};           // empty if not given
@@ -42,9 +42,9 @@ inline constexpr char kImageClusterId[] = "5L6g3nShT-eMCtK--X86sw";
 
 // ---- Image security -------------------------------------------------------------------------------------------------
 //
-// Some security variables of the container images don't map to the key of the same name. Apache's and Confluent's
-// images use them to name files in /etc/kafka/secrets. Bitnami's image uses them to list users and passwords, and keeps
-// its key stores at fixed paths.
+// The container images have some security variables that aren't Kafka configuration keys. In Apache's and Confluent's
+// images, these variables name files in /etc/kafka/secrets. In Bitnami's image, they list users and passwords.
+// Bitnami's image also keeps its key stores at fixed paths.
 
 // Bitnami's KAFKA_CLIENT_USERS, KAFKA_INTER_BROKER_USER and KAFKA_CONTROLLER_USER, with their passwords.
 struct ImageUsers {

@@ -1,7 +1,7 @@
 // Maps a cluster's features to the releases and feature levels that Kafka's storage tool uses.
 //
 // quorate supports only one metadata.version. Existing scripts pass --release-version to `storage format`, so that
-// command accepts any Kafka release. It prints the version that the cluster actually gets.
+// command accepts any Kafka release. The command prints the version that the cluster actually gets.
 #ifndef QUORATE_CLI_STORAGE_RELEASE_VERSIONS_H_
 #define QUORATE_CLI_STORAGE_RELEASE_VERSIONS_H_
 
@@ -17,7 +17,7 @@ namespace quorate::cli {
 // Returns Kafka's name for the metadata.version of a new cluster, such as "4.0-IV3".
 absl::string_view MetadataVersionName();
 
-// storage version-mapping: prints the levels of all features at `release`, or at the newest release if it is empty.
+// storage version-mapping: prints the levels of all features at `release`. An empty `release` means the newest.
 int RunVersionMapping(const std::string& release, const Context& context);
 
 // storage feature-dependencies: prints the dependencies of each "feature=level".

@@ -56,8 +56,8 @@ bool BadBlocks::IsLost(File* file, const std::string& path, uint64_t position, u
     std::string ignored;
     return ErrnoOf(file->ReadAt(at, bytes, &ignored)) == EIO;
   };
-  // Retry the reads only after DiskWorks() has succeeded. The earlier failures may have been an outage of the whole
-  // disk that has just ended.
+  // Retry the reads only after DiskWorks() has succeeded. The whole disk may have been failing until a moment ago, so
+  // the earlier failures don't prove that the block is bad.
   if (suspect.has_value() && DiskWorks() && fails(suspect->position, suspect->length)) return fails(position, length);
   SetSuspect(path, {position, length, now});
   return false;
@@ -86,7 +86,7 @@ bool BadBlocks::DiskWorks() const {
   if (status.ok()) status = (*file)->WriteAt(0, {kProbeName});
   if (status.ok()) status = (*file)->Sync();
   options_.files->Remove(path).IgnoreError();
-  return status.ok() || IsOutOfSpace(status);  // a full disk must not keep a block from counting as lost
+  return status.ok() || IsOutOfSpace(status);  // a full disk still counts as a working disk
 }
 
 }  // namespace quorate::journal

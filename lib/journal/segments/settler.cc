@@ -31,7 +31,7 @@ void UnusableDirectories::OnFailure(const PartitionKey& key, const absl::Status&
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return std::nullopt;
     log->unusable = true;
-    // `log->queued` stays set, so that a later change to the partition doesn't put it back in the queue.
+    // `log->queued` stays set, so that a later change doesn't put the partition back in the queue.
     if (leaves_queue) std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
     return PartitionDirectoryName(log->topic, key.partition);
   });
@@ -153,19 +153,19 @@ absl::Status WriteKafkaCheckpoints(FileSystem* files, const std::string& path, c
 
 constexpr absl::Duration kTick = absl::Seconds(1);
 constexpr absl::Duration kShortTick = absl::Milliseconds(1);
-constexpr uint64_t kSpaceToWork = 8u << 20;  // with this much free space, a full disk doesn't explain a failed write
+constexpr uint64_t kSpaceToWork = 8u << 20;  // a disk with this much free space doesn't count as full
 constexpr double kBytesPerSecondMin = 32e6;
 constexpr double kFasterThanInput = 1.5;
-// Each step multiplies the earlier rate measurements by this weight.
+// MeasureRate keeps a moving average. Each call multiplies the earlier measurements by this weight.
 constexpr double kRateMemory = 0.95;
 // A new catalog is due when the journal has grown by this multiple of the last catalog's size.
 constexpr uint64_t kCatalogsPerGrowth = 8;
 constexpr int kCatalogsKept = 2;
-// The settler works in rounds, each of which copies some partitions' batches from the journal into their segments. It
-// rests between rounds only if at least this many partitions are queued.
+// The settler works in rounds. A round copies some partitions' batches from the journal into their segments. The
+// settler rests between rounds only if at least this many partitions are queued.
 constexpr size_t kRestingQueueMin = 256;
-constexpr int kRestPerWork = 39;  // a rest lasts at most this many times as long as the round, and at most kTick
-// Limits the total time that the settler rests while it visits every partition once.
+constexpr int kRestPerWork = 39;  // the largest ratio of a rest's duration to the preceding round's duration
+// Limits the sum of the rests during one pass over all partitions.
 constexpr absl::Duration kRestPerCycleMax = absl::Minutes(15);
 
 }  // namespace
@@ -262,8 +262,8 @@ void Settler::Step() {
   step_bytes_ = rests_after_ = 0;
   if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
   TakeTick();
-  // A partition whose directory was unusable has kept journal segments in use. Writing new catalog files releases those
-  // segments.
+  // A partition pins journal segments while its directory is unusable. Once the partition has settled, new catalog
+  // files release those segments.
   if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
   unusable_.RetryDue(begun);
   absl::Status status = Work();
@@ -288,7 +288,7 @@ void Settler::Step() {
     return Schedule(rests_after_ > 0 ? RestAfter(rests_after_, options_.clock->Now() - begun) : kTick);
   }
   awake_ = false;
-  // Data that arrived between the check above and clearing the flag didn't wake the settler.
+  // Check again: data may have arrived after `idle` was computed, and Wake() did nothing while `awake_` was set.
   const bool missed = catalog_->With(
       [](const Catalog& catalog) { return !catalog.unsettled.empty() || !catalog.direct_requests.empty(); });
   if (missed || save_catalogs_) Wake();
@@ -438,8 +438,8 @@ void Settler::MeasureRate(Instant now) {
   bytes_per_second_ = measured_bytes_ / measured_seconds_;
 }
 
-// Returns the delay that keeps the settler just a little faster than the incoming data. A filling journal slows the
-// input down, so the delay shrinks as the journal fills, and reaches zero before back pressure begins.
+// Returns the delay that keeps the settler just a little faster than the incoming data. The delay shrinks as the
+// journal fills. It reaches zero at half full, before back pressure slows the producers down.
 absl::Duration Settler::PacingDelay(Instant begun) const {
   if (hurry_until_.has_value()) return absl::ZeroDuration();
   double input = 0;
@@ -481,15 +481,15 @@ bool Settler::CatalogIsDue(bool is_wanted) {
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
-  // On a broker, recovery must notice if the newest journal segment is lost. It can do so only if a catalog file points
-  // into that segment. So write a catalog whenever the journal starts a new segment, unless the catalog is huge.
+  // On a broker, recovery must notice if the newest journal segment is lost. Recovery notices only if a catalog file
+  // points into that segment. So write a catalog whenever the journal starts a new segment, unless the catalog is huge.
   const std::optional<JournalSegment> newest = segments_->Find(applied - 1);
   const bool lags = newest.has_value() && last.replay_from <= newest->position + kBlockBytes &&
                     kCatalogsPerGrowth * last.bytes <= options_.segment_bytes && grown > 0 &&
                     catalog_->With([](const Catalog& catalog) { return catalog.broker_epoch.has_value(); });
   if (!many && !lags && !MustFree() && !is_wanted) return false;
   // A catalog file is named after its replay position, so a new file needs a new position. If the journal hasn't grown,
-  // `touch` makes it grow.
+  // `hooks_.touch` appends to the journal to advance the position.
   if (grown == 0 && std::exchange(touched_at_, applied) != applied) hooks_.touch();
   return grown > 0;
 }
@@ -510,7 +510,7 @@ absl::Status Settler::WriteNewCatalog() {
     if (absl::Status status = UnlessMissing(options_.files->Remove(path)); !status.ok()) return status;
     catalogs_.erase(catalogs_.begin());
   }
-  // The old catalog's removal must be durable before a journal segment that it needs is recycled.
+  // Make the old catalog's removal durable before recycling the journal segments that the old catalog refers to.
   if (removes) {
     if (absl::Status status = options_.files->SyncDirectory(options_.path); !status.ok()) return status;
   }

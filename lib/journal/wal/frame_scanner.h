@@ -3,7 +3,7 @@
 // Reads the frames of one journal segment in order. The frames that were written together form a group, which is padded
 // with zeros up to the next block boundary. The scan ends at the first bytes that are neither a frame nor such padding.
 //
-// Calls block, and only one thread at a time may make them.
+// The methods do blocking I/O. Only one thread at a time may call them.
 #ifndef QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_
 #define QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_
 

@@ -29,8 +29,8 @@ class Page {
     left_ = std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax);
   }
 
-  // Returns false once the page is full. `listed` is true if the request names the topic. If the topic doesn't exist, a
-  // listed topic gets an error, and any other topic is skipped.
+  // Returns false once the page is full. `listed` is true if the request names the topic. A nonexistent topic gets an
+  // error if `listed` is true, and is skipped otherwise.
   bool Add(absl::string_view name, bool listed) {
     if (!Allows(context_.topic_filter, name)) return !listed || Hide(name);
     if (left_ == 0) return Continue(name, 0);

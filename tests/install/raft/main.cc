@@ -1,5 +1,5 @@
 // A third-party program that links only quorate::raft, and runs the I/O-free Raft core in its own event loop. Three
-// replicas elect a leader, commit a record, and recover from their logs after each is restarted.
+// replicas elect a leader, commit a record, and then restart one by one and recover from their logs.
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -97,8 +97,8 @@ class Trio {
     Do(i);
   }
 
-  // Carries out the log writes, state writes and sends that core `i` asks for. Messages are only queued here, so no
-  // peer receives one before the sender's state is stored.
+  // Carries out the effects of core `i`: writing the log, storing the election state and sending messages. Messages are
+  // queued for later delivery, so no peer receives a message before the sender's state is stored.
   void Do(size_t i) {
     for (bool more = true; more;) {
       raft::Effects effects = cores_[i]->TakeEffects();
