@@ -1,6 +1,6 @@
-// Runs a controller and a follower that replays the controller's log, without Raft between them. A "turn" is the work
-// that a real node would do in one task on its serial executor. Turns are measured in this thread's CPU time, so that
-// other load on the machine doesn't affect the result.
+// Runs a controller and a follower without Raft between them. The follower replays the controller's log. A "turn" is
+// the work that a real node would do in one task on its serial executor. Turns are measured in this thread's CPU time,
+// so that other load on the machine doesn't affect the result.
 #ifndef QUORATE_BENCH_METADATA_MODEL_H_
 #define QUORATE_BENCH_METADATA_MODEL_H_
 
@@ -34,7 +34,7 @@ struct EventCost {
   absl::Duration led;
 };
 
-// Adds the CPU time between its construction and its destruction to a Cost.
+// Measures the CPU time of a scope, and adds it to a Cost.
 class Turn {
  public:
   explicit Turn(Cost& cost);

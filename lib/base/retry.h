@@ -108,8 +108,9 @@ constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
   }
 }
 
-// Whether the caller couldn't connect to the node. kUnreachable alone doesn't prove that, because a leader also returns
-// it if it can't reach a controller that it is asked to add. Only the leader's error carries a Kafka error code.
+// Whether the caller couldn't connect to the node. kUnreachable alone doesn't prove that: a leader also returns
+// kUnreachable when a new voter can't be reached. The leader's error carries a Kafka error code, and a connection
+// failure doesn't.
 inline bool WasNotReached(const absl::Status& error) {
   return ReasonOf(error) == Reason::kUnreachable && KafkaErrorOf(error) == 0;
 }
@@ -130,7 +131,7 @@ inline bool MayTryAgain(const absl::Status& error, bool repeatable, std::initial
 
 // ---- Backoff --------------------------------------------------------------------------------------------------------
 //
-// Exponential backoff: the delay before each retry is twice the one before, up to a maximum.
+// Exponential backoff: the delay doubles with each retry, up to a maximum.
 //
 //   Backoff backoff(absl::Milliseconds(10), absl::Seconds(1));
 //   executor->PostAt(now + backoff.Next(), retry);   // after a failure

@@ -3,16 +3,16 @@
 // Finds the local partitions that a metadata change affects. The whole scan can be long. A change may list thousands of
 // partitions, and a deleted topic may have had a hundred thousand. A broker that joins or leaves affects each of its
 // partitions that this node leads. The thread that applies metadata therefore only queues the old and the new
-// metadata image, by calling Add. The thread that acts on the change scans them by calling Take, a few thousand
-// partitions at a time.
+// metadata image, by calling Add. The thread that acts on the change calls Take, which compares the images a few
+// thousand partitions at a time.
 //
 // Changed partitions are scanned first, because clients may be waiting for their new leaders. The partitions of deleted
 // topics come next. Partitions that are shared with a broker that joined or left are scanned last. A partition may be
 // found more than once.
 //
 // If this node has opened no partition of a topic, the scan doesn't report that topic's partitions. Skipping a
-// partition takes only nanoseconds. There are two exceptions: partitions that must be opened (see MayBeDormant), and
-// partitions whose ISR this node must expand as the leader.
+// partition takes only nanoseconds. The scan still reports a partition of such a topic if the partition must be opened
+// (see MayBeDormant), or if this node leads the partition and must expand its ISR.
 //
 // Any thread may call Add and empty(). Only one thread at a time may call Take.
 #ifndef QUORATE_BROKER_AFFECTED_PARTITIONS_H_
@@ -32,7 +32,7 @@
 
 namespace quorate::broker {
 
-// A partition is dormant while no broker has opened it. From this level of the feature quorate.version on, a leader
+// A partition is dormant while no broker has opened it. Once the feature quorate.version reaches this level, a leader
 // tells its followers when to open a dormant partition.
 inline constexpr int16_t kDormancyLevel = 2;
 

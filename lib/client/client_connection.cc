@@ -93,8 +93,8 @@ class ConnectionImpl final : public ClientConnection,
   void AwaitSetupResponseLocked();
   void ConnectLocked();
   void BackOffLocked();
-  // Sends the request. On an error it moves `pending` into `*back`. The caller must then release the lock, and pass the
-  // error to the callback in `*back`.
+  // Sends the request. On an error, hands `pending` back through `*back`. The caller must then release the lock, and
+  // call `back->call.done` with the error.
   absl::Status SendLocked(Pending pending, Pending* back);
   void WatchLocked(Instant deadline);
   static void Fail(Calls calls, const absl::Status& why);
@@ -417,8 +417,8 @@ void ConnectionImpl::OnClosed(absl::Status why) {
 
 // ---- Deadlines -----------------------------------------------------------------------------------------------
 
-// All calls share one timer, which is set for the earliest deadline. Under load, this resets the timer once per timeout
-// period instead of once per call.
+// All calls share one timer, which is set for the earliest deadline. Under load, the timer is thus rearmed once per
+// timeout period instead of once per call.
 void ConnectionImpl::WatchLocked(Instant deadline) {
   if (stopped_ || deadline >= check_at_) return;
   thread_->Cancel(check_timer_);

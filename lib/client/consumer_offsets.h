@@ -2,8 +2,8 @@
 //
 // Sends a consumer's OffsetCommit and OffsetFetch requests to the group coordinator. Commits run one at a time, so a
 // retried commit never overwrites a later commit. Transient errors are retried until commit_timeout. For example,
-// __consumer_offsets may not exist yet, the group's partition of that topic may have no leader, or the coordinator may
-// still be loading.
+// __consumer_offsets may not exist yet, the partition that stores the group's offsets may have no leader, or the
+// coordinator may still be loading.
 //
 // Thread-safe.
 #ifndef QUORATE_CLIENT_CONSUMER_OFFSETS_H_
@@ -25,7 +25,7 @@ namespace quorate::client {
 
 using Membership = GroupMembership;
 
-// Maps each topic name to the id that the topic had when the consumer read it. Commits send that id. So if a topic is
+// Maps each topic name to the topic's id at the time of the consumer's read. Commits send that id. So if a topic is
 // deleted and recreated, the old topic's offsets are never committed for the new topic.
 using TopicIds = std::map<std::string, TopicId>;
 

@@ -272,8 +272,8 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   if (!QUORATE_INVARIANT(room >= kReadRoomMin, "room=", room)) return absl::InternalError("no room for a TLS record");
   char* const buffer = ReadAheadBuffer();
   if (buffer == nullptr) return absl::ResourceExhaustedError("there is no memory for reading");
-  // Read one record's size less than the output can hold. OpenSSL may still have a partial record from the last read,
-  // and that record's plaintext must fit too.
+  // Reserve kRecordBytes of the output, because OpenSSL may still hold a partial record from the last read. That
+  // record's plaintext must fit too.
   const ssize_t n = ::recv(socket, buffer, std::min(kReadAheadBytes, room - kRecordBytes), MSG_DONTWAIT);
   if (n < 0 && IsTemporary(errno)) return Received{};
   if (n < 0) return absl::UnavailableError(absl::StrCat("read: ", std::strerror(errno)));
@@ -286,9 +286,9 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   const absl::StatusOr<size_t> bytes = Decrypt(first, second);
   input_ = {};
   if (!bytes.ok()) return bytes.status();
-  // If data arrived together with close_notify, this call returns the data, and the next Read reports the end. Shutting
-  // down the input makes the socket readable. The caller then reads again, even if the other side keeps the connection
-  // open.
+  // If data arrived together with close_notify, this call returns the data, and the next Read reports the end. To
+  // trigger that Read, shut down the socket's input. The socket then becomes readable, even if the other side keeps the
+  // connection open.
   if (ended_ && *bytes > 0) ::shutdown(socket, SHUT_RD);
   return Received{*bytes, ended_ && *bytes == 0};
 }

@@ -14,8 +14,9 @@ namespace quorate::node {
 
 namespace {
 
-// How often a report of a dead broker is resent at once if the connection to the controller breaks. The dead broker may
-// have been the active controller, in which case the resent report waits for the next controller.
+// If the connection to the controller breaks, BrokerWatch resends its report of a dead broker at once, up to this many
+// times. The dead broker may have been the active controller, in which case the resent report waits for the next
+// controller.
 constexpr int kReportRepeatsMax = 2;
 // If a report fails in any other way, BrokerWatch waits this long and checks the broker's port before reporting again.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
@@ -156,8 +157,8 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   return others;
 }
 
-// Returns true if a broker that doesn't respond needn't be reported. A broker whose own probes still arrive here is
-// alive. As in Kafka, it will remove the followers that can't reach it from its ISRs after replica.lag.time.max.ms. If
+// Returns true if the silent `broker` needn't be reported. If its own probes still arrive here, it is alive. As in
+// Kafka, it will then shrink its ISRs after replica.lag.time.max.ms, dropping the followers that can't reach it. If
 // that timeout is short, a report is unnecessary. A broker that hangs or is fully cut off sends no probes, so it is
 // always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
@@ -166,8 +167,8 @@ bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
 }
 
 // Returns false if this broker's disk hangs. The broker must check its own disk, because other brokers may not notice.
-// A leader notices a follower's hung disk only while records are in flight. It never notices that the follower has
-// stopped applying metadata.
+// A leader notices a follower's hung disk only while records are in flight. The leader never notices that the follower
+// has stopped applying metadata.
 bool BrokerProbes::CheckOwnDisk(bool has_witnesses) {
   const bool hangs = has_witnesses && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
@@ -188,8 +189,8 @@ void BrokerProbes::Check(Instant due) {
   const Instant now = parts_.clock->Now();
   ScheduleCheck(now);
   // If this check runs late, this process was paused, and the peers aren't to blame for their silence. So each pause
-  // raises the timeout. The increase is capped, so that one long pause doesn't slow down the detection of later
-  // failures.
+  // raises the failure-detection timeout. The increase is capped, so that one long pause doesn't slow down the
+  // detection of later failures.
   own_timeout_.Observe(now, std::min(now - due, own_timeout_.Get(now, parts_.bounds) / 2));
   std::erase_if(targets_, [&](const auto& target) {
     return std::none_of(chosen.begin(), chosen.end(), [&](const BrokerInfo* broker) {

@@ -19,7 +19,7 @@
 namespace quorate::node {
 namespace {
 
-// The methods that followers of release 0.2.0 call.
+// Followers on release 0.2.0 call these RPC methods.
 constexpr char kFetch[] = "/quorate.v1.Replicas/Fetch";
 constexpr char kListOffsets[] = "/quorate.v1.Replicas/ListOffsets";
 constexpr char kProduce[] = "/quorate.v1.Replicas/Produce";

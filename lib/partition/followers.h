@@ -32,8 +32,8 @@ struct Follower {
   Offset end = kNoOffset;              // its log end on disk; unknown until it fetches in this leader epoch
   Offset start = kNoOffset;            // its log start offset
   BrokerEpoch epoch = kNoBrokerEpoch;  // the broker epoch in its last fetch
-  // When the follower was last caught up. Under steady load a follower may never be at the log end. It therefore also
-  // counts as caught up if it reaches the leader's log end as of the follower's previous fetch (K-R12).
+  // When the follower was last caught up. Under steady load a follower may never be at the log end. So a follower also
+  // counts as caught up once it reaches leader_end_at_last_fetch (K-R12).
   std::optional<Instant> caught_up;
   Offset leader_end_at_last_fetch = kNoOffset;
   Instant last_fetch;

@@ -67,7 +67,8 @@ class Replica {
 
   // ---- Writing ----
   Admission Append(Instant now, const BatchInfo& batch, const Write& write, Effects* out);
-  // Whether appending `batch` would open a transaction here. Its coordinator must then confirm it first (K-T10).
+  // Whether appending `batch` would open a transaction here. If so, the transaction coordinator must confirm the
+  // transaction before the append (K-T10).
   [[nodiscard]] bool NeedsVerification(const BatchInfo& batch, size_t producers_max) const;
   // Checks in advance whether Append would accept a coordinator's batch for this producer, given `verification`.
   // Returns the error that the batch would get, or NONE.
@@ -105,12 +106,12 @@ class Replica {
 
   // ---- Reading ----
   [[nodiscard]] ReadPlan PlanRead(const ClientRead& read) const;
-  // Returns the offset at which a read_committed read from `from` must stop, because damage hides how transactions
-  // ended.
+  // Returns the offset at which a read_committed read from `from` must stop. Past that offset, damage to the log hides
+  // whether transactions committed or aborted.
   [[nodiscard]] Offset UndecidedFrom(Offset from) const;
 
   [[nodiscard]] ReadPlan PlanFollowerRead(const FollowerFetch& fetch) const;
-  // The fetch offset says how far the follower's log is durable. Call once per fetch, before its response is built.
+  // The fetch offset says how far the follower's log is durable. Call once per fetch, before building the response.
   void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
 
   // The leader's view of a follower; null if this replica doesn't lead.
@@ -158,8 +159,8 @@ class Replica {
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
   // Whether a repair may still add batches to the producer state. If so, that state must not be saved as a snapshot.
   [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
-  // Whether batches that are missing from this leader's producer state are readable again. If so, the owner must reopen
-  // the log.
+  // Whether this leader's producer state lacks batches that were damaged and are now readable again. If so, the owner
+  // must reopen the log to rebuild that state.
   [[nodiscard]] bool LeadsWithOutdatedProducers() const;
   [[nodiscard]] const Producers& producers() const { return log_.producers(); }
   [[nodiscard]] Producers& producers() { return log_.producers(); }

@@ -14,8 +14,9 @@
 namespace quorate::transport {
 
 // `security` is used instead of `options.tls`. `fallback` may be null; otherwise it must be as secure as `security`.
-// If a server declines the TCP protocol, its calls are passed to `fallback`. Resending is safe, because that server has
-// received none of those calls. TCP is tried again when the fallback loses its connection, or after a minute.
+// If a server declines the TCP protocol, the client sends that server's calls through `fallback`. Resending is safe,
+// because that server has received none of those calls. TCP is tried again when the fallback loses its connection, or
+// after a minute.
 absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security,
                                                            std::unique_ptr<RpcClient> fallback);
 

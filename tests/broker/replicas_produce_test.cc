@@ -145,7 +145,7 @@ TEST_CASE("an idempotent producer's batch is stored once, also when it is sent a
 
 // Clients give up on OUT_OF_ORDER_SEQUENCE_NUMBER. Right after a leader change, a gap in the sequence may only mean
 // that the previous batch is about to be retried, so the broker returns a retriable error instead.
-TEST_CASE("batches that follow a batch refused during a leader change get a retriable error too", "[replicas]") {
+TEST_CASE("a sequence gap right after a leader change gets a retriable error", "[replicas]") {
   OneBroker broker;
   const PartitionId id{broker.CreateTopic("orders"), 0};
   const auto send = [&](int32_t sequence) {
@@ -172,7 +172,7 @@ TEST_CASE("batches that follow a batch refused during a leader change get a retr
   CHECK(send(4) == wire::kOutOfOrderSequenceNumber);
 }
 
-TEST_CASE("a new producer's second batch is refused until its first batch is retried after a leader change (K-I5)",
+TEST_CASE("after a leader change, a new producer's second batch is refused until the first is retried (K-I5)",
           "[replicas]") {
   OneBroker broker;
   const PartitionId id{broker.CreateTopic("orders"), 0};
@@ -190,8 +190,8 @@ TEST_CASE("a new producer's second batch is refused until its first batch is ret
   CHECK(send(10, 1) == wire::kNotLeaderOrFollower);
   CHECK(send(10, 0) == 0);
   CHECK(send(10, 1) == 0);
-  // An unknown producer with a nonzero sequence may be one whose state has expired. The broker accepts its batch after
-  // a short delay.
+  // An unknown producer with a nonzero sequence may be an old producer whose state has expired. The broker refuses the
+  // batch at first, and accepts a retry a few seconds later.
   CHECK(send(11, 5) == wire::kNotLeaderOrFollower);
   broker.machine.RunFor(absl::Seconds(6));
   CHECK(send(11, 5) == 0);

@@ -43,7 +43,7 @@ TEST_CASE("An input line is a value, optionally preceded by headers and a key", 
   CHECK(reader.Read("bad", 3)->value == "bad");
 }
 
-TEST_CASE("Invalid reader properties are refused by name", "[cli]") {
+TEST_CASE("An invalid reader property is refused, and the error names it", "[cli]") {
   CHECK_THAT(std::string(RecordReader().Set({{"parse.keys", "true", "f, line 2"}}).message()),
              Contains("f, line 2: 'parse.keys' isn't known") && Contains("parse.key"));
   CHECK_THAT(std::string(RecordReader().Set({{"parse.key", "yes", "--property"}}).message()), Contains("'yes'"));

@@ -59,7 +59,7 @@ Response EchoRequest(const Request& request) {
   return {.body = absl::StrCat(request.path, " ", request.query.empty() ? "" : request.query.begin()->second)};
 }
 
-TEST_CASE("The listener serves GET, and refuses other requests with their cause", "[http]") {
+TEST_CASE("The listener serves GET, and refuses other requests with a status that names the cause", "[http]") {
   const auto before = std::signal(SIGPIPE, SIG_DFL);
   const std::unique_ptr<Listener> listener = StartListener(EchoRequest);
   CHECK(std::signal(SIGPIPE, before) == SIG_DFL);

@@ -99,7 +99,7 @@ TEST_CASE("Poll reads all assigned partitions, keeps their positions, and follow
   CHECK(PollFor(cluster, *consumer, 11).front() == "2");
 }
 
-TEST_CASE("A consumer reads from its node's replica, even a follower, and otherwise from the leader") {
+TEST_CASE("A consumer reads from the local replica, even a follower, or from the leader if there is no local replica") {
   RecordsCluster cluster(3);
   cluster.StartAll();
   NewTopic topic;
@@ -208,7 +208,7 @@ TEST_CASE("A position beyond the end is reset on followers, too") {
   }
 }
 
-TEST_CASE("kNoOffset, which a group without commits gets, triggers an offset reset and doesn't mean the end") {
+TEST_CASE("Reading from kNoOffset (no committed offset) triggers an offset reset, not a seek to the end") {
   RecordsCluster cluster;
   cluster.StartAll();
   SendValues(cluster, {"orders", 0}, {"a"});
@@ -435,7 +435,7 @@ TEST_CASE("Members share a topic, hand partitions over without repeats, and leav
   CHECK(first.error.ok());
 }
 
-TEST_CASE("A commit in on_revoked reaches the next owner, and a Seek in on_assigned overrides it") {
+TEST_CASE("A Seek in on_assigned sets the position, and the next owner resumes from a commit in on_revoked") {
   RecordsCluster cluster;
   cluster.StartAll();
   SendValues(cluster, {"orders", 0}, {"a", "b", "c"});

@@ -65,7 +65,7 @@ TEST_CASE("After a power cut every partition has a leader within a second after 
   }
 }
 
-TEST_CASE("F-B03: after a power loss, a node with an empty disk doesn't lead the partitions that it has lost") {
+TEST_CASE("F-B03: after a power loss, a node that restarts with an empty disk leads none of its partitions") {
   NodeCluster cluster(3, 2);
   cluster.StartAll();
   // The topic also has replicas on the two broker-only nodes.

@@ -168,7 +168,7 @@ TEST_CASE("A producer refuses records at once while its buffer is full, and acce
   CHECK(cluster.Send(*producer, {.topic = "orders", .value = "x"}).ok());
 }
 
-TEST_CASE("A refused TrySend leaves the callback with the caller, and a record's space is freed at its callback") {
+TEST_CASE("A refused TrySend doesn't consume the callback, and buffer space is freed one record at a time") {
   RecordsCluster cluster;
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 1, 1).ok());
@@ -267,7 +267,7 @@ TEST_CASE("Subclasses that were written for release 0.2 still work") {
   CHECK(absl::IsUnimplemented(consumer.Subscribe({"orders"}, {})));
 }
 
-TEST_CASE("A producer outlives its node: pending sends have completed, and later sends fail at once") {
+TEST_CASE("Destroying a producer's node completes the pending sends, and later sends fail at once") {
   RecordsCluster cluster;
   cluster.StartAll();
   const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
@@ -293,7 +293,7 @@ TEST_CASE("A producer outlives its node: pending sends have completed, and later
   CHECK(ReasonOf(consumer->Poll(absl::ZeroDuration()).status()) == Reason::kShuttingDown);
 }
 
-TEST_CASE("Destroying a producer completes its pending sends, even from one of its own callbacks") {
+TEST_CASE("Destroying a producer, even inside a send callback, completes its pending sends") {
   RecordsCluster cluster;
   cluster.StartAll();
   REQUIRE(cluster.Create(1, "orders", 1, 1).ok());

@@ -148,7 +148,7 @@ TEST_CASE("W5: a proposer's principal survives forwarding") {
   }
   CHECK(members.tallies[0].TimesApplied("bob's") == 0);
 
-  // Only members may forward, so bob can't pass his proposal off as one that he forwards for alice.
+  // Only members may forward, so bob can't impersonate alice by claiming to forward her proposal.
   const auto executor = ThreadExecutorFactory()->MakeSerial("test");
   service::LinkCounters counters;
   const auto streams = transport::NewGrpcByteStreamClient(executor.get(), members.TlsOf("bob"));

@@ -129,7 +129,7 @@ FetchSessionClient::Verdict FetchSessionClient::OnResponse(uint64_t number, wire
     refused_ = session_id == 0;
     next_epoch_ = refused_ ? 0 : 1;
   } else if (session_id != id_) {
-    // The leader has closed the session, because it was empty for a moment.
+    // The leader has closed the session, because the session briefly had no partitions.
     id_ = 0;
     BeginAnew();
   }

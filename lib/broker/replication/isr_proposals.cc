@@ -23,7 +23,8 @@ constexpr absl::Duration kMetadataWaitPerLeader = absl::Microseconds(500);
 constexpr absl::Duration kMetadataWaitMax = absl::Seconds(15);
 
 // Returns how long to wait for the metadata to show an ISR change before proposing it again. The wait grows with the
-// number of led partitions, because their changes take longer to apply. Early repeats would only add to that work.
+// number of partitions that this broker leads, because more changes take longer to apply. Repeating a proposal early
+// would only add to that work.
 absl::Duration MetadataWait(size_t leaders) {
   return std::clamp(kMetadataWaitPerLeader * leaders, kResendBackoffMax, kMetadataWaitMax);
 }

@@ -1,4 +1,4 @@
-// quorate reassign-partitions: kafka-reassign-partitions.sh, with its options, files and output.
+// `quorate reassign-partitions` has the same options, files and output as kafka-reassign-partitions.sh.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>

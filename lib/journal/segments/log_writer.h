@@ -48,8 +48,8 @@ class LogWriter {
   absl::Status Add(const wire::Batch& batch);
   // Writes the buffered batches, but not their index entries.
   absl::Status FlushLog();
-  // Stores the corrupt bytes of the batches from `first` on. They get their own segment, so that a read there reports
-  // the damage and other reads aren't affected.
+  // Stores `bytes`, the corrupt batches that begin at offset `first`. They get their own segment, so that a read there
+  // reports the damage and other reads aren't affected.
   absl::Status AppendDamaged(Offset first, const std::string& bytes);
   // Writes a producer snapshot file, with a checksum in front of `text`.
   absl::Status WriteSnapshot(const std::string& path, const std::string& text);
@@ -78,7 +78,7 @@ class LogWriter {
   [[nodiscard]] File* active_file() const { return file_; }  // null before the first batch
   [[nodiscard]] const std::vector<LogSegment>& segments() const { return log_; }
   [[nodiscard]] bool rolls() const { return roll_; }  // whether the next batch rolls a new segment
-  // The last segment was missing or too short to be continued, so a new one was rolled.
+  // Whether the writer rolled a new segment because the last segment's file was missing or too short.
   [[nodiscard]] bool lost_last_segment() const { return lost_last_segment_; }
   [[nodiscard]] size_t files_written() const { return written_.size(); }
 

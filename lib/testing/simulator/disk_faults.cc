@@ -124,7 +124,7 @@ void DiskFaults::OnBurial(int index) {
     case FaultKind::kRollBack: {
       std::optional<SimDisk>& old = old_disks_[static_cast<size_t>(index)];
       Referee& referee = target_.cluster->referee();
-      // A rollback must not lose a vote, because no node could detect that.
+      // A rollback must not erase a persisted vote, because no node could detect the loss.
       if (!old.has_value() || !MayLose(index) ||
           referee.At(index).persisted != old_votes_[static_cast<size_t>(index)]) {
         return;

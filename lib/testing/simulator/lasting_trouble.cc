@@ -5,8 +5,8 @@ namespace quorate::testing::simulator {
 std::vector<int> LastingTrouble::Dispensable() {
   std::vector<int> nodes;
   const int leader = cluster_->Leader();
-  // The result holds only for the current voter set. Return no nodes if there is no leader, or if the leader is
-  // changing the voters.
+  // A node is dispensable only with respect to the current voter set. Return no nodes if there is no leader, or if the
+  // leader is changing the voters.
   if (leader < 0 || cluster_->At(leader).process == nullptr ||
       cluster_->At(leader).process->Describe().voter_change.has_value()) {
     return nodes;
