@@ -99,7 +99,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void OnReadFailed(absl::Status why);
 
   // Writes a batch as this partition's leader. `finish` runs once, with the error and the base offset, when the write
-  // is acknowledged as `write` requires. This class chooses the write's token.
+  // fails or has the acknowledgements that `write` asks for. Append sets `write.token` itself.
   void Append(NewBatch batch, partition::Write write, Finish finish);
   // Like Append, for use inside an action.
   void AppendNow(NewBatch batch, partition::Write write, Finish finish, Effects* out);
@@ -112,8 +112,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
               std::vector<BufferSlice> batches);
 
   // Call it inside an action. Checks with the quorum that this broker still leads the partition. If so, `done` gets
-  // `error`; otherwise it gets NOT_LEADER_OR_FOLLOWER. Use it for a non-retriable error that a deposed leader's stale
-  // log could have caused. `done` runs on any thread.
+  // `error`; otherwise it gets NOT_LEADER_OR_FOLLOWER. Use it before returning a non-retriable error, which could come
+  // from a stale log if this broker has been deposed. `done` runs on any thread.
   void ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done);
 
   // Call these inside an action. Each method registers a callback and returns a token that identifies it. `finish` runs

@@ -5,7 +5,7 @@
 //
 //   Join → JoinGroup → SyncGroup → OffsetFetch → kAssigned … kRevoked or kLost → Join …
 //
-// After kRevoked the member goes on sending heartbeats until the consumer has committed and calls Join again. The
+// After kRevoked the member goes on sending heartbeats until the consumer commits its offsets and calls Join again. The
 // heartbeats keep the coordinator from reassigning a partition that the application is still processing.
 //
 // Thread-safe. The protocol runs on the node's worker thread; only that thread uses the unguarded fields.
@@ -95,7 +95,7 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   std::vector<TopicPartition> partitions_;
   bool owns_ = false;          // kAssigned was reported, and Join hasn't been called since
   bool revokes_ = false;       // kRevoked or kLost was reported since the last Join
-  TopicShapes assigned_from_;  // the metadata behind the current assignment; empty unless this member is the leader
+  TopicShapes assigned_from_;  // the topics as this member saw them when it assigned; empty unless it is the leader
   Instant last_response_;      // the time of the last response that kept the session alive
 
   Mutex mutex_;

@@ -41,8 +41,8 @@ struct Event {
   Effects& out;
   size_t appended_bytes = 0;
 
-  // A batch has SliceBytes() for small records, and RecordBytesMax() for one large record. Code that appends several
-  // records must check `appended_bytes`, so that the batch doesn't overflow.
+  // A batch's size limit is split in two: SliceBytes() for all small records together, and RecordBytesMax() for one
+  // large record. Code that appends several records must check `appended_bytes`, so that the batch doesn't overflow.
   [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max - SliceBytes(); }
   [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= SliceBytes(); }
   [[nodiscard]] size_t SliceBytes() const { return std::min<size_t>(options.batch_bytes_max / 10, 100'000); }
@@ -99,8 +99,8 @@ class Group {
   // Checks whether the member may commit now. The returned error code applies to all partitions of the request. A
   // commit may also extend the member's session.
   virtual wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) = 0;
-  // Whether the member has owned the partition since the request's epoch. If so, the commit is accepted although that
-  // epoch is old. Otherwise it fails with STALE_MEMBER_EPOCH.
+  // Called for a commit with an old member epoch. Returns whether the member has owned the partition ever since that
+  // epoch. If so, the commit is accepted. Otherwise it fails with STALE_MEMBER_EPOCH.
   [[nodiscard]] virtual bool HadAlready(const wire::OffsetCommitRequest& /*request*/, const PartitionId& /*id*/) const {
     return false;
   }
@@ -116,7 +116,7 @@ class Group {
   [[nodiscard]] virtual wire::ListGroupsResponse::ListedGroup List() const = 0;
   // The coordinator doesn't delete a group that has members.
   [[nodiscard]] virtual bool has_members() const = 0;
-  // Includes member ids that were issued but haven't joined yet.
+  // Also counts the clients that have received a member id but haven't joined yet.
   [[nodiscard]] virtual size_t member_count() const = 0;
 
   // ---- Deletion ----

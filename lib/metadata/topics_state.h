@@ -5,9 +5,9 @@
 // of the change.
 //
 // Topics and partitions live in two vectors. A slot is a 4-byte position in one of them, and the indexes refer to
-// entries by slot. A topic's partitions lie side by side, in one extent if they were created at once. Slots of deleted
+// entries by slot. Partitions that are created together get consecutive slots (an Extent). Slots of deleted
 // topics are used again, lowest first. Slots never leave this node: two nodes with equal contents may number them
-// differently, and nothing that is decided, listed or digested depends on them.
+// differently, so no decision, listing or digest depends on slot numbers.
 //
 // Each broker has one index, `replicates`, which lists the partitions that have a replica on that broker. To find the
 // partitions that a broker leads or is in sync for, a query filters this index, which takes nanoseconds per partition.

@@ -25,9 +25,9 @@
 namespace quorate::net {
 namespace {
 
-// These refusals go to a client whose protocol the port doesn't serve. Each is in the client's own protocol, so that
-// its user sees the reason instead of a broken connection. The HTTP response has no Content-Length, because closing the
-// connection ends its body.
+// A client gets one of these refusals if the port doesn't serve its protocol. Each refusal is in the client's own
+// protocol, so that the user sees the reason instead of a broken connection. The HTTP response has no Content-Length,
+// because closing the connection ends its body.
 constexpr absl::string_view kHttp1Refusal =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
     "This is the gRPC port of a quorate node; it doesn't speak HTTP/1. Use the quorate command-line tools, a gRPC "
@@ -242,7 +242,7 @@ bool AcceptLoop::TakeSlot(Pending* pending) {
     timeout = std::min(timeout, kOverflowTimeout);
   }
   pending->silence_max = timeout;
-  // Only a client that has finished its handshake may idle.
+  // On a TLS port, the client must also finish its handshake within handshake_timeout.
   if (options_.tls != nullptr) timeout = std::min(timeout, options_.handshake_timeout);
   pending->deadline = MonotonicNow() + timeout;
   return true;
@@ -273,11 +273,12 @@ void AcceptLoop::ReleaseSlot(Pending* pending) {
   }
 }
 
-// Drops the oldest connection over the client limit, so that silent connections can't lock out a peer.
+// Drops the oldest of the connections that exceed the client limit. Otherwise connections that send nothing could lock
+// out another node.
 void AcceptLoop::DropOldestOverflow() {
   const auto oldest = std::find_if(pending_.begin(), pending_.end(),
                                    [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
-  // Read once more before dropping it, because its first bytes may have arrived since the last poll.
+  // Read once more before dropping the connection, because its first bytes may have arrived since the last poll.
   if (oldest->draining || Advance(&*oldest)) {
     ++refused_cap_;
     Log("too_many_connections", absl::StrCat("event=connection_refused port=", port_, " address=", oldest->host,

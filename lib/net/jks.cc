@@ -106,8 +106,8 @@ absl::StatusOr<std::vector<JksEntry>> ParseJks(absl::string_view bytes, absl::st
 }
 
 // The protected bytes have three parts: a salt, the encrypted key, and the key's digest. The key is XORed with a
-// sequence of SHA-1 digests. Each digest covers the password and the previous digest, and the salt takes the place of
-// the previous digest at the start.
+// sequence of SHA-1 digests. The first digest covers the password and the salt. Each later digest covers the password
+// and the previous digest.
 absl::StatusOr<std::string> DecryptJksKey(absl::string_view protected_key, absl::string_view password) {
   const ClearsOpenSslErrors clears;
   const unsigned char* cursor = BytesOf(protected_key);

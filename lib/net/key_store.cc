@@ -286,7 +286,7 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
     }
   }
   // If keytool marked any certificates as trusted, leave the issuers out of the trust store, as Java does. The openssl
-  // tool marks none, so all certificates of its stores are trusted.
+  // tool marks no certificates, so every certificate in a store made with openssl is trusted.
   if (has_marks && !request.wants_keys) return absl::OkStatus();
   for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
   return absl::OkStatus();
@@ -307,7 +307,7 @@ absl::Status ReadStore(absl::string_view bytes, const StoreRequest& request, Sto
   if (absl::StartsWith(bytes, "\xff\xfe") || absl::StartsWith(bytes, "\xfe\xff")) {
     return BadStore("is in UTF-16: save it as ASCII");
   }
-  // These are "-----" and JKS's first bytes in base64, as a Kubernetes secret shows them.
+  // A PEM file and a JKS file begin with these prefixes when they are base64-encoded, as in a Kubernetes secret.
   if (absl::StartsWith(bytes, "LS0tLS") || absl::StartsWith(bytes, "/u3+7Q"))
     return BadStore("is still base64: decode it");
   return BadStore("is neither PEM, PKCS12 nor JKS, or is cut short");

@@ -88,7 +88,7 @@ struct NodeTls::Alteration {
   requests::Requests* requests = nullptr;
   CallContext context;
   AlterConfigsRequest request;  // the request for the controller; its only ssl.* changes are store locations
-  // The listeners' ssl.* changes for this node, keyed by the index of their resource in the request.
+  // The changes to the ssl.* keys of this node's listeners. The map's key is an index into `request.resources`.
   std::map<size_t, std::vector<AlterConfigsRequest::Change>> changes;
   AlterConfigsResponse response;
   AlterDone done;

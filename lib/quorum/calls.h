@@ -72,11 +72,11 @@ class Calls {
   Calls(EngineContext& context, PeerLinks& peers, Health& health, LogDriver& log)
       : context_(context), peers_(peers), health_(health), log_(log) {}
 
-  [[nodiscard]] absl::Status Refusal() const;  // returns why a call that needs the leader is refused now, or OK
+  [[nodiscard]] absl::Status Refusal() const;  // OK, or the reason why leader-only calls are refused now
   // `is_active`: this node leads, and has applied all records of earlier epochs.
   void Propose(Proposal&& proposal, ProposalDone&& done, bool is_active);
   // Like Propose, but tied to the current epoch. Returns the base offset that the records will have. If the epoch ends
-  // first, `done` gets an error. An error returned here means that `done` never runs.
+  // before they are committed, `done` gets an error. If this method returns an error, `done` never runs.
   absl::StatusOr<Offset> ProposeOnStrand(std::vector<std::string> records, absl::Duration timeout, ProposalDone done);
   // The offset that the first record of the next ProposeOnStrand gets.
   [[nodiscard]] Offset NextOffset() const;

@@ -36,12 +36,14 @@ struct CrcTables {
 };
 constexpr CrcTables kCrc;
 
-// The largest batch in which a whole corrupt byte is repaired. In a larger batch, a torn write would too often look
-// like one corrupt byte by chance. So a larger batch is repaired only if a single bit is flipped.
+// Up to this batch size, a corrupt byte is repaired however many of its bits are flipped. In a larger batch, a torn
+// write would too often look like one corrupt byte by chance. So a larger batch is repaired only if a single bit is
+// flipped.
 constexpr size_t kByteRepairBytesMax = 64 << 10;
 
-// Returns true if the sector with the byte `at` holds enough of the batch to prove that the sector was written. An
-// unwritten sector with only a few of the batch's bytes would look like corruption.
+// Returns true if the disk sector that contains position `at` was certainly written. The batch at [begin, end) must
+// overlap the sector by at least kFewBytes, and those bytes must not all be zero. With a smaller overlap, an unwritten
+// sector could look like one corrupt byte.
 bool IsSectorWritten(absl::string_view file, uint64_t begin, uint64_t end, uint64_t at) {
   constexpr uint64_t kSectorBytes = 512;
   constexpr uint64_t kFewBytes = 8;
@@ -75,7 +77,7 @@ std::optional<std::string> RepairOneByte(absl::string_view file, uint64_t begin,
 }
 
 // Counts the bits in which `header` differs from the frame header that `batch` should have. Two header fields can't be
-// predicted, and are skipped: the checksum, and the mark of how much of the log was durable.
+// predicted, and are skipped: the header's checksum, and the field that records how much of the log was durable.
 int WrongBits(absl::string_view header, const Batch& batch, const ChainEnd& chain) {
   const auto wrong = [header](size_t at, auto right) {
     return std::popcount(ReadLittleEndian<decltype(right)>(header.data() + at) ^ right);

@@ -124,7 +124,7 @@ TEST_CASE("K-R23: a leader whose ISR proposal is refused retries after a backoff
   CHECK(f.Next(absl::Milliseconds(1)).request.partitions.size() == 1);
 }
 
-TEST_CASE("An ISR proposal that is refused as stale waits at most a second for new metadata") {
+TEST_CASE("After an ISR proposal is refused as stale, the leader waits at most a second for new metadata") {
   for (const int16_t error : {int16_t{41}, int16_t{42}, int16_t{74}, int16_t{95}, int16_t{100}}) {
     INFO(error);
     ProposalsFixture f;

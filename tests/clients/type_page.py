@@ -2,8 +2,9 @@
 
     type_page.py PAGE PROGRAM PORT=PORT…
 
-The commands are the lines of ```console blocks that begin with "$ ". A command must print the lines that follow it, in
-order, perhaps with other lines in between. In these lines "…" matches any text, and whitespace matches any whitespace.
+The commands are the lines of ```console blocks that begin with "$ ". The lines below a command are its expected
+output. The command must print them in order, and may print other lines in between. In an expected line, "…" matches
+any text, and whitespace matches any whitespace.
 The script creates each kafka-*.sh tool that the page uses as a symbolic link to PROGRAM. In each PORT=PORT pair, the
 first port appears in the page, and the second is a free port that replaces it.
 

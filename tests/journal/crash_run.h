@@ -56,8 +56,8 @@ class CrashRun {
   void Truncate(const PartitionKey& key);
   void Advance();
   void ReadSomething();
-  // Returns the completion callback for the journal call that is being submitted. If the call succeeds, the callback
-  // marks the call's model version as acknowledged.
+  // Returns the completion callback for the next journal call. `versions_` holds the model's state after each call. If
+  // the call succeeds, the callback marks the call's entry in `versions_` as acknowledged.
   [[nodiscard]] Journal::Done Answered(bool may_be_unflushed = false);
   ModelState& Next();  // adds a copy of the newest model version, for the caller to change
 

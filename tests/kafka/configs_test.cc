@@ -122,8 +122,7 @@ TEST_CASE("DescribeConfigs returns a broker's static and dynamic settings", "[ka
   CHECK(Describe(cluster, kBroker, "abc").error_message == "Broker id must be an integer, but it is: abc");
 }
 
-TEST_CASE("Config results keep the request's order, even if the broker and the controller each refuse some",
-          "[kafka]") {
+TEST_CASE("Config results keep the request's order, even if both broker and controller refuse resources", "[kafka]") {
   SmallCluster cluster({1});
   cluster.CreateOn("t", {1});
   IncrementalAlterConfigsRequest request;

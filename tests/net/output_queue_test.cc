@@ -71,11 +71,12 @@ std::string Transfer(OutputQueue* queue, Pair* pair) {
   }
 }
 
-TEST_CASE("Output that is larger than one turn arrives whole", "[net]") {
+TEST_CASE("Output larger than kTurnBytes takes several WriteTo calls, and arrives whole", "[net]") {
   std::string body;
   for (int i = 0; body.size() < 3 * OutputQueue::kTurnBytes; ++i) body += std::to_string(i);
   Pair pair;
-  // Where the system allows so large a buffer, only the limit of a turn ends the first write.
+  // Enlarge the send buffer, so that the first WriteTo stops at kTurnBytes rather than at a full socket. The system may
+  // grant a smaller buffer.
   const int buffer_bytes = 4 * OutputQueue::kTurnBytes;
   ::setsockopt(pair.fds[0], SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes));
   OutputQueue queue;
@@ -132,7 +133,7 @@ TEST_CASE("Sending a file to a closed socket leaves the thread's signals as they
   REQUIRE(file->WriteAt(0, {&bytes, 1}).ok());
   bool blocked = true;
   bool pending = false;
-  SECTION("SIGPIPE ends the process") { blocked = false; }
+  SECTION("SIGPIPE is unblocked, so it would end the process") { blocked = false; }
   SECTION("SIGPIPE is blocked") {}
   SECTION("a SIGPIPE of the application is pending") { pending = true; }
   sigset_t pipe;

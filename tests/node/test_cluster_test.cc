@@ -216,7 +216,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("Faults that can't be injected are refused, and a sole node starts empty after a wipe") {
+TEST_CASE("TestCluster refuses invalid faults, and a single-node cluster starts empty after WipeDisk") {
   const std::unique_ptr<TestCluster> cluster = Make();
   REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
   for (const absl::Status& status :
@@ -234,7 +234,7 @@ TEST_CASE("Faults that can't be injected are refused, and a sole node starts emp
   CHECK(cluster->node(1)->image()->topic_count() == 0);
 }
 
-TEST_CASE("A wiped node restores its replicas when the cluster uses a directory that the caller chose") {
+TEST_CASE("A wiped node restores its replicas, even if TestClusterOptions::directory is set") {
   const OwnPlace place;
   const std::unique_ptr<TestCluster> cluster = Make({.nodes = 3, .directory = std::getenv("TMPDIR")});
   REQUIRE(cluster->CreateTopic({.name = "orders"}).ok());
@@ -281,7 +281,7 @@ TEST_CASE("A record for a new topic waits until its node has joined the cluster"
   CHECK(stored.get_future().get() == absl::OkStatus());
 }
 
-TEST_CASE("A cluster may wait without a limit, as under a debugger") {
+TEST_CASE("A cluster accepts an infinite start_timeout, for use under a debugger") {
   CHECK(Make({.start_timeout = absl::InfiniteDuration()})->CreateTopic({.name = "orders"}) == absl::OkStatus());
 }
 

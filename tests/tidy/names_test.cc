@@ -14,7 +14,7 @@
 namespace quorate::tidy {
 namespace {
 
-// Folders whose files aren't compiled together: they are several programs, or left out in CMakeLists.txt.
+// Folders whose files aren't compiled together: each holds several programs, or CMakeLists.txt excludes it.
 const std::set<std::string> kApart = {"tests/fuzz", "tests/install"};
 
 // Extracts the parameter types: "const std::string& name, int count = 1)…" gives "const std::string&,int".
@@ -45,8 +45,8 @@ std::string ParameterTypes(const std::string& from) {
 
 bool IsHeader(const SourceFile& file) { return file.path.ends_with(".h"); }
 
-// Returns the names that a header declares, or that a source file declares in unnamed namespaces. Each maps to the
-// texts that distinguish a function's overloads, or that show two aliases to be the same.
+// Returns the names that a header declares, or that a source file declares in unnamed namespaces. A function's name
+// maps to the parameter types of each overload, an alias to its target, and any other name to the file's path.
 std::map<std::string, std::set<std::string>> NamesOf(const SourceFile& file) {
   static const std::regex type(R"(^(?:struct|class|enum class|enum) (\w+)[^;]*$)");
   static const std::regex alias(R"(^using (\w+) = (.*))");
@@ -105,7 +105,7 @@ bool Collide(const Seen& one, const Seen& other) {
   return both('(') ? same : !(both('=') && same);
 }
 
-// "NAME in FILE and FILE" for each name that can't be in one translation unit twice.
+// Returns "NAME in FILE and FILE" for each pair of declarations that collide.
 std::vector<std::string> Collisions(const std::vector<SourceFile>& files) {
   std::map<std::string, std::vector<Seen>> seen;  // by module and name
   std::vector<std::string> collisions;
@@ -129,12 +129,12 @@ SourceFile Unnamed(const std::string& path, std::vector<std::string> lines) {
   return {path, lines, StripCommentsAndStrings(lines)};
 }
 
-TEST_CASE("Files of a room give no two things one name", "[tidy]") {
+TEST_CASE("No two files of a module declare names that collide in a unity build", "[tidy]") {
   const std::vector<std::string> none;
   CHECK(Collisions(ReadSources({"lib", "tests"})) == none);
 }
 
-TEST_CASE("The rule about names tells collisions from overloads", "[tidy]") {
+TEST_CASE("The name check reports collisions, but allows overloads", "[tidy]") {
   const auto collide = [](const std::string& one, const std::string& other) {
     return Collisions({Unnamed("lib/raft/a.cc", {one}), Unnamed("lib/raft/b.cc", {other})}).size() == 1;
   };

@@ -2,8 +2,7 @@
 // topics --alter --replication-factor.
 //
 // The commands keep no state. They start all moves at once, so the cluster completes the moves even if the command is
-// interrupted. If the user repeats a command, it plans as if the moves in progress had finished. It then waits for
-// those moves too.
+// interrupted. A repeated command plans as if the moves in progress had finished, and then waits for those moves too.
 #ifndef QUORATE_CLI_ADMIN_REPLICA_MOVES_H_
 #define QUORATE_CLI_ADMIN_REPLICA_MOVES_H_
 

@@ -94,7 +94,8 @@ constexpr Assignor kAssignors[] = {{"uniform", AssignUniformly}, {"range", Assig
 // If subscriptions differ, the shares are unknown, so partitions are moved until no move helps. A subscriber's load is
 // its total number of partitions. Within each topic, partitions move from the most loaded subscriber to the least
 // loaded one, until their loads differ by at most one. Each move reduces the sum of the squared loads, so the loop
-// ends. A topic costs time in proportion to its subscribers and partitions, and each topic is visited a few times.
+// ends. Balancing one topic takes time in proportion to its subscribers and partitions. Each topic is balanced a few
+// times.
 
 // A round visits each topic once. Two or three rounds usually suffice, because one move rarely makes another possible.
 // If the assignment is still slightly uneven after the last round, it is used as it is.
@@ -192,8 +193,8 @@ class Balance {
   // Balances one topic's partitions, and returns whether any was moved.
   bool Even(size_t topic) {
     if (readers_[topic].empty() || board_.begin_of(topic) == board_.end_of(topic) || IsEven(topic)) return false;
-    // Collect each subscriber's partitions of this topic. The partitions that it owned before this rebalance come
-    // first. Moves take from the back of the list, so those partitions move last.
+    // Collect each subscriber's partitions of this topic. Partitions that the subscriber owned before this rebalance go
+    // to the front of its list. They move last, because the loop below takes partitions from the back.
     std::vector<std::vector<uint32_t>> read(readers_[topic].size());
     for (uint32_t i = 0; i < readers_[topic].size(); ++i) at_[readers_[topic][i]] = i;
     for (const bool old : {true, false}) {

@@ -227,8 +227,9 @@ absl::Status LogWriter::FlushIndexes() {
   return FlushIndex(kTimeIndexSuffix, kTimeIndexEntryBytes, &time_index_);
 }
 
-// A crash may have left entries beyond the segment's valid end. They are dropped first, to keep the index sorted. In
-// both indexes, an entry's last field (a position or a relative offset) shows where in the segment it points.
+// A crash may have left index entries that point beyond the segment's valid end. This function drops them before it
+// appends, to keep the index sorted. It compares entries by their last field, which is a position in the offset index
+// and a relative offset in the time index.
 absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries) {
   if (entries->empty()) return absl::OkStatus();
   QUORATE_INVARIANT(entries->size() % entry_bytes == 0, "bytes=", entries->size(), " entry=", entry_bytes);

@@ -28,7 +28,7 @@ constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
 
 constexpr double kPacedRateMax = 2;  // a multiple of the rate at which the Settler empties the journal
 constexpr double kPacedRateMin = 0.125;
-// Appends may run this far ahead of the allowed rate, because a timer can't wait for a shorter time.
+// Appends may run this far ahead of the allowed rate, because timers are too coarse to enforce a shorter wait.
 constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);
 constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);
 
@@ -196,7 +196,7 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
 void WriteLoop::RemoveDirectoriesEarly() {
   std::vector<PartitionKey> keys;
   for (size_t i = 0; i < calls_.size(); ++i) {
-    // Skip a staged removal that is already written: the partition may have been recreated since.
+    // Skip a removal that is already written to the journal, because the partition may have been recreated since.
     const std::optional<PartitionKey> key = RemovedBy(calls_[i]);
     if (key.has_value() && (i >= staged_ || writer_.IsRemoving(*key))) keys.push_back(*key);
   }
@@ -252,9 +252,9 @@ absl::Status WriteLoop::Stage(Call* call) {
 }
 
 absl::Status WriteLoop::StageChange(const PartitionKey& key, Change change) {
-  // An extent is a frame that refers to batches that were written straight to their segment. If the batches of an
-  // unsynced extent are missing, recovery takes that extent for the journal's torn end. This change may remove those
-  // batches on purpose, so flush first. The change's frame then proves that the earlier extents were durable.
+  // An extent is a frame that refers to batches that were written straight to their segment. Recovery ends the journal
+  // at an unsynced extent whose batches are missing, as it does at a torn write. But `change` may delete those batches
+  // on purpose. So flush first: the frame of `change` then records that the earlier extents were synced.
   const bool needs_proof = options_.flush == FlushMode::kNone && writer_.MayHaveExtents();
   if (needs_proof || (direct_.IsStoppedBy(key, change) && writer_.Concerns(key))) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -298,7 +298,7 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
   const bool current = catalog_.With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(call->key);
     if (log == nullptr || log->pass == 0) return false;
-    // Refuse the result of a cancelled pass, even if another compaction or repair has begun since.
+    // A pass is one compaction or repair. Refuse the result of a cancelled pass, even if a new pass has begun since.
     if (const uint64_t pass = call->change->segment.pass; pass != 0 && pass != log->pass) return false;
     return call->change->type == Change::Type::kReplace || log->IsUnused();
   });
@@ -307,7 +307,8 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
   return absl::OkStatus();
 }
 
-// Reads the damaged ranges now rather than at the call, because a truncation may have removed some in between.
+// Reads the damaged ranges from the catalog only now, because a truncation may have removed some of them while the call
+// was queued.
 absl::Status WriteLoop::StageDamage(ChangeCall* call) {
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -420,7 +421,7 @@ void WriteLoop::OnTimer() {
   if (queue_.PushWatermarks(needs_frame)) must_flush_ = true;
 }
 
-// Reviews the directly written partitions on a timer, so that direct writes also stop when no more appends arrive.
+// Calls DirectWriter::Review on a timer, so that an idle partition also stops writing straight to its segment.
 void WriteLoop::ArmReview() {
   if (!direct_.has_streams() || !failure_.ok() || std::exchange(review_armed_, true)) return;
   runner_->PostAt(options_.clock->Now() + DirectWriter::kWindow, [this] {

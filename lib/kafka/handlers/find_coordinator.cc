@@ -52,8 +52,8 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
   }
   if (const absl::Status early = CheckLevel(image, type); !early.ok()) {
-    // Old request versions get an authorization error, because librdkafka sends those versions. Only an authorization
-    // error makes librdkafka fail at once and show the message. On any other error it retries until it times out.
+    // librdkafka sends old request versions, and retries every error except an authorization error until it times out.
+    // So old versions get an authorization error, which makes librdkafka fail at once and show the message.
     const bool is_old = version < kFirstVersionOfNewClients;
     return Refuse(key, is_old ? wire::kTransactionalIdAuthorizationFailed : wire::kUnsupportedVersion, early.message());
   }
