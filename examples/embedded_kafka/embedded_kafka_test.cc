@@ -1,5 +1,5 @@
-// Tests a Kafka client program. Each test starts a real cluster in this process. Unlike a test with a mock, it can
-// therefore kill a broker halfway through. The tests need no Kafka installation, and leave no files behind.
+// Tests a Kafka client program. Each test starts a real cluster in this process. So a test can kill a broker halfway
+// through, which a mock wouldn't allow. The tests need no Kafka installation, and leave no files behind.
 //
 // Each test prints the time from the start of the test until it read the first record.
 #include <chrono>
@@ -68,7 +68,7 @@ void Order(quorate::Producer& producer, const std::string& order) {
   REQUIRE(status.ok());
 }
 
-TEST_CASE("Each order gets one invoice, and what is no order is put aside") {
+TEST_CASE("Each order gets one invoice, and an invalid order is rejected") {
   Kafka kafka(1);
   const Invoicing invoicing(kafka.cluster->bootstrap_servers());
   const auto producer = *quorate::Producer::Create(kafka.cluster->node(1), {});
@@ -96,7 +96,7 @@ TEST_CASE("A broker dies in the middle: no invoice is missing, and none is writt
   }
 }
 
-TEST_CASE("The only broker crashes and comes back: the program goes on where it was") {
+TEST_CASE("The only broker crashes and comes back: the program resumes where it left off") {
   Kafka kafka(1);
   const Invoicing invoicing(kafka.cluster->bootstrap_servers());
   auto producer = *quorate::Producer::Create(kafka.cluster->node(1), {});

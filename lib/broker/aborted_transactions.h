@@ -50,8 +50,8 @@ class AbortedInResponse {
 [[nodiscard]] int32_t LeaderEpochAt(const partition::Replica& replica, Offset offset);
 
 // Builds the markers of the aborted transactions that end in `range`. If all replicas have lost that range, the leader
-// sends these markers in its place. Without them, a follower would treat the producer's next marker as the end of the
-// aborted transaction, and that marker may be a commit.
+// sends these markers instead of the lost batches. Without them, a follower would end the aborted transaction at the
+// producer's next marker. If that marker is a commit, the aborted records would count as committed.
 std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range);
 // Adjusts the `batches` that a leader sent to repair this replica's damaged `range`. Replicas compact independently, so
 // the repaired log could otherwise hold aborted records without their marker. The function adds the abort markers that

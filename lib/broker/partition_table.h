@@ -45,8 +45,8 @@ namespace quorate::broker {
 // ISRs without opening any partition.
 //
 // A partition may wake (be opened) while its proposal is in flight. Its high watermark must then wait for the proposed
-// members (K-R22). So each proposal is kept until newer metadata supersede it. A replica that opens before then takes
-// over the proposal.
+// members (K-R22). So each proposal is kept until newer metadata supersede it. If the partition wakes earlier, its
+// replica takes over the proposal.
 //
 // Not thread-safe: the partition table guards it with the lock under which it creates Partitions.
 class DormantIsrs {
@@ -144,12 +144,12 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // The newest image, if it shows this broker unfenced under its present registration; else null.
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
 
-  // Returns true if the partition is a stray. A stray has a stored log, but this table doesn't use it and never saw its
-  // topic deleted. The caller will move that log aside. So the partition can't be opened until ReleaseStrays, even if
-  // it is assigned to this broker again.
+  // Returns true if the partition is a stray. A stray is a partition whose log is stored but unused, although this
+  // broker never saw the topic's deletion. The caller will move that log aside. So the partition can't be opened until
+  // ReleaseStrays, even if it is assigned to this broker again.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
-  // Releases the partitions that ClaimStray claimed. If `are_set_aside`, new topics that share a stray's name can be
-  // opened, too.
+  // Releases the partitions that ClaimStray claimed. `are_set_aside` means that their logs have been moved. A new topic
+  // can then be opened even if a stray's topic had the same name.
   void ReleaseStrays(bool are_set_aside);
 
   // Whether the journal still has the log of a replica that a reassignment has removed (lifecycle/strays.h).

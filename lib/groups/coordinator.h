@@ -106,7 +106,7 @@ class Coordinator {
   // ---- Before Start ----
   // Call Replay for each record of the log, in order. It returns an error if the record can't be decoded.
   virtual absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) = 0;
-  // Call after Replay, for each record of the transactions that are still open, in order.
+  // After the last Replay, call ReplayPending for each record that belongs to an open transaction, in log order.
   virtual absl::Status ReplayPending(int64_t producer_id, absl::string_view key, absl::string_view value) = 0;
   // Gives each member a full session timeout to send a heartbeat. `image` must be at least as new as the metadata that
   // made this broker the leader. An older image may lack topics that have offsets, and the coordinator would treat

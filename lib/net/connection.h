@@ -3,8 +3,7 @@
 // An established incoming or outgoing connection that hasn't yet been passed to a FrameStream or a Relay. If the
 // connection uses TLS, the handshake is complete.
 //
-// The struct doesn't close `fd`. Its holder owns `fd`, and gives it up by passing the struct on or by closing the
-// descriptor.
+// The struct doesn't close `fd`. The code that holds the struct must either close `fd` or pass the struct on.
 #ifndef QUORATE_NET_CONNECTION_H_
 #define QUORATE_NET_CONNECTION_H_
 

@@ -212,7 +212,7 @@ void DialImpl::FailedWith(absl::string_view problem, bool refused) {
   thread_->Cancel(timer_);
   socket_.reset();
   session_ = nullptr;
-  // With TLS, a refused connection doesn't overwrite an earlier address's error, which is more informative.
+  // With TLS, keep the error from an earlier address, because that error says more than "connection refused".
   if (!refused || all_refused_ || options_.tls == nullptr) last_problem_ = std::string(problem);
   all_refused_ = all_refused_ && refused;
   TryNext();

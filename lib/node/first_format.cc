@@ -49,8 +49,8 @@ absl::StatusOr<DirectorySurvey> SurveyDirectories(const NodeOptions& options, Fi
   return survey;
 }
 
-// Describes this node as the only voter of a new quorum. An endpoint may still have port 0, because the voter updates
-// its endpoints once it listens.
+// Describes this node as the only voter of a new quorum. An endpoint may still have port 0, because the voter publishes
+// the real port once it is listening.
 Voter FoundingVoter(const NodeOptions& options, DirectoryId directory, NodeNetwork* network) {
   Voter voter{.key = {options.id, directory}};
   for (const std::string& name : options.controller_listener_names) {

@@ -50,8 +50,8 @@ class CommitFeed {
   Calls& calls_;
 
   Offset handed_out_;  // everything below went to the sink
-  // Holds the high watermark if that offset falls in the middle of a batch, which never happens under a correct leader.
-  // Such a batch doesn't count as committed yet (F-N17).
+  // A correct leader never puts the high watermark in the middle of a batch. If a leader does, this field holds that
+  // high watermark, and the batch doesn't count as committed yet (F-N17).
   Offset high_watermark_in_batch_ = kNoOffset;
   Offset applied_end_;
   int chunks_in_flight_ = 0;

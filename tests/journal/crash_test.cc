@@ -28,11 +28,11 @@ TEST_CASE("Any crash keeps all acknowledged appends, and a prefix of the others"
   RunAll(Seeds(60), {});
 }
 
-TEST_CASE("Without a flush, the death of the process loses nothing", "[journal]") {
+TEST_CASE("With flush=none, a process crash loses nothing", "[journal]") {
   RunAll(Seeds(20), {.flush = FlushMode::kNone, .process_dies_only = true});
 }
 
-TEST_CASE("Without a flush, a power failure keeps a prefix of the appends", "[journal]") {
+TEST_CASE("With flush=none, a prefix of the appends survives a power failure", "[journal]") {
   RunAll(Seeds(20), {.flush = FlushMode::kNone});
 }
 

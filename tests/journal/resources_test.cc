@@ -113,7 +113,7 @@ TEST_CASE("Crashes don't make the journal grow beyond its limit", "[journal]") {
   }
 }
 
-TEST_CASE("The journal continues after any open fails for lack of descriptors, inodes or quota", "[journal]") {
+TEST_CASE("The journal survives a brief lack of descriptors, inodes or quota at any open() call", "[journal]") {
   const int error = GENERATE(EMFILE, ENOSPC, EDQUOT);
   for (int failing = 1, seen = 1; failing <= seen; ++failing) {
     INFO("errno " << error << " from call " << failing);

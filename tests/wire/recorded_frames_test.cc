@@ -8,7 +8,7 @@
 namespace quorate::wire {
 namespace {
 
-TEST_CASE("recorded frames are read, shown and written as Kafka does", "[wire]") {
+TEST_CASE("recorded frames decode, print and encode as in Kafka", "[wire]") {
   const std::vector<RecordedFrame> frames = ReadFrames();
   CHECK(frames.size() > 400);
   for (const RecordedFrame& frame : frames) {

@@ -34,8 +34,8 @@ constexpr ApiKey kBetweenNodes[] = {ApiKey::kVote,
                                     ApiKey::kAssignReplicasToDirs,
                                     ApiKey::kUpdateRaftVoter};
 
-// Compares a broker's API versions with this client's. The result omits the APIs that only quorate has, which Kafka
-// clients don't know.
+// Compares a broker's API versions with this client's. The result omits quorate's own APIs, because Kafka clients don't
+// know them.
 std::vector<ApiVersionRange> CompareVersions(const std::vector<wire::ApiVersionsResponse::ApiVersion>& offered) {
   std::map<int16_t, ApiVersionRange> ranges;
   for (const wire::Api& api : wire::Apis()) {

@@ -196,7 +196,7 @@ void ConsumerMembers::SetAssignment(Event* event, ConsumerMember* member, Member
   if (next == member->has) return;
   std::string key = EncodeConsumerKey(RecordType::kConsumerAssignmentOfMember, group_id_, member->id);
   std::string value = EncodeMemberAssignment(next);
-  // The batch is full; the next heartbeat retries.
+  // If the batch is full, the next heartbeat retries.
   if (event->appended_bytes + RecordBytes(key.size(), value.size()) > event->RecordBytesMax()) return;
   event->Append(std::move(key), std::move(value));
   Hold(member->has, -1);

@@ -78,7 +78,8 @@ void SegmentScanner::Resume(uint64_t position, Offset next_offset) {
   begin_ = next_offset;
 }
 
-// A batch that is contiguous with both neighbours is skipped without reading its records.
+// Skips the batches below `from`, reading only their headers. Stops at a batch if there is an offset gap before or
+// after that batch.
 absl::Status SegmentScanner::SkipContiguous(Offset from) {
   if (begin_ >= from) return absl::OkStatus();
   absl::StatusOr<MaybeHeader> header = HeaderAt(position_, kHeaderReadBytes);
@@ -170,7 +171,7 @@ std::optional<uint64_t> SegmentScanner::BufferedBatchBytes() const {
 absl::Status SegmentScanner::SkipDamage() {
   const absl::StatusOr<MaybeHeader> damaged = HeaderAt(position_, kHeaderReadBytes);
   if (!damaged.ok()) return damaged.status();
-  if (damaged->has_value()) {  // try the damaged batch's length first: it is probably intact
+  if (damaged->has_value()) {  // the length field is probably intact, so look for the next batch there first
     const wire::BatchHeader& header = **damaged;
     const absl::StatusOr<bool> resumed =
         TryResume(position_ + header.size(),

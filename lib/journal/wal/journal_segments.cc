@@ -122,8 +122,8 @@ void JournalSegments::RemoveSurplus() {
     uint64_t bytes = 0;
     for (const JournalSegment& segment : used_) bytes += segment.capacity;
     for (JournalSegment& segment : std::exchange(free_, {})) {
-      // Keep a free file whose position lies beyond the used segments. Begin may be about to use the same file name,
-      // and the removal could then delete the new segment.
+      // Keep a free file whose position lies beyond the used segments. Begin() may be about to give a new segment the
+      // same file name, so a removal by name could delete the new segment.
       const bool is_ahead = used_.empty() || segment.position >= used_.back().end();
       const bool fits = segment.capacity == segment_bytes_ && bytes + segment.capacity <= journal_bytes_;
       const bool stays = is_ahead || (fits && !IsRetired(segment));
