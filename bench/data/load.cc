@@ -195,7 +195,7 @@ class Producers {
   std::map<int, std::vector<Request>> requests_;  // the key is the leader's node id
   std::vector<Link> links_;
   Traffic traffic_;
-  size_t turn_ = 0;  // modulo links_.size(), the link that sends the next scheduled request
+  size_t turn_ = 0;  // links_[turn_ % links_.size()] sends the next scheduled request
   int64_t due_ = 0;  // when the next scheduled request is due
   int64_t began_ = 0;
   int64_t acknowledged_at_ = 0;

@@ -22,8 +22,8 @@ constexpr size_t kJsonRecordBytes = 500;
 const std::vector<std::pair<std::string, std::string>> kProducerSettings = {
     {"acks", "all"}, {"enable.idempotence", "true"}, {"linger.ms", "5"}, {"batch.size", "262144"}};
 
-// Generates JSON records that all have the same fields, with random values. There are so many records that no batch
-// holds the same record twice, which would inflate the compression ratio.
+// Generates JSON records that all have the same fields, with random values. Duplicates within a batch would inflate the
+// compression ratio, so there are more records than any batch can hold.
 std::vector<std::string> JsonRecords() {
   std::mt19937 random(1);
   std::vector<std::string> records(20'000);

@@ -95,8 +95,8 @@ struct ConsumerRecord {
 // Records of one partition, in order. Their string_views stay valid as long as this object lives, even if it is moved.
 struct FetchedRecords {
   std::vector<ConsumerRecord> records = {};
-  // The next offset to read. It exceeds the last record's offset by more than one if entries were skipped: transaction
-  // markers, records of aborted transactions, or gaps left by compaction.
+  // The next offset to read, usually the last record's offset plus one. It is higher if the read skipped transaction
+  // markers, aborted records, or gaps left by compaction.
   Offset next = kNoOffset;
   Offset high_watermark = kNoOffset;  // the end of the committed records, as this replica knows it
   std::vector<std::shared_ptr<const void>> memory = {};
@@ -160,8 +160,8 @@ class Consumer {
   // `node` must be a broker, but needn't be started yet. Fails with kInvalidArgument if the node or an option is
   // unsuitable.
   static absl::StatusOr<std::unique_ptr<Consumer>> Create(Node* node, ConsumerOptions options);
-  // Leaves the group like Unsubscribe, but without a rebalance callback. Then fails pending calls with kShuttingDown
-  // before it returns. No callback runs afterwards.
+  // The destructor leaves the group like Unsubscribe, but runs no rebalance callback. Pending calls then fail with
+  // kShuttingDown before the destructor returns. No callback runs afterwards.
   virtual ~Consumer() = default;
 
   // Reads once. An offset outside the log fails with OFFSET_OUT_OF_RANGE.
@@ -186,7 +186,7 @@ class Consumer {
   // Commits apply in call order, so the last one wins. Fails with UNKNOWN_MEMBER_ID if the group has members and this
   // consumer isn't one of them.
   virtual void Commit(Positions positions, CommitDone done) = 0;
-  // Returns the committed offsets of these partitions, in their order; kNoOffset where there is none.
+  // Returns the committed offsets in the order of `partitions`. A partition without a commit gets kNoOffset.
   virtual void Committed(std::vector<TopicPartition> partitions, CommittedDone done) = 0;
 
   // The methods below have default implementations only so that subclasses written for older releases still compile.

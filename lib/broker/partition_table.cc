@@ -56,7 +56,7 @@ std::vector<DormantIsrs::Entry> DormantIsrs::Take(const MetadataImage& image, si
 std::optional<DormantIsrs::Proposal> DormantIsrs::Propose(const MetadataImage& image, const PartitionId& id) {
   const std::optional<PartitionInfo> partition = image.FindPartition(id.topic, id.partition);
   if (!partition.has_value() || partition->leader != self_) return std::nullopt;
-  // Such a partition will be opened.
+  // A recovering partition doesn't stay dormant: it proposes its own ISR once it is open.
   if (partition->recovery != LeaderRecoveryState::kRecovered) return std::nullopt;
   const auto known = pending_.find(id);
   if (known != pending_.end() && known->second.proposal.partition_epoch == partition->partition_epoch) {
@@ -313,11 +313,11 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
          !context_->journal->Has({id.topic.value(), id.partition});
 }
 
-// A starting broker replays old metadata, so it must not lead until the image shows its new registration. The
-// partition's log can't reveal that a leader epoch is outdated. An epoch leaves no trace in the log if the partition
-// was dormant (never opened) throughout that epoch. Without the wait, the replica would lead in the outdated epoch
-// again (K-R6), and acknowledge writes based on an outdated, smaller ISR. A sole replica also waits if the partition
-// may have been reassigned in the meantime.
+// A starting broker replays old metadata, so it must not lead until the image shows its new registration. Old metadata
+// may name this broker as the leader in an outdated epoch. The partition's log may not reveal the later epochs, because
+// a dormant (unopened) partition writes nothing. Without the wait, the replica would lead in the outdated epoch again
+// (K-R6), and acknowledge writes based on an outdated, smaller ISR. A sole replica also waits if the partition may have
+// been reassigned in the meantime.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
   const bool waits = !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self &&
@@ -402,8 +402,8 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
   if (!former_names.empty()) context_->executor->Post([names = std::move(former_names)] {});
 }
 
-// Queues the stored partitions of `transient` topics for removal. A topic is transient if a starting broker replays its
-// creation and its deletion in one step, so that no image lists its partitions.
+// Queues the stored partitions of `transient` topics for removal. A starting broker may replay both the creation and
+// the deletion of a topic in one step. Such a topic is transient: no image lists its partitions.
 void PartitionTable::RemoveStoredOf(const std::vector<TopicId>& transient) {
   std::set<TopicId> stored;
   for (const TopicId& topic : transient) {

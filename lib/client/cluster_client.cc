@@ -22,8 +22,8 @@ constexpr absl::Duration kConnectTimeoutMax = absl::Seconds(4);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
 constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // retry.backoff.ms
 constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps the backoff that a server suggests
-// After an error, the client retries only if at least this much time is left. A later retry would only time out. For a
-// short timeout, the threshold drops to a quarter of the timeout.
+// After an error, the client retries only if at least this much time is left. With less time, the retry would only time
+// out. The threshold is capped at a quarter of the call's timeout.
 constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
 // A leader election takes less time than this. If a partition stays leaderless for longer, the client treats it as
 // offline and returns the other partitions' results.

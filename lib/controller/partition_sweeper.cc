@@ -45,8 +45,8 @@ bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image
   return changes <= config.slice_records;
 }
 
-// Runs one bounded step of a sweep, which is a pass over the partitions that a broker's change affects. Most partitions
-// need no change, so the scan reads their compact PartitionState without copying it.
+// A sweep is a pass over the partitions affected by a change in a broker's state. A Scan runs one bounded step of a
+// sweep. Most partitions need no change, so the scan reads their compact PartitionState without copying it.
 class PartitionSweeper::Scan {
  public:
   Scan(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
@@ -166,7 +166,7 @@ bool PartitionSweeper::Drop(const MetadataImage& image, NodeId broker) {
 }
 
 // Queues a sweep, unless the same sweep is already queued. A queued kLeaderless sweep restarts from the beginning,
-// because a partition that it has already checked may now be able to get a leader.
+// because an already checked partition may now have an electable replica.
 void PartitionSweeper::Add(Kind kind, NodeId broker) {
   const auto same = [&](const Sweep& sweep) { return sweep.kind == kind && sweep.broker == broker; };
   const auto known = std::find_if(sweeps_.begin(), sweeps_.end(), same);

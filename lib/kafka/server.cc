@@ -85,9 +85,9 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   absl::Status ListenWhenReady(std::function<absl::Status()> listen);
 
  private:
-  // The limit against which a connection counts. If the client limit is reached, a new connection is kUnidentified
-  // until its first request, or its login, shows whether it comes from another node of the cluster. If so, it becomes
-  // kCluster. A kNone connection was refused and is closing.
+  // The limit against which a connection counts. If the client limit is reached, a new connection starts as
+  // kUnidentified. Its first request or its login then shows whether the peer is another node of the cluster. A node's
+  // connection becomes kCluster. A kNone connection was refused and is closing.
   enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
   struct Entry {
     std::shared_ptr<Connection> connection;

@@ -41,8 +41,8 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset) {
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
   probes_.erase(found);
-  // This confirmation also covers all earlier reads. An earlier confirmation with the same or a higher offset is
-  // therefore redundant, and is dropped.
+  // This confirmation also covers all earlier reads. So drop any earlier confirmation unless its offset is lower: it
+  // couldn't complete its reads any sooner.
   while (!confirmed_.empty() && (confirmed_.back().offset >= offset || confirmed_.size() >= kConfirmedMax)) {
     confirmed_.pop_back();
   }

@@ -252,7 +252,7 @@ void PeerDialer::NoAddress(NodeId peer, Link* link, const absl::Status& why, Wor
   if (ReportLost(peer, link)) work->failures.push_back({peer, link->endpoint, why});
 }
 
-// Runs on a lookup thread of names_, which holds its own lock meanwhile.
+// Runs on one of the resolver's (names_) lookup threads, with the resolver's lock held.
 void PeerDialer::OnNameResolved(NodeId peer, const std::string& host,
                                 const absl::StatusOr<net::Names::Addresses>& answer) {
   const std::lock_guard<std::mutex> lock(mutex_);
@@ -289,9 +289,9 @@ PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
   return nullptr;
 }
 
-// A detour means that a link borrows another link's stream to the same peer. A link takes a detour only after its own
-// address has proved unreachable. A broken stream alone isn't enough: if the peer died, the other streams to it are
-// about to break too.
+// Two links may reach the same peer at different addresses. In a detour, one link borrows the other link's stream. A
+// link takes a detour only after its own address has proved unreachable. A broken stream alone isn't enough: if the
+// peer died, the other streams to it are about to break too.
 void PeerDialer::UpdateDetours() {
   for (auto& [id, link] : links_) {
     const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;

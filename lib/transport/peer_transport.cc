@@ -1,5 +1,5 @@
-// The Transport that applications see. It delegates to a PeerHub. The hub must not own the StreamOpeners, because a
-// stream may destroy the hub on an opener's thread. An opener can't be destroyed on its own thread.
+// The Transport that applications see. It delegates to a PeerHub. A stream may destroy the hub on a StreamOpener's
+// thread, but an opener can't be destroyed on its own thread. So PeerTransport owns the openers, and the hub doesn't.
 #include <memory>
 #include <utility>
 

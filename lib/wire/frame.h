@@ -43,8 +43,9 @@ struct RequestFrame {
 // unknown API; then the connection has to be closed (K-B1).
 absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame);
 
-// Kafka's error codes don't say whether a failed change may still take effect. A client that needs to know uses this
-// client id. If its whole request fails, the response header then carries the encoded absl::Status in a tagged field.
+// Kafka's error codes don't say whether a failed change may still take effect. A client can find out by sending this
+// client id. If the whole request fails, the server then puts the encoded absl::Status into a tagged field of the
+// response header.
 inline constexpr absl::string_view kAdminClientId = "quorate-admin";
 
 struct ResponseFrame {

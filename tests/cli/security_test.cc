@@ -110,7 +110,7 @@ TEST_CASE("acls adds, lists and removes ACLs, with Kafka's output", "[cli]") {
                       "operation=DESCRIBE_CONFIGS permission=DENY principal=\"User:ANONYMOUS\""));
 }
 
-TEST_CASE("acls refuses flags that would do more or less than they say", "[cli]") {
+TEST_CASE("acls refuses incomplete, invalid or misleading combinations of flags", "[cli]") {
   const std::string line = GENERATE(
       "--topic t", "--add --list", "--add --cluster --allow-principal User:a --resource-pattern-type prefixed",
       "--add --topic t", "--add --allow-principal User:a", "--add --topic t --allow-principal a",
@@ -193,8 +193,7 @@ TEST_CASE("--add-scram accepts Kafka's syntax, and its error messages never quot
   }
 }
 
-TEST_CASE("format stores the first users in a file that only its owner can read, and only in a new directory",
-          "[cli]") {
+TEST_CASE("format writes the initial SCRAM users to an owner-only file, and never overwrites that file", "[cli]") {
   const TempDir dir;
   const auto format = [&](const std::string& users) {
     FakeCluster cluster;

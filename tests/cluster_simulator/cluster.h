@@ -37,7 +37,7 @@ class Cluster {
   // to a former leader.
   const MetadataImage& image();
   std::optional<PartitionInfo> Find(const PartitionId& id) { return image().FindPartition(id.topic, id.partition); }
-  // Returns the id of a random broker. The broker is running, unless no broker is.
+  // Returns the id of a random running broker. If all brokers are down, returns the id of a stopped broker.
   int AnyBroker();
 
   // Sends `request`, and passes `done` a pointer to the response, or null on failure. The records in the response are

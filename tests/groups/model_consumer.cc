@@ -101,8 +101,8 @@ Request ModelConsumer::Beat() {
     request.server_assignor = settings_.assignor;
   }
   if (all || says_reads_) {
-    // Drop any assignment that the consumer hasn't applied yet, because the coordinator treats the partitions in this
-    // request as current. The response will contain the full assignment again.
+    // This request reports the partitions that the consumer owns. Drop any assignment that isn't applied yet, because
+    // applying it later would make that report wrong. The response will contain the full assignment again.
     told_.reset();
     std::map<TopicId, std::vector<int32_t>> reads;
     for (const PartitionId& id : reads_) reads[id.topic].push_back(id.partition);

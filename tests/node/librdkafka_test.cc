@@ -262,7 +262,7 @@ TEST_CASE("librdkafka follows leaders and coordinators that are moved") {
   CHECK(reader.values.size() == 2);
 }
 
-TEST_CASE("A transaction of librdkafka survives injected errors and a move of its coordinator") {
+TEST_CASE("A librdkafka transaction survives injected errors and a coordinator move") {
   const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(3, 1);
   REQUIRE_DONE(cluster->MoveTransactionCoordinator("shop", 1));
   for (const KafkaApi api : {KafkaApi::kInitProducerId, KafkaApi::kAddPartitionsToTxn}) {

@@ -8,7 +8,7 @@ name. The librdkafka application is in this file, and the others are in the fold
 * Kafka Streams counts them by key with exactly_once_v2.
 * A distributed Connect worker with exactly.once.source.support runs a source of the same records.
 
-A read_committed consumer must see each record of each topic once and in order. All five must resume after a kill.
+A read_committed consumer must see each record of each topic once and in order. Killed applications must resume.
 The first run fetches the Java libraries with Maven into build/applications, and the Go modules with go build.
 """
 
@@ -257,7 +257,7 @@ class Workload:
             self.step(sends)
 
     def run_for(self, seconds: float) -> None:
-        """Runs for `seconds`, and then until every application has processed a record that was sent afterwards."""
+        """Runs for `seconds`. Then sends more records until every application has processed one of the new ones."""
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             self.step()

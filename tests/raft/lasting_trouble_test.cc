@@ -28,7 +28,7 @@ int ElectionsWithPauses(uint64_t seed, uint64_t longest_ms) {
   return c.core(1).epoch().value() - first.value();
 }
 
-TEST_CASE("F-P06: followers adapt to leader pauses, even though each pause deposes a different leader") {
+TEST_CASE("F-P06: repeated leader pauses cause few elections, because followers adapt across leader changes") {
   for (uint64_t seed = 1; seed <= 2; ++seed) {
     INFO("seed " << seed);
     CHECK(ElectionsWithPauses(seed, 500) <= 8);
@@ -85,7 +85,7 @@ TEST_CASE("F-D12: when all disks are slow, commits are slow but the quorum keeps
   }
 }
 
-TEST_CASE("the same address under another listener name doesn't close the connection") {
+TEST_CASE("a peer's connection stays open if only its listener name changes") {
   OneCore one;
   one.Follow(2, 3);
   one.peers.clear();

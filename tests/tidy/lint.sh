@@ -15,7 +15,7 @@ if [[ ! -x $ruff_home/bin/ruff ]]; then
   setup_run "installing ruff" ruff /usr/bin/python3 -m pip install --target "$ruff_home" "ruff==$ruff_version"
 fi
 
-# An assignment of its own, so that a checkout without that commit fails here instead of linting nothing.
+# A separate assignment stops the script if the checkout lacks $first_release. Otherwise it would lint nothing.
 added=$(git diff --name-only --diff-filter=A "$first_release" -- '*.py' '*.sh')
 mapfile -t python < <(grep '\.py$' <<<"$added")
 mapfile -t typed < <(grep '\.py$' <<<"$added" | grep -v '^tests/')

@@ -114,9 +114,8 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   if (!HasCapacity(event, known)) return wire::kGroupMaxSizeReached;
   if (!Suits(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
-  // Refuse new members once the members' metadata exceeds four times the size limit of a record. The group's record
-  // stores the metadata of only one protocol, and a member lists only a few protocols. Such a group would therefore be
-  // too large to store.
+  // Refuse new members once the group is too large to store in one record. metadata_bytes() counts every protocol that
+  // a member lists, but the record stores only the chosen protocol. The factor 4 allows for that difference.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;
 }
@@ -360,8 +359,8 @@ wire::ErrorCode ClassicGroup::CheckDelete(absl::string_view topic) const {
 
 std::optional<int64_t> ClassicGroup::UnusedSince(absl::string_view topic, int64_t committed_ms) const {
   if (members_.empty()) {
-    // A tool may commit offsets after the last member has left. Expiry starts at the commit or when the group became
-    // empty, whichever is later.
+    // A tool may commit offsets after the last member has left. So the retention period starts at the later of two
+    // times: the commit, and the last member's departure.
     return rebalance_.protocol_type().empty() ? committed_ms : std::max(committed_ms, rebalance_.state_ms());
   }
   if (rebalance_.state() == ClassicState::kStable && !rebalance_.MayRead(topic)) return committed_ms;

@@ -1,8 +1,9 @@
 // File: groups/classic/classic_members.h
 //
 // ClassicMembers holds the members of a classic group, with their sessions, protocols and pending requests, and knows
-// which member is the leader. It also tracks the member ids that were issued with MEMBER_ID_REQUIRED but not yet used
-// to join. Generations are in classic_rebalance.h.
+// which member is the leader. ClassicMembers also tracks reserved member ids. An id is reserved from the
+// MEMBER_ID_REQUIRED response until the client joins with it. ClassicRebalance (classic_rebalance.h) tracks the group's
+// generation.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_MEMBERS_H_
@@ -60,7 +61,7 @@ class ClassicMembers {
   ClassicMember* Rename(Event* event, const std::string& old_id, const std::string& new_id);
   void SetProtocols(ClassicMember* member, ClassicMember::Protocols protocols);
   void Remove(Event* event, const std::string& id);
-  // Removes the members that haven't joined again and aren't static.
+  // Removes the dynamic (non-static) members that haven't rejoined.
   void DropAbsent(Event* event);
   // Removes the members whose session has expired. `sync_is_over` means that the deadline for SyncGroup has passed, so
   // members that haven't sent SyncGroup are removed too. Returns true if any member was removed.

@@ -27,8 +27,8 @@ RE2::Options OptionsForTopics() {
   return options;
 }
 
-// A regular expression is resolved again after each metadata change. The next search waits this long for each slice
-// that the last search needed. The wait keeps searches to a small share of the coordinator's time.
+// A regular expression is resolved again after each metadata change. The delay before the next search is this duration
+// times the number of slices in the last search. The delay keeps searches to a small share of the coordinator's time.
 constexpr absl::Duration kDelayPerSlice = absl::Seconds(1);
 
 }  // namespace
