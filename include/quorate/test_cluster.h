@@ -14,8 +14,8 @@
 //   service.TakeOrder(…);
 //
 // By default the cluster keeps its files in a temporary directory, and deletes them in its destructor. It doesn't sync
-// them, so data survives a node's crash but not the machine's. Nothing else differs from a production node, except the
-// settings listed at TestClusterOptions::configure.
+// them, so data survives a node's crash but not the machine's. Apart from that and the defaults listed at
+// TestClusterOptions::configure, the nodes behave as in production.
 //
 // All methods are thread-safe. Kill, Stop, WipeDisk and the destructor invalidate the pointer that node() returned.
 #ifndef QUORATE_TEST_CLUSTER_H_
@@ -136,8 +136,8 @@ class TestCluster {
   virtual absl::Status Isolate(int /*id*/) { return Unimplemented(); }
   virtual absl::Status Reconnect(int /*id*/) { return Unimplemented(); }
 
-  // Fails the next requests of an API, after any failures that earlier calls have queued. This and DelayResponses
-  // affect only Kafka clients, not replication or the in-process Producer and Consumer.
+  // Fails the next requests of an API. Failures that earlier calls have queued happen first. FailRequests and
+  // DelayResponses affect only Kafka clients, not replication or the in-process Producer and Consumer.
   virtual absl::Status FailRequests(const RequestFailure& /*failure*/) { return Unimplemented(); }
   // The number of requests that are still to fail.
   [[nodiscard]] virtual int PendingFailures() { return 0; }
@@ -147,7 +147,7 @@ class TestCluster {
   virtual absl::Status DelayResponses(int /*id*/, absl::Duration /*delay*/) { return Unimplemented(); }
 
   // Makes node `id` the partition's leader, and waits until it leads. If the node has no replica of the partition, the
-  // call first reassigns the preferred leader's replica to the node.
+  // call first reassigns the partition, so that the node replaces the preferred leader as a replica.
   virtual absl::Status MoveLeader(const TopicPartition& /*partition*/, int /*id*/) { return Unimplemented(); }
   // Makes node `id` the coordinator of a group or a transactional id. The call moves the leader of the matching
   // partition of __consumer_offsets or __transaction_state. All other groups or transactional ids in that partition

@@ -38,8 +38,8 @@ void RecompressSlices(std::vector<BufferSlice>* slices) {
   if (!walk.failed() && !all->empty()) *slices = {BufferSlice{all, *all}};
 }
 
-// Replaces each slice that refers to a file with a copy in memory. WalkLog does this before it calls the visitor. The
-// visitor can't report a failed read, and would treat the batch as empty.
+// Replaces each slice that refers to a file with a copy in memory. WalkLog does this before it calls the visitor,
+// because the visitor can't report a failed read and would treat an unreadable batch as empty.
 absl::Status ReadIntoMemory(std::vector<BufferSlice>* slices) {
   for (BufferSlice& slice : *slices) {
     if (slice.file == nullptr) continue;

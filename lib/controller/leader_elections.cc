@@ -98,13 +98,13 @@ ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, cons
 ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const ControllerConfig& config,
                                  const LogReports& reports, Portion& portion, Draft& draft) {
   const auto& all = *request.partitions;
-  // A request that could exceed kRecordsPerOperationMax is processed in a single step. It can then be refused as a
-  // whole, before any of its elections takes effect.
+  // A request that could exceed kRecordsPerOperationMax is processed in a single step. The whole request can then be
+  // refused before any of its elections takes effect.
   const size_t most = all.size() <= limits::kRecordsPerOperationMax ? config.slice_records : all.size();
   ElectLeadersResponse response;
   absl::btree_set<std::pair<absl::string_view, int32_t>> seen;
   for (size_t i = 0; i < all.size(); ++i) {
-    // A partition that is named twice is elected only the first time.
+    // If the request names a partition twice, only the first entry causes an election.
     const bool first = seen.emplace(all[i].topic, all[i].partition).second;
     if (i < portion.from) continue;
     if (i - portion.from >= most) {

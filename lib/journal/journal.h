@@ -12,9 +12,9 @@
 //   (*journal)->Append({{key, {batch}, high_watermark}}, [](absl::Status status) { /* on disk */ });
 //   auto pieces = (*journal)->ReadTail(key, Offset(0), 1 << 20);   // at once, before it is on disk
 //
-// Thread-safe. Each callback runs once, never inside a call, and may call the journal again. It should be short,
-// because the next group commit waits for it. Calls that take a Done or OffsetDone are changes, and their callbacks run
-// in call order. The callbacks of Open() and Read() run when their disk reads complete, in any order.
+// Thread-safe. Each callback runs once, never inside a call, and may call the journal again. A callback should be
+// short, because the next group commit waits for it. The callbacks of changes run in call order, unless the method says
+// otherwise. The callbacks of Open(), Read() and SeekTime() run when their disk reads complete, in any order.
 //
 // Calls for one partition must not overlap. Nothing is refused silently, and an error with Outcome::kNotApplied has
 // changed nothing. After the first failed write or sync the directory is offline until the next start, and every call
@@ -94,8 +94,8 @@ struct PartitionState {
   // Names the corrupt file and position, or is empty if no damage is known. The rest of the log can still be read.
   std::string damage;
   // The offsets that can't be read: sorted, disjoint, between start and end. A range is removed when its offsets leave
-  // the log or are repaired. It is also removed if the scrubber, which verifies segments in the background, finds it
-  // intact.
+  // the log or are repaired. The scrubber verifies segments in the background, and also removes a range that turns out
+  // to be intact.
   std::vector<OffsetRange> damaged = {};
 };
 
@@ -181,7 +181,7 @@ struct JournalOptions {
   DirectoryId directory_id;  // from its meta.properties
   FlushMode flush = FlushMode::kJournal;
   // If true, Open creates a journal if the directory has none. Set it only if the directory was just formatted, or
-  // comes from a release without partitions. If false, a missing journal is an error, since it may have held
+  // comes from a release without partitions. If false, a missing journal is an error, since that journal may have held
   // acknowledged records (F-D15).
   bool create = false;
   int16_t quorate_version = kQuorateVersionJournal;  // applies until SetQuorateVersion is called
@@ -300,8 +300,8 @@ class Journal {
   // checked. Offsets of `range` that no batch covers become a gap. Records outside the damage stay. `done` gets the
   // offset at which the caller should continue, and may run out of call order. After kOverloaded, try again in a
   // moment.
-  // A segment stops counting as damaged as soon as all of its offsets in `range` are repaired. If the caller stops
-  // earlier, the offsets repaired so far stop counting as damaged soon after the last call.
+  // Repaired offsets leave DamagedRanges one segment at a time, once the segment's whole part of `range` is repaired.
+  // If the caller stops in the middle of a segment, the repaired offsets leave the list soon after the last call.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Atomically makes a copy of another broker's segments the partition's log. The partition must never have had a
   // record.

@@ -41,8 +41,9 @@ bool AclTable::ForEachCovering(AclResourceType type, absl::string_view name, Vis
     return false;
   }
   // Look up the prefixed patterns, starting with the shortest prefix of `name`. Each lookup finds the first stored
-  // pattern that sorts at or after the prefix. No pattern lies between the prefix and the pattern found, so the loop
-  // can skip the characters that the found pattern shares with `name`.
+  // pattern that sorts at or after the prefix. Suppose that this pattern shares its first N characters with `name`.
+  // The loop can then skip all prefixes of up to N characters, because no stored pattern sorts between the current
+  // prefix and the pattern found.
   for (size_t length = 1; length <= name.size();) {
     const absl::string_view prefix = name.substr(0, length);
     const AclBinding* next = nullptr;

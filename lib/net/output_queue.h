@@ -24,8 +24,8 @@ class TlsSession;
 
 class OutputQueue {
  public:
-  // A fast reader never fills its socket. Without this limit, one large response would hold up the thread's other
-  // connections until all of it is written.
+  // The approximate byte limit of one WriteTo call. If the peer reads fast, the socket's buffer never fills. Without
+  // this limit, one large response would then hold up the thread's other connections.
   static constexpr uint64_t kTurnBytes = 1u << 20;
 
   void Add(std::vector<BufferSlice> slices);
@@ -40,7 +40,7 @@ class OutputQueue {
   // Replaces the in-memory slices with copies. Otherwise a small slice would keep alive the whole buffer that it points
   // into. Afterwards the queue holds no more than memory_bytes(). Returns false if there was no memory for the copies.
   bool Detach();
-  // Reads the slices of deleted files into memory. The disk space of a deleted file is freed only when it is closed.
+  // Reads the slices of deleted files into memory. A deleted file occupies disk space until the file is closed.
   void ReleaseDeletedFiles();
   void Clear();
 

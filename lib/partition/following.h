@@ -5,8 +5,8 @@
 // authoritative.
 //
 // A follower never discards records that may be the last copy of committed data:
-//   - It refuses to truncate below its own high watermark. The exception is when an election since the log's last epoch
-//     may have lost committed records, as an unclean election can.
+//   - It refuses to truncate below its own high watermark. The exception follows an election that may have lost
+//     committed records, such as an unclean election. That election must be newer than the log's last epoch.
 //   - If its log is damaged, it fetches only the damaged ranges, and its store writes them into the log. The follower
 //     stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the next
 //     leader.
@@ -24,7 +24,8 @@
 
 namespace quorate::partition {
 
-// Whether a replica whose log ends in `last_epoch` may hold committed records that a later election has lost.
+// Whether an election after `last_epoch` may have lost committed records. `last_epoch` is the last epoch in this
+// replica's log.
 [[nodiscard]] bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assignment,
                                       int32_t last_epoch);
 

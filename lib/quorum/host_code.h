@@ -1,8 +1,8 @@
 // File: quorum/host_code.h
 //
 // Runs the application's code, and tracks which of its functions run on which thread. An exception from that code
-// becomes a status (F-H01). Shutdown waits for all application code to return. This class lets Shutdown detect a call
-// from inside such code, which would wait for itself. After a timeout, this class names the code that is still running.
+// becomes a status (F-H01). Shutdown waits for all application code to return, so it would wait for itself if that code
+// called it. RunsHere detects this case. If Shutdown times out, Describe names the code that is still running.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_HOST_CODE_H_
@@ -26,8 +26,8 @@ namespace quorate::quorum {
 
 class HostCode {
  public:
-  // Runs `call` and returns its status. `what` is called only for messages, and returns a description of the code, such
-  // as "a read's completion".
+  // Runs `call` and returns its status. `what` returns a description of the code, such as "a read's completion". It is
+  // called only when an error message needs that description.
   absl::Status Run(absl::FunctionRef<std::string()> what, absl::FunctionRef<absl::Status()> call,
                    Reason reason = Reason::kHalted) {
     const Running running(this, what);

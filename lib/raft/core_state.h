@@ -3,9 +3,9 @@
 // The state that all parts of the Raft protocol share (protocol.h): the persistent state, the role, the time, and the
 // effects of the current event. State that only one part needs is private to that part.
 //
-// Each role is a struct (role_state.h), and a function that only a leader may run takes the Leader struct as its
-// argument. A role transition (roles.h) destroys the previous struct. So code that may have caused a transition must
-// return, or look the role up again with As.
+// Each role is a struct (role_state.h). Leader-only functions take the Leader struct as an argument. A role transition
+// (roles.h) destroys the previous struct. So code that may have caused a transition must return, or look the role up
+// again with As<R>().
 #ifndef QUORATE_RAFT_CORE_STATE_H_
 #define QUORATE_RAFT_CORE_STATE_H_
 

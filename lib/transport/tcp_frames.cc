@@ -16,7 +16,8 @@ constexpr size_t kFrameLengthBytes = 4;
 // Payloads of at least this size are shared through their own BufferSlice. Smaller payloads are cheaper to copy.
 constexpr size_t kShareFromBytes = 512;
 
-// Returns a buffer that holds the frame's header. The caller will append `body_bytes_here` bytes of the body to it.
+// Returns a buffer that holds the frame's header, with space reserved for `body_bytes_here` bytes of the body. The rest
+// of the body is sent from other buffers.
 std::string BeginFrame(FrameType type, size_t body_bytes, size_t body_bytes_here) {
   std::string out;
   out.reserve(kFrameLengthBytes + 1 + body_bytes_here);

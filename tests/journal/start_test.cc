@@ -5,7 +5,7 @@
 namespace quorate::journal {
 namespace {
 
-TEST_CASE("Startup reads no partition, however the previous run ended", "[journal]") {
+TEST_CASE("Startup opens no partition's files, even after a crash", "[journal]") {
   Machine machine;
   machine.options.segment_bytes = 4u << 20;
   machine.options.journal_bytes = 32u << 20;

@@ -1,9 +1,9 @@
 """A minimal Kafka client that retries at once, so that gaps between its writes show only the cluster's downtime.
 
 It has one acks=all write in flight for each partition. After an error, or half a second without a response, it sends
-the write to the next broker. If no other broker takes the write, the client resumes waiting for the silent broker,
-which may only be slow. The client keeps no metadata and isn't idempotent, so its records can't be checked for loss or
-duplicates.
+the write to the next broker. If no other broker takes the write, the client resumes waiting for the broker that didn't
+respond, because that broker may just be slow. The client keeps no metadata and isn't idempotent, so its records can't
+be checked for loss or duplicates.
 """
 
 import select

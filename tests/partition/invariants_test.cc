@@ -35,7 +35,7 @@ TEST_CASE("invariants of a replica's log") {
   CHECK(Breaks("error != wire::kNone", [&] { Replica(ReplicaOptions()).Close(wire::kNone, &out); }));
 }
 
-TEST_CASE("CheckInvariants detects the inconsistent offsets that an invalid step leaves behind") {
+TEST_CASE("CheckInvariants detects inconsistent offsets after an invalid call") {
   OpenLog one;
   const auto leaves = [&](absl::string_view condition, absl::FunctionRef<void()> step) {
     one = OpenLog();

@@ -113,7 +113,7 @@ struct Host {
   std::unique_ptr<QuorumNode> node;
 };
 
-TEST_CASE("a node can't start after Shutdown, whenever Shutdown was called", "[quorum][host]") {
+TEST_CASE("a node can't start twice or after Shutdown", "[quorum][host]") {
   Host host;
   host.Create();
   SECTION("Shutdown comes before Start") {
@@ -187,7 +187,8 @@ TEST_CASE("a node still shuts down cleanly after its fault callback throws", "[q
   CHECK(host.node->Shutdown(absl::Seconds(5)).ok());
 }
 
-TEST_CASE("a node that its own callback destroys stops, and no longer calls the state machine", "[quorum][host]") {
+TEST_CASE("after a callback destroys its node, the node stops and no longer calls the state machine",
+          "[quorum][host]") {
   Host host;
   host.Lead();
   std::promise<int> gone;
@@ -253,7 +254,7 @@ TEST_CASE("F-H02: no success callback runs while Apply is stuck", "[quorum][host
   CHECK(beside == 0);
 }
 
-TEST_CASE("Shutdown stops between two calls into the application, and logs which call it waits for", "[quorum][host]") {
+TEST_CASE("Shutdown waits only for the running Apply call, and names that call in the log", "[quorum][host]") {
   Host host;
   host.Lead();
   std::atomic<bool> hold{true};

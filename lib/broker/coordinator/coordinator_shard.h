@@ -5,13 +5,13 @@
 // changes are appended to the partition as records. A response that depends on such records is sent once the in-sync
 // replicas have them. These responses are sent in order.
 //
-//   idle → loading: the log is read, from its start to the end that it had when this broker began to lead
+//   idle → loading: the shard reads the log, up to the log end offset at the time this broker became the leader
 //        → active: requests, time and metadata changes go to the coordinator
 //        → idle: an append has failed, so the state in memory is ahead of the log and must be loaded again
 //
-// If a coordinator breaks an invariant (base/invariant.h), it is also reloaded from the log. The records and responses
-// from its last event are dropped, so the log stays correct. The node keeps running. If the node stopped, the
-// coordinator on the next broker would get the same requests, and one bug would take down every broker in turn.
+// The shard also reloads a coordinator that breaks an invariant (base/invariant.h). The records and responses from the
+// coordinator's last event are dropped, so the log stays correct. The node keeps running. Stopping it would send the
+// same requests to the coordinator on the next broker, and one bug would take down every broker in turn.
 //
 // Requests that arrive during loading wait briefly. The shard appends records even while too few replicas are in sync.
 // Those records commit once enough replicas are back, although the requests that wait for them may time out first. The

@@ -38,7 +38,7 @@
 
 namespace quorate::broker {
 
-// The first versions that name topics by id, and that identify the follower in ReplicaState.
+// The first Fetch version that names topics by id, and the first that identifies the follower in ReplicaState.
 inline constexpr int16_t kFetchVersionWithTopicIds = 13;
 inline constexpr int16_t kFetchVersionWithReplicaState = 15;
 
@@ -60,7 +60,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
                std::function<void()> on_end);
 
   void Handle(Call call);
-  // Completes the pending requests, and cancels the waits at the partitions.
+  // Completes the pending requests, and stops waiting for changes in the partitions.
   void Close();
   // The number of partitions in the session.
   [[nodiscard]] size_t size() const { return size_.load(std::memory_order_relaxed); }
@@ -108,7 +108,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   // Returns null for followers, which have no memory budget: they are few, and producers wait for their progress.
   [[nodiscard]] ResponseBudget* response_budget() const;
 
-  // ---- For the entries ----
+  // ---- FetchPartition::Owner ----
   [[nodiscard]] const BrokerContext& context() const override { return *context_; }
   [[nodiscard]] const FetchParams& params() const override { return params_; }
   void OnEntryRead() override;
@@ -130,7 +130,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   uint64_t response_bytes_ = 0;    // the record bytes gathered for the current request
   uint64_t available_ = 0;         // the sum of FetchPartition::available over `read_`
   size_t full_ = 0;                // how many partitions in `read_` can add nothing more
-  bool throttled_ = false;         // the response budget granted the current read less than the request allows
+  bool throttled_ = false;         // response_budget() has lowered the current read's byte limit
   ResponseBudget::Charge charge_;  // memory reserved for `response_bytes_` plus the current read's byte limit
   size_t unknown_ = 0;             // how many partitions in `read_` don't exist
   bool urgent_ = false;            // the response must go out at once

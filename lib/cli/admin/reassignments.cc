@@ -34,7 +34,7 @@ std::vector<NodeId> WithoutReplicas(std::vector<NodeId> replicas, const std::vec
 
 ConfigResource ResourceOfBroker(NodeId broker) { return {ConfigResource::Type::kBroker, absl::StrCat(broker.value())}; }
 
-// A broker that doesn't respond gets no replicas.
+// A broker accepts no new replicas if it is cordoned, or if its configuration couldn't be read.
 bool AcceptsReplicas(const ResourceDescription& broker) { return broker.status.ok() && !HasCordon(broker); }
 
 absl::Status ReadBrokers(AdminClient& admin, ClusterPlacement* placement) {

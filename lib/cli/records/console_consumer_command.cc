@@ -57,7 +57,7 @@ class RecordSource {
   RecordSource(const RecordSource&) = delete;
   RecordSource& operator=(const RecordSource&) = delete;
 
-  // The next record, or an error in its place; null when there is none within `timeout`.
+  // Returns the next message, which holds a record or an error. Returns null if no message arrives within `timeout`.
   RdOwned<rd_kafka_message_t> Next(absl::Duration timeout);
 
  private:
@@ -98,7 +98,7 @@ absl::StatusOr<std::unique_ptr<RecordSource>> RecordSource::Open(const Context& 
 }
 
 RecordSource::~RecordSource() {
-  // Commits what was read, and lets the other members have the partitions at once.
+  // Commits the offsets and leaves the group, so that the other members get the partitions at once.
   if (!selection_.group.empty()) rd_kafka_consumer_close(client_->handle());
 }
 
@@ -319,7 +319,7 @@ absl::Status ApplyProperties(const ConsumerArgs& args, const std::vector<ClientP
 }
 
 // Waits for a signal on its own thread. If the command doesn't finish soon after the signal, the watcher ends the
-// process. The command may be stuck on a full pipe, or on a coordinator that doesn't respond.
+// process. This covers a command that is stuck on a full pipe, or on a coordinator that doesn't respond.
 class StopWatcher {
  public:
   explicit StopWatcher(std::unique_ptr<Signals> signals) : signals_(std::move(signals)) {

@@ -8,8 +8,8 @@
 // The batches of busy partitions go to the DirectWriter instead, which writes them straight to their segments. The
 // group then gets only an extent frame that says where they are.
 //
-// Only one group is in flight at a time, so a crash can tear only the last one. Several groups that were written
-// without a sync (FlushMode::kNone) count as one here.
+// Only one group is in flight at a time, so a crash can tear only the last one. With FlushMode::kNone, a crash
+// can tear any of the groups that were written since the last sync.
 //
 // Only one thread at a time may use it, but any thread may call durable_end().
 #ifndef QUORATE_JOURNAL_WAL_GROUP_WRITER_H_
@@ -52,7 +52,7 @@ class GroupWriter {
 
   [[nodiscard]] bool empty() const { return frames_.empty(); }
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
-  // Whether a frame of this partition was added and hasn't taken effect yet.
+  // Whether a frame of this partition was added, but isn't applied to the catalog yet.
   [[nodiscard]] bool Concerns(const PartitionKey& key) const;
   [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // whether a removal is added but not yet written
   // Returns true if an extent frame still awaits its flush, or if the added batches may yet turn into an extent frame.

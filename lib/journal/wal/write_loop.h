@@ -22,8 +22,8 @@
 namespace quorate::journal {
 
 // Slows appends down while the journal is between half and three quarters full. Over that range, the allowed rate falls
-// from twice the settler's rate to an eighth of it. (The settler empties the journal into the partitions' segments.)
-// Appends therefore level off at the settler's rate instead of stopping. Thread-safe.
+// from twice the settler's rate to an eighth of the settler's rate. Appends therefore level off at the rate at which
+// the settler empties the journal into the partitions' segments, instead of stopping. Thread-safe.
 class AppendPacer {
  public:
   AppendPacer(Clock* clock, uint64_t journal_bytes) : clock_(clock), journal_bytes_(journal_bytes) {}
@@ -118,7 +118,7 @@ class WriteLoop {
   bool timer_armed_ = false;
   bool review_armed_ = false;
   bool waits_for_pacer_ = false;  // a timer will wake the waiters
-  bool mark_is_old_ = false;      // a further frame must still record that the last data frame is durable
+  bool mark_is_old_ = false;      // OnTimer must write a frame, which marks the earlier frames as durable
 };
 
 }  // namespace quorate::journal
