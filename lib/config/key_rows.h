@@ -1,7 +1,7 @@
 // File: config/key_rows.h
 //
-// The rows from which keys.cc builds the table of keys. A broker key that only supplies the default of a topic key
-// usually has no row of its own. Its name appears in TopicRow::broker_key instead. The rows are constants, so any
+// The rows from which keys.cc builds the table of keys. Some broker keys only supply the default of a topic key. Most
+// of those have no row of their own, and are named in TopicRow::broker_key instead. The rows are constants, so any
 // thread may read them.
 #ifndef QUORATE_CONFIG_KEY_ROWS_H_
 #define QUORATE_CONFIG_KEY_ROWS_H_

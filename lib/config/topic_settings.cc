@@ -52,7 +52,7 @@ std::string Written(const Key& key, const std::string& value, int64_t unit) {
     case KeyType::kInt:
     case KeyType::kShort:
     case KeyType::kLong: {
-      // The value may be in a different unit than `key`, so the bounds of `key` aren't checked here.
+      // The bounds of `key` aren't checked here, because `value` may come from a broker key with a different unit.
       const int64_t number = ParseNumber(Key{.type = KeyType::kLong}, value).value_or(0);
       return absl::StrCat(unit == 1 ? number : std::max<int64_t>(number * unit, -1));
     }

@@ -17,9 +17,9 @@
 
 namespace quorate::metadata {
 
-// Returns the encoded record, including its frame header. Returns an empty string for other record types, and for a
-// record with too many replicas. The same goes for a record that uses the newer fields, such as eligible leader
-// replicas or a reassignment (see IsExtended).
+// Returns the encoded record, including its frame header. Returns an empty string if the record has another type, too
+// many replicas, or extended fields. Extended fields include eligible leader replicas and reassignments (see
+// IsExtended).
 std::string EncodePartitionRecord(const Record& record);
 
 // Returns nullopt for other record types, and for bytes that differ from what the encoder would write.

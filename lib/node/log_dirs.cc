@@ -47,8 +47,8 @@ absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::s
 }
 
 // Fails if `path` is a directory of Apache Kafka. meta.properties looks the same in both systems, so the check looks
-// for Kafka's other files. quorate writes some of those files too, so a directory with quorate's own files always
-// passes.
+// for Kafka's other files. quorate writes some of those files too. So a directory always passes if it has quorate's
+// election state or checkpoint file.
 absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -84,8 +84,9 @@ absl::StatusOr<DirectoryId> CheckLogDir(FileSystem* files, const std::string& pa
   return identity.directory_id;
 }
 
-// A directory has records if it has a catalog file (the manifest of its partitions), or if its meta.properties says
-// that it had a journal (a write-ahead log). One of these signs is enough, because the other file may have been lost.
+// Two signs show that a directory has records: a catalog file (the manifest of its partitions), and a mark in
+// meta.properties that a journal (a write-ahead log) was created. Either sign is enough, because one file may have been
+// lost.
 absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();

@@ -1,8 +1,8 @@
 // File: partition/epoch_list.h
 //
-// The start offset of each leader epoch in a log, like Kafka's leader epoch cache. If an epoch starts at the same
-// offset in two logs, the logs agree up to the lower of their two end offsets for that epoch. A follower uses this rule
-// to find where to truncate (KIP-101, KIP-279).
+// The start offset of each leader epoch in a log, like Kafka's leader epoch cache. Suppose that an epoch starts at the
+// same offset in two logs. The logs then agree until that epoch ends in either log. A follower uses this rule to find
+// where to truncate (KIP-101, KIP-279).
 // Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_EPOCH_LIST_H_
 #define QUORATE_PARTITION_EPOCH_LIST_H_
@@ -72,8 +72,8 @@ class EpochList {
   }
 
   // Returns the largest known epoch that is at most `epoch`, together with that epoch's end offset. Returns (-1, -1) if
-  // `epoch` is newer than all known epochs (K-O5). An epoch older than all of them ends where the first known epoch
-  // begins.
+  // `epoch` is newer than all known epochs (K-O5). If `epoch` is older than all known epochs, returns `epoch` and the
+  // start offset of the first known epoch.
   [[nodiscard]] EpochEnd EndOf(int32_t epoch, Offset log_end) const {
     if (epoch < 0 || epoch > last_epoch()) return {};
     if (epoch == last_epoch()) return {epoch, log_end};

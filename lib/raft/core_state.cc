@@ -68,8 +68,8 @@ void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
 const LeaderInfo& CoreState::LeaderForPeers() const {
   static const auto* const nobody = new LeaderInfo();
   // A Prospective replica still remembers a leader that it can't hear, and a Resigned replica remembers itself. Neither
-  // reports that leader. A replica that finds no new leader may go back to following its old one. It reports the old
-  // leader only after hearing from it again.
+  // reports that leader. If no new leader is found, a replica may become a Follower of the old leader again. Such a
+  // Follower reports the old leader only after hearing from that leader.
   const bool known = As<Leader>() != nullptr || (As<Follower>() != nullptr && leader.MayBeNamed());
   return known ? leader.info() : *nobody;
 }

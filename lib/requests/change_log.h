@@ -2,7 +2,7 @@
 //
 // Builds the log lines about changes of the cluster. An admin request is logged by the node that receives it from the
 // client. The active controller logs the resulting changes to brokers and partitions. It writes one summary for each
-// decision, which is a group of records that it proposes together.
+// decision. A decision is a group of metadata records that are proposed together.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_CHANGE_LOG_H_

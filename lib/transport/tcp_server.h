@@ -80,7 +80,7 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
   void Complete(const net::FrameStream* stream, uint64_t serial, absl::StatusOr<std::string> result);
 
   const absl::Duration timeout_max_;
-  absl::flat_hash_map<std::string, RpcHandler*> handlers_;  // each RpcRequest's method name points into a key
+  absl::flat_hash_map<std::string, RpcHandler*> handlers_;  // owns the method names that RpcRequests view
   net::ByteBudget budget_{size_t{256} << 20};
   std::atomic<bool> refusing_{false};
 
@@ -109,8 +109,8 @@ class TcpServer {
   void Handle(std::string method, RpcHandler* handler) { calls_->Handle(std::move(method), handler); }
   // Requires a SASL login. The port then refuses gRPC, which doesn't support SASL.
   void RequireLogin(Login login) { login_ = std::move(login); }
-  // Makes the server close every new connection at once. Clients then see the same behavior as from a release that
-  // predates this protocol.
+  // Makes the server close every new connection at once. To clients, the server then looks like an older release
+  // without this protocol.
   void Disable() { enabled_ = false; }
   [[nodiscard]] bool requires_login() const { return login_.accounts != nullptr; }
   // Null on a plain port.

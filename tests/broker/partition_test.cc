@@ -206,7 +206,7 @@ TEST_CASE("a replica that breaks an invariant fails its waiting requests, and it
   CHECK(machine.journal->Partitions().front().end == Offset(1));
 }
 
-TEST_CASE("a Partition's own task may release the last reference to it", "[partition]") {
+TEST_CASE("a Partition runs its queued tasks even if one task drops the last outside reference", "[partition]") {
   Machine machine;
   HostedLife life(&machine);
   int ran = 0;

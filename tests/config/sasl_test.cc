@@ -106,7 +106,7 @@ TEST_CASE("A SCRAM server refuses a replay, a changed message and a deleted user
   CHECK(refuses(kRfcServerNonce, kRfcClientFinal, false));
 }
 
-TEST_CASE("A login survives a new salt for its user") {
+TEST_CASE("A SCRAM login succeeds even if the user's salt changes during the exchange") {
   const ScramLookup resalting = [](SaslMechanism mechanism, absl::string_view /*user*/) {
     const std::string salt = RandomSecret();
     return MakeScramCredential(mechanism, SaltPassword(mechanism, "pencil", salt, 4096), salt, 4096);

@@ -243,7 +243,7 @@ TEST_CASE("a broker without proof is removed from many ELRs a few records at a t
   for (int32_t p = 0; p < 20; ++p) CHECK(c.At({c.id.topic, p}).elr.empty());
 }
 
-TEST_CASE("below quorate.version 3, the last ISR member doesn't lead without proof, and no new field is written") {
+TEST_CASE("below quorate.version 3, the last ISR member needs proof to lead, and records have no extended fields") {
   ControllerConfig config = TestConfig();
   config.quorate_version_max = 2;
   ProofCluster c("2", config);

@@ -208,7 +208,7 @@ TEST_CASE("a member that joins and never sends SyncGroup is removed after the re
   CHECK(one.Heartbeat() == wire::kRebalanceInProgress);
 }
 
-TEST_CASE("a pending member id that is never used delays the group for one session timeout", "[groups]") {
+TEST_CASE("an unused pending member id delays a rebalance for one session timeout", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   Member one(&desk, {.session_ms = 30'000, .rebalance_ms = 60'000});
   one.Settle();
@@ -224,7 +224,7 @@ TEST_CASE("a pending member id that is never used delays the group for one sessi
   CHECK(desk.Ask<wire::JoinGroupResponse>(JoinRequest({.id = stray.member_id})).error_code == wire::kUnknownMemberId);
 }
 
-TEST_CASE("a group whose pending members never joined is removed", "[groups]") {
+TEST_CASE("a group is removed if it has only pending members and they time out", "[groups]") {
   Desk desk;
   (void)desk.Ask<wire::JoinGroupResponse>(JoinRequest({}));
   const auto listed = [&] { return desk.Ask<wire::ListGroupsResponse>(wire::ListGroupsRequest()).groups.size(); };

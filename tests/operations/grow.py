@@ -70,7 +70,7 @@ def fill_archive(nodes: Nodes) -> None:
 
 
 def check_throttles(nodes: Nodes) -> None:
-    """Checks that the leader's throttle alone slows a reassignment down, and that the follower's alone does too."""
+    """Checks that each throttle, the leader's and the follower's, slows a reassignment down by itself."""
     size = ARCHIVE_RECORDS * RECORD_BYTES
     for side, target in (("leader", 2), ("follower", 3)):
         key = f"{side}.replication.throttled"

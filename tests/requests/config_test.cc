@@ -72,17 +72,15 @@ TEST_CASE("Described values take precedence in this order: topic, broker, cluste
   REQUIRE(state.synonyms.size() == 4);
   CHECK(state.synonyms[3].name == "log.retention.hours");
 
-  // A missing topic is an error. With `as_if`, the response instead describes the topic as if it had been created with
-  // these configs.
+  // A missing topic is an error. With `as_if`, the response instead describes the topic as if it existed with the
+  // configs in `as_if`.
   DescribeConfigsRequest would{{{Topic("coming"), {key}}}};
   CHECK(KafkaErrorOf(DescribeConfigs(would, *ImageWith(set), kSelf, file).resources[0].status) == 3);
   would.resources[0].as_if = {{key, "7"}};
   CHECK(Only(DescribeConfigs(would, *ImageWith(set), kSelf, file)).value == "7");
 }
 
-TEST_CASE(
-    "A request without keys gets all keys by name, an unknown key gets no entry, and cluster defaults list only set "
-    "keys") {
+TEST_CASE("DescribeConfigs sorts keys by name, and omits unknown keys and unset cluster defaults") {
   const MetadataImagePtr image = ImageWith({{Broker(""), "log.retention.ms", "3"}});
   const auto all = DescribeConfigs({{{Topic("orders")}, {Broker("1")}, {Broker("")}, {Topic("orders"), {"nonsense"}}}},
                                    *image, kSelf, {});

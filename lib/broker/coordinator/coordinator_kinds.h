@@ -45,8 +45,8 @@ struct OfGroups {
   static Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
   // Whether the request's only purpose is to write to the log. Such a request fails at once while the ISR is too small.
   static bool OnlyWrites(const Request& request);
-  // Whether the response says that another member has the caller's group.instance.id. Clients treat that error as
-  // fatal.
+  // Whether the response has FENCED_INSTANCE_ID or UNRELEASED_INSTANCE_ID. Both mean that another member has the
+  // caller's group.instance.id, and clients treat both as fatal.
   static bool FencesInstance(const Response& response);
 };
 

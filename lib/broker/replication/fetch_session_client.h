@@ -7,7 +7,7 @@
 //   session.Set(id, position, high_watermark);            // as often as it changes
 //   const FetchSessionClient::NumberedRequest request = session.Next(limits);
 //   … the response: session.OnResponse(request.number, error, session_id), and for each partition in it
-//   session.PositionIn(id, request.number)                 // the position that the leader responded to
+//   session.PositionIn(id, request.number)                 // the position that this request fetched from
 //
 // One request may supersede another. While the leader holds a request to wait for data, the follower can send a second
 // request that adds partitions. The new request then waits for data on any of the session's partitions, and the older
@@ -78,7 +78,8 @@ class FetchSessionClient {
 
   NumberedRequest Next(const Limits& limits);
   Verdict OnResponse(uint64_t number, wire::ErrorCode error, int32_t session_id);
-  // The request or its response was lost. The response may have reported changes, so the next request is a full fetch.
+  // The request or its response was lost. A lost response may have carried changes that the leader won't repeat, so the
+  // next request is a full fetch.
   void OnLost(uint64_t number);
 
   // Returns the position from which request `number` fetched the partition. Returns nullopt if the position has changed

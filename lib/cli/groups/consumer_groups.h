@@ -65,7 +65,7 @@ int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& a
 // Aligns columns as kafka-consumer-groups.sh does: at least 15 characters wide, with a space between them.
 void PrintColumns(std::ostream& out, std::vector<std::vector<std::string>> rows);
 
-// A partition that is assigned to a group, or for which the group has committed an offset.
+// A group's position in one partition. The partition is assigned to a member, has a committed offset, or both.
 struct GroupPosition {
   TopicPartition partition;
   std::optional<int64_t> committed = {};

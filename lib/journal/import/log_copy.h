@@ -53,13 +53,14 @@ struct CopiedLog {
 // Fails with kInvalidArgument if the source isn't a partition's directory, or wasn't shut down cleanly. A kCorruption
 // error names the damaged file and position.
 absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
-// Removes whatever CopyLog left behind, whether or not it was imported. Returns OK if there is nothing to remove.
+// Removes the files that CopyLog left behind, whether or not the copy was imported. Returns OK if there is nothing to
+// remove.
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 
 // PlaceCopy moves a copied log into the directory of the partition that imports it. At first, the segments have
-// temporary names and aren't part of the partition's log. The caller then writes one Change to the journal, which makes
-// the segments the partition's log. A crash before that write leaves an empty partition. The next sweep (a cleanup of
-// files that belong to no log) then deletes the segments.
+// temporary names and aren't part of the partition's log. They become its log when the caller writes one Change to the
+// journal. A crash before that write leaves an empty partition. The next sweep (a cleanup of files that belong to no
+// log) then deletes the segments.
 //
 // Calls block. They run on the thread `quorate-settle`, which also does the sweeps.
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";

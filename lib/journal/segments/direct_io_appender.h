@@ -1,9 +1,9 @@
 // File: journal/segments/direct_io_appender.h
 //
-// Appends to segments with direct I/O. An append is copied into a buffer that all segments share, and one call then
-// writes and syncs all of those segments. Direct I/O writes whole blocks, so each append rewrites the file's last
-// partial block and is padded with zeros. Space is preallocated, so that a full disk is detected before any byte is
-// written.
+// Appends to segments with direct I/O. All segments share one buffer, and each append is copied into it.
+// DirectIoQueue::Flush then writes and syncs all buffered appends at once. Direct I/O writes whole blocks, so each
+// append rewrites the file's last partial block and is padded with zeros. Space is preallocated, so that a full disk is
+// detected before any byte is written.
 //
 // While an appender is attached, its file is therefore longer than its data. Detach() truncates the file. After a
 // crash, the background writer of segments (settler.h) truncates the file instead.

@@ -4,9 +4,9 @@
 // batches before the range, the new batches, and the intact batches after the range. One journal frame then swaps the
 // segments, as after a compaction. The log doesn't change before that frame, so a failed repair has no effect.
 //
-// A long range arrives in several calls. The new segment is finished when the calls reach the end of the damage or of
-// the old segment, or when no further call arrives. One segment is repaired at a time, in small steps that alternate
-// with the work of the Settler, which copies batches from the journal into segments.
+// A long range arrives in several calls. The repairer finishes the new segment at the end of the damage or at the end
+// of the old segment. It also does so if no further call arrives in time. One segment is repaired at a time, in small
+// steps that alternate with the work of the Settler, which copies batches from the journal into segments.
 //
 // Repair may be called from any thread. The work runs on `executor`, which the repairer shares with the settler.
 #ifndef QUORATE_JOURNAL_SEGMENTS_REPAIRER_H_
@@ -77,7 +77,8 @@ class Repairer {
   Phase phase_ = Phase::kBefore;
   PartitionKey key_;
   uint64_t number_ = 0;  // the value of PartitionLog::pass that identifies this repair
-  // Two catalog files are kept on disk. Both list the old segment once Settler::catalogs_written() reaches this value.
+  // The swap waits until Settler::catalogs_written() reaches this value. By then, both catalog files on disk list the
+  // old segment, so recovery can't replay that segment's batches from the journal.
   uint64_t catalogs_needed_ = 0;
   Instant continue_by_;
   Journal::OffsetDone last_done_;  // callback of the call that completed the range

@@ -44,8 +44,8 @@ void JournalPurger::Check(Instant previous) {
     parts_.segments->Retire();
     parts_.segments->RemoveSurplus();
   }
-  // The writer leaves a retired file (one that is marked for deletion) only when it has something to write. Queue an
-  // empty frame, so that even an idle writer switches to a new file.
+  // A retired file is marked for deletion, but the writer switches to a new file only on its next write. Queue an empty
+  // frame, so that an idle writer switches too.
   if (parts_.segments->IsLastRetired() && parts_.queue->bytes() == 0) parts_.queue->Push(WatermarksCall{});
   Schedule(now);
 }
