@@ -13,11 +13,11 @@
 //
 // The runner must not be kept busy for ever by other threads' tasks. After kRoundsMax rounds, it therefore hands the
 // strand to the fallback executor `relief`. If a thread is waiting in RunAndWait, that thread takes the strand over
-// instead. The fallback executor may be busy for a long time, and its thread may even be the one that is waiting.
+// instead. Waiting for the fallback executor could take long, or deadlock if the waiting thread is the executor's own.
 //
-// The object that owns the strand may be released while the strand still runs its last task. While the fallback
-// executor runs the strand, it holds the reference that the `owner` callback returns. A caller of Run must hold its own
-// reference to the owner until Run returns.
+// The object that owns the strand may be released while the strand still runs its last task. To keep that owner alive,
+// the fallback executor holds the reference from the `owner` callback while it runs the strand. A caller of Run must
+// hold its own reference to the owner until Run returns.
 //
 // Thread-safe. Tasks must not block.
 #ifndef QUORATE_BASE_STRAND_H_

@@ -24,9 +24,9 @@ namespace quorate::config {
 
 // ---- Security keys --------------------------------------------------------------------------------------------------
 //
-// Finds keys that restrict access but wouldn't take effect, because they are misspelt or quorate doesn't enforce them.
-// With such a key the node must refuse to start. Otherwise it would allow more access than the operator intended.
-// Correctly spelt `ssl.*` and `sasl.*` keys pass here; ReadTls and ReadSasl check them.
+// Finds keys that are meant to restrict access but would have no effect: misspelt keys, and keys that quorate doesn't
+// enforce. With such a key the node must refuse to start. Otherwise the node would allow more access than the operator
+// intended. Correctly spelt `ssl.*` and `sasl.*` keys pass here; ReadTls and ReadSasl check them.
 //
 // The functions keep no state, so any thread may call them.
 
@@ -71,7 +71,7 @@ struct ListenerKeyParts {
   std::string listener = {};  // in upper case
   std::string key = {};
 };
-// The reverse of ListenerKey. Returns nullopt unless `name` has a listener's prefix in lower case.
+// The reverse of ListenerKey. Returns nullopt unless `name` starts with a lower-case listener prefix.
 std::optional<ListenerKeyParts> SplitListenerKey(absl::string_view name);
 
 // Returns the Key for a listener's key store or trust store location; null for any other name. These are the only ssl.*

@@ -193,7 +193,7 @@ absl::Status RoutingJournal::CheckPresent(const PartitionKey& key) const {
   return absent == absent_.end() ? absl::OkStatus() : unavailable_[absent->second.directory].cause;
 }
 
-// Delivers `error` through a Flush, because a callback must never run inside the call.
+// Delivers `error` through a Flush, because `done` must not run before the refused method has returned.
 void RoutingJournal::Refuse(absl::Status error, Done done) {
   Of(PartitionKey())->Flush([error = std::move(error), done = std::move(done)](const absl::Status& /*status*/) mutable {
     std::move(done)(std::move(error));
@@ -297,7 +297,7 @@ void RoutingJournal::Remove(PartitionKey key, Done done) {
 void RoutingJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
   std::map<size_t, std::vector<PartitionKey>> by_directory;
   for (const PartitionKey& key : keys) {
-    // Strays in an offline directory are set aside after the next start.
+    // Skip stray partitions in an offline directory. They are set aside after the next start.
     const std::optional<size_t> route = RouteOf(key);
     if (route.has_value() && !journals_[*route]->is_offline()) by_directory[*route].push_back(key);
   }
@@ -336,7 +336,7 @@ std::vector<DirectoryState> RoutingJournal::Directories() const {
 }
 
 // Returns the lowest epoch, or nullopt if any directory has none. A directory without an epoch may be new or may have
-// lost its partitions, and a directory with an older epoch may be an outdated copy.
+// lost its partitions. A directory with an older epoch may be an outdated copy.
 std::optional<int64_t> RoutingJournal::LastBrokerEpoch() const {
   if (!unavailable_.empty()) return std::nullopt;
   std::optional<int64_t> oldest = INT64_MAX;

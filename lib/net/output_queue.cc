@@ -154,7 +154,7 @@ absl::StatusOr<uint64_t> OutputQueue::SendFile(int socket) {
   BufferSlice& slice = slices_.front();
   const int file = slice.file->descriptor();
   if (file < 0 || !platform::HasSendFile()) {
-    // sendfile needs a descriptor, which a File implemented by the application lacks. Read the next part into memory
+    // sendfile is unavailable, or the application's own File class has no descriptor. Read the next part into memory
     // and send it from there.
     const auto bytes = std::make_shared<std::string>();
     const absl::Status read = slice.file->ReadAt(slice.position, std::min(slice.length, kReadBytes), bytes.get());

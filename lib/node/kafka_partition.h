@@ -1,8 +1,9 @@
 // File: node/kafka_partition.h
 //
-// Copies a partition's log into that partition's directory on a stopped Kafka broker. The copy includes Kafka's
-// transaction state: a .txnindex for each segment with an abort marker, and a producer snapshot with the open
-// transactions. Without these files, Kafka would serve the records of aborted and open transactions as committed.
+// Copies a partition's log into the log directory of a stopped Kafka broker. The copy includes Kafka's
+// transaction state: a .txnindex file for each segment that holds an abort marker, and a producer snapshot that lists
+// the open transactions. Without these files, Kafka would serve the records of aborted and open transactions as
+// committed.
 //
 // WriteKafkaPartition blocks. Any thread may call it.
 #ifndef QUORATE_NODE_KAFKA_PARTITION_H_

@@ -29,8 +29,7 @@ constexpr uint32_t kUserRecordBytesMax = 8192;
 // The users passed to `storage format` must fit into the first batch of the cluster's metadata log.
 constexpr size_t kFormattedUsersMax = 1000;
 
-// `end` is the metadata log offset up to which the file's users are current. It is 0 in the file that `storage format`
-// writes.
+// The file's users reflect the metadata log up to offset `end`. `end` is 0 in the file that `storage format` writes.
 std::string UsersFileHeader(Offset end) {
   std::string bytes(kScramUsersMagic);
   AppendLittleEndian(end.value(), &bytes);
@@ -175,8 +174,8 @@ absl::Status FormatScramUsers(FileSystem* files, const std::string& path, const 
   const absl::StatusOr<std::optional<DirectoryIdentity>> identity = ReadDirectoryIdentity(files, path);
   if (!identity.ok()) return identity.status();
   if (identity->has_value()) return bad(absl::StrCat(path, " is already formatted; add users with quorate configs"));
-  // Without users, remove any file that an interrupted format has left. FormatDirectory syncs the directory and its
-  // parents later.
+  // If `users` is empty, remove any users file left by an interrupted `storage format`. FormatDirectory syncs the
+  // directory and its parents later.
   if (users.empty()) return node::RemoveUsersFile(files, storage::JoinPath(path, node::kScramUsersName));
   if (absl::Status status = files->CreateDirectories(path); !status.ok()) return status;
   return node::ReplaceUsersFile(files, path, std::move(bytes));

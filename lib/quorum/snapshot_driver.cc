@@ -157,8 +157,8 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   }
 }
 
-// Verifies this node's snapshot. It is called when a follower downloads the whole snapshot and then starts over, which
-// means that the follower found it corrupt. The cause may be on either node's disk (F-D03).
+// Verifies this node's snapshot after a follower has downloaded all of it and then started over. Starting over means
+// that the follower found its copy corrupt. The cause may be on either node's disk (F-D03).
 void SnapshotDriver::CheckSnapshot(LogPosition id) {
   context_.snapshots->Check(id, [this, id](absl::Status found) {
     context_.RunUnlessStopped([this, id, found = std::move(found)] {

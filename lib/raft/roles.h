@@ -4,8 +4,8 @@
 // the event handler returns, so no code sees a new epoch with an old role (M-11). Outgoing messages that depend on the
 // new state wait in the outbox until that state is on disk (M-01).
 //
-// A transition stops and starts work in many parts of the protocol, and any part may cause one. A transition is the
-// only way for a part to affect the parts that are listed after it in protocol.h.
+// protocol.h lists the protocol's components in order. A component can affect later components only through a
+// transition. Any component may cause a transition, which then stops and starts work in many others.
 #ifndef QUORATE_RAFT_ROLES_H_
 #define QUORATE_RAFT_ROLES_H_
 
@@ -40,8 +40,8 @@ class Roles {
   // Halt and HaltWith stop this replica permanently. HaltWith also notifies the driver, which does the replica's I/O.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
-  // Halts and returns true if `voter` has the node id of this log's sole voter, but another directory id. That means
-  // that the sole voter was formatted again. The caller must first check that the new directory id doesn't come from a
+  // Halts and returns true if `voter` has the node id of this log's sole voter, but another directory id. The sole
+  // voter's disk has then been reformatted. The caller must first check that the new directory id doesn't come from a
   // voter change.
   bool HaltIfFormattedAgain(const ReplicaKey& voter);
 

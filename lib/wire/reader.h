@@ -22,7 +22,7 @@
 namespace quorate::wire {
 
 // The memory limit for the arrays of one message. In the worst case, an element takes four bytes in the frame and 72 in
-// memory. The limit allows that much expansion only for small frames, because no real client sends megabytes of such
+// memory. Small frames may expand that much. Large frames may not, because no real client sends megabytes of such
 // elements.
 constexpr size_t ArrayMemoryMax(size_t frame_bytes) {
   return std::min<size_t>(frame_bytes * 40, frame_bytes * 4 + (size_t{16} << 20));

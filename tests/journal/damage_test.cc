@@ -42,7 +42,7 @@ struct Log {
       batches.push_back(MakeBatch(i, 1, 1, 2000 + i));
       REQUIRE(machine->Append(Key(0), batches.back(), i + 1) == absl::OkStatus());
     }
-    // the journal writes another frame, from which recovery knows that these batches were durable
+    // Let the journal write another frame. That frame proves to recovery that these batches were durable.
     machine->RunFor(absl::Seconds(3));
   }
 };
@@ -121,7 +121,7 @@ TEST_CASE("A batch in a segment isn't served if any byte of its header is corrup
   }
 }
 
-TEST_CASE("A batch that is corrupted in a running journal isn't served, before or after it settles", "[journal]") {
+TEST_CASE("A batch corrupted at run time is served neither from the journal nor from its segment", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -139,7 +139,7 @@ TEST_CASE("A batch that is corrupted in a running journal isn't served, before o
   CHECK(absl::StrContains(machine.Open(Key(0)).value().damage, place.path));
 }
 
-TEST_CASE("A damaged byte before a batch's checksummed part loses only that append at startup", "[journal]") {
+TEST_CASE("Damage to a batch's unchecksummed header bytes loses at most one append at startup", "[journal]") {
   const bool is_followed = GENERATE(true, false);  // a later frame proves that the damaged frame was durable
   const std::string appended[] = {MakeBatch(0, 1, 2, 30), MakeBatch(2, 1, 2, 40), MakeBatch(7, 2, 1, 50)};
   const std::string& hit = appended[GENERATE(0, 1, 2)];
@@ -216,7 +216,7 @@ TEST_CASE("One flipped bit in a journal file's header or in a partition's creati
   machine.Stop();
   const Place topic = FindOnDisk(&machine, kPath, "orders");
   const testing::SimDisk intact = machine.files.SaveDisk();
-  // Skip the middle of the segment's header, which has only zeros.
+  // Skip the middle of the journal file's header, which has only zeros.
   for (uint64_t byte = 0; byte < topic.position + 6; byte = byte == 48 ? kBlockBytes - 8 : byte + 1) {
     INFO("byte " << byte);
     machine.files.LoadDisk(intact);
@@ -231,7 +231,7 @@ TEST_CASE("One flipped bit in a journal file's header or in a partition's creati
   }
 }
 
-TEST_CASE("Two damaged bytes in a frame's header hide its partition, so the directory is refused", "[journal]") {
+TEST_CASE("The journal refuses to start if two damaged header bytes make a frame's partition unknown", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -246,7 +246,7 @@ TEST_CASE("Two damaged bytes in a frame's header hide its partition, so the dire
   CHECK(absl::StrContains(refused.message(), "let the node join as a new replica"));
 }
 
-TEST_CASE("The last frame may be torn, unless a catalog knows that it was durable", "[journal]") {
+TEST_CASE("A damaged last frame counts as a torn write, unless a catalog records the frame as durable", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -302,7 +302,7 @@ TEST_CASE("A missing journal is detected even if the catalogs remain", "[journal
   CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
 }
 
-TEST_CASE("A journal whose newest file is removed or truncated gives no proof that it is complete", "[journal]") {
+TEST_CASE("A journal doesn't claim to be complete after its newest file is removed or truncated", "[journal]") {
   Machine machine;
   for (const int64_t epoch : {7, 8}) {
     machine.Stop();
@@ -411,7 +411,7 @@ TEST_CASE("A directory with another topic's id is reported as damage, and is nei
   }
 }
 
-TEST_CASE("A flipped bit in partition.metadata doesn't make the directory another topic's", "[journal]") {
+TEST_CASE("A flipped bit in partition.metadata isn't mistaken for another topic's id", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -424,7 +424,7 @@ TEST_CASE("A flipped bit in partition.metadata doesn't make the directory anothe
   CHECK(machine.Open(Key(0)).value().damage.empty());
 }
 
-TEST_CASE("Two logs with one name don't take the directory from each other", "[journal]") {
+TEST_CASE("A re-created topic takes over its directory only after the old topic's partition is removed", "[journal]") {
   const PartitionKey stray{Uuid(0x1111'1111'1111'1111, 0x2222'2222'2222'2222), 0};
   const PartitionKey successor{Uuid(0x3333'3333'3333'3333, 0x4444'4444'4444'4444), 0};
   const std::string old_batch = MakeBatch(0, 1, 1, 100);

@@ -45,8 +45,8 @@ Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
 }
 
 // Builds an empty batch that moves a follower past lost records at the end of the log. A follower normally skips lost
-// records when it gets the next batch. That batch might never come: while the ISR is below min.insync.replicas, nothing
-// can be written until this follower has caught up.
+// records when the next producer batch arrives. But there might never be one: while the ISR is below
+// min.insync.replicas, nothing can be written until this follower has caught up.
 BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   const auto batch =
       std::make_shared<const std::string>(wire::EmptyBatch(end.value() - 1, LeaderEpochAt(replica, end - 1)));
@@ -72,9 +72,9 @@ absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* sl
 
 // Chooses the replica from which a consumer reads, as Kafka's RackAwareReplicaSelector does (KIP-392).
 
-// Returns the in-sync follower in `client_rack` with the longest log, among those that hold offset `from`. Returns
-// kNoNode if `replica` should serve the consumer itself, because it doesn't lead, is in that rack, or has no such
-// follower.
+// A follower qualifies if it is in sync, is in `client_rack` and holds offset `from`. Returns the qualifying follower
+// with the longest log. Returns kNoNode if `replica` isn't the leader, is in `client_rack` itself, or has no qualifying
+// follower. In these cases `replica` serves the consumer.
 NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& replica, absl::string_view client_rack,
                          Offset from) {
   const auto serves_rack = [&](NodeId id) {
@@ -94,8 +94,7 @@ NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& r
 }  // namespace
 
 void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested, bool from_follower) {
-  // A follower may have dropped the last response. So the offsets that it reports replace the offsets that were last
-  // sent.
+  // A follower may have dropped the last response, so trust the offsets in its request over the last_sent_ fields.
   if (requested.high_watermark != INT64_MAX) last_sent_watermark_ = requested.high_watermark;
   if (from_follower) last_sent_start_ = requested.log_start_offset;
   requested_ = requested;
@@ -190,7 +189,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (named_) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
     // If the replica refused the fetch position, keep named_ set, so that the next read reports the position again. The
-    // follower might not resend the position, because it never sees the error if its next request supersedes this one.
+    // follower might not resend the position: a newer request can supersede this one, and then the follower never sees
+    // the error.
     named_ = named_ && plan.error != wire::kNone;
     if (meets_damage()) {
       fetch.from = gap_end;
@@ -203,8 +203,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (meets_damage())
       plan = replica.PlanRead({gap_end, requested_.current_leader_epoch, -1, params.stable_only, params.may_follow});
   }
-  // Confirm the leadership first. The consumer may have read further from a newer leader, and OFFSET_OUT_OF_RANGE would
-  // make it reset its position.
+  // Confirm that this replica still leads before returning OFFSET_OUT_OF_RANGE. The consumer may have read further from
+  // a newer leader, and the error would make the consumer reset a valid position.
   if (plan.error == wire::kOffsetOutOfRange && params.follower == kNoNode && from > replica.end()) {
     return place_->partition->ConfirmError(plan.error, [self = shared_from_this(), owner](wire::ErrorCode error) {
       self->result_ = Failure(self->requested_.partition, error);
@@ -324,8 +324,8 @@ void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset
     return;
   }
   bytes_ = size;
-  // If records are left behind, count the whole budget against min_bytes, as Kafka does by sending a partial batch.
-  // Whole batches alone might never reach a min_bytes that is near the limit.
+  // If some records didn't fit, count the whole budget toward min_bytes. Kafka gets the same effect by sending a
+  // partial batch. Whole batches alone might never reach a min_bytes that is close to the budget.
   is_full_ = params.accumulates && size > 0 && EndOfSlices(slices) < limit;
   available_ = is_full_ ? std::max(size, budget.bytes) : size;
   result_.records = std::move(slices);

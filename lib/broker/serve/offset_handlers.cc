@@ -231,8 +231,8 @@ bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlo
   }
 }
 
-// A partition that a request names more than once gets a single error (K-B6). The map's value is true once that error
-// is in the response.
+// If a request names a partition more than once, the response has a single error for that partition (K-B6). The map's
+// value becomes true when the error is added to the response.
 using Twice = std::map<std::pair<std::string, int32_t>, bool>;
 
 Twice FindTwice(const wire::ListOffsetsRequest& request) {
@@ -283,7 +283,7 @@ void HandleListOffsets(PartitionTable& table, journal::Journal* journal, int16_t
             if (FillFromState(query, replica, slot, &limit)) return pending->Done();
             const std::optional<int64_t> time =
                 query.timestamp == kOfLargestTime ? std::nullopt : std::make_optional(query.timestamp);
-            // Like Fetch, a sole replica skips damaged records.
+            // If the partition has only one replica, skip damaged records, as Fetch does.
             const bool is_sole = replica.assignment().replicas.size() == 1;
             SearchOffset(journal, key, replica.start(), limit, time, is_sole,
                          [pending, slot](absl::StatusOr<FoundOffset> found) {

@@ -40,9 +40,9 @@ std::string StateOf(const BrokerDescription& broker) {
   return broker.fenced ? "fenced" : "running";
 }
 
-// Returns the cordoned brokers, which get no new replicas. Each broker must be asked for its own configuration. The
-// timeout is short and errors are ignored. A broker that hangs or refuses the request therefore can't block the
-// listing.
+// Returns the cordoned brokers, which get no new replicas. A cordon is part of a broker's own configuration, so this
+// sends one request to each broker. It uses a short timeout and ignores errors, so that one faulty broker can't block
+// the listing.
 std::set<NodeId> FindCordoned(const Context& context, AdminClientOptions options, const ClusterDescription& cluster) {
   options.timeout = std::min(options.timeout, absl::Seconds(2));
   const auto admin = context.make_admin(std::move(options));

@@ -240,8 +240,8 @@ void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
     if (listener.login.has_value() && listener.login->username.empty() && !own.empty()) {
       listener.login = SaslOptions{listener.login->mechanism, own.front().username, own.front().password};
     }
-    // A SCRAM user can log in on any listener that enables its mechanism. To keep clients out, a controller listener
-    // enables only the controllers' mechanism, as in Bitnami's image.
+    // A SCRAM user can log in on any listener that enables the user's mechanism. To keep clients out, a controller
+    // listener enables only the mechanism that the controllers log in with, as in Bitnami's image.
     if (is_controller && listener.login.has_value() && !users.clients.empty()) {
       listener.sasl->mechanisms = {listener.login->mechanism};
     }

@@ -27,7 +27,7 @@ struct JournalSegment {
   uint64_t position = 0;  // journal position of the first byte
   uint64_t capacity = 0;
   uint64_t filled = 0;      // bytes of the file whose blocks are allocated
-  uint64_t generation = 0;  // JournalSegments' generation when the file was created; recycling keeps it
+  uint64_t generation = 0;  // the number of Retire calls before the file was created; unchanged by recycling
   std::string path;
   std::shared_ptr<File> file;
   [[nodiscard]] uint64_t end() const { return position + capacity; }
@@ -37,7 +37,7 @@ class JournalSegments {
  public:
   // `files` must outlive this object.
   JournalSegments(FileSystem* files, std::string directory) : files_(files), directory_(std::move(directory)) {}
-  // Recovery calls it before anything else.
+  // Recovery calls SetLimits before any other method.
   void SetLimits(uint64_t segment_bytes, uint64_t journal_bytes);
 
   // Recovery calls these for the segments that it finds, in the order of their positions.
@@ -52,7 +52,7 @@ class JournalSegments {
   void Release(uint64_t position, const std::vector<uint64_t>& pinned);
   // Whether Release would free a segment.
   [[nodiscard]] bool CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const;
-  // The total size of the segments that hold one of the positions `pinned`.
+  // The total size of the segments that hold a position in `pinned`.
   [[nodiscard]] uint64_t PinnedBytes(const std::vector<uint64_t>& pinned) const;
   // Removes the free files that can't be used again, or that exceed the journal's limit.
   void RemoveSurplus();

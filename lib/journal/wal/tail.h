@@ -33,7 +33,7 @@ class Tail {
   struct Partition {
     Offset end;
     Offset high_watermark;
-    bool watermark_is_new = false;  // high_watermark rose, and no frame records that yet
+    bool watermark_is_new = false;  // high_watermark has risen since it was last written to the journal
     bool removed = false;           // the partition counts as gone, though its removal isn't on disk yet
     int changing = 0;               // truncations and imports in flight; while there are any, `end` may change
     uint64_t call = 0;              // number of the last call that removed the partition or appended to it

@@ -108,9 +108,9 @@ class WriteQueue {
 
   // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const;
-  // Reads the tail's first batches, for a caller that found no batch at or after `from` on disk. `*tail_from` is the
-  // offset at which the caller last saw the tail begin. If the tail now begins elsewhere, batches may have been evicted
-  // in between. The method then updates `*tail_from` and returns nullopt, and the caller must read the disk again.
+  // Reads the tail's first batches. Call it when the disk has no batch at or after `from`. `*tail_from` is the tail's
+  // start offset as the caller last saw it. If the start offset has changed, batches may have been evicted since the
+  // disk read. The method then updates `*tail_from` and returns nullopt, and the caller must read the disk again.
   std::optional<std::vector<BufferSlice>> ReadAfterGap(const PartitionKey& key, Offset from, size_t max_bytes,
                                                        std::optional<Offset>* tail_from);
   // Begins an import into a partition that never had records. Appends are refused until a ChangeCall with `imports` has
@@ -123,7 +123,7 @@ class WriteQueue {
 
   [[nodiscard]] uint64_t bytes() const;  // size of the calls that haven't completed
   [[nodiscard]] Health health() const;
-  [[nodiscard]] absl::Duration WriteAge() const;  // how long calls have waited without any being written
+  [[nodiscard]] absl::Duration WriteAge() const;  // how long the writer has been busy without progress
 
   // From now on the queue wakes no writer; WriteLoop::Close completes the remaining calls.
   void Stop();
