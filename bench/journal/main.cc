@@ -1,7 +1,7 @@
 // journal: measures the cost of an append to the journal (the partitions' shared write-ahead log), and the startup time
 // after the process was killed.
 //
-//   journal                                   batches of 16 and 256 KiB, with and without a flush; then a start
+//   journal                                   batches of 16 and 256 KiB, with and without a flush; then a restart
 //   journal --batch 4096 --partitions 1000    another batch size and partition count
 //
 // docs/internals/benchmark-method.md explains the figures and the factors that limit them.

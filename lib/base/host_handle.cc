@@ -13,11 +13,12 @@
 namespace quorate {
 namespace {
 
-// Counts the destroying threads. The instance is static, so that its destructor makes the process's exit wait for them.
+// Counts the threads that DestroyElsewhere starts. The instance is static, so its destructor runs at process exit and
+// waits for those threads.
 class Leftovers {
  public:
   Leftovers() {
-    // The destroyed objects use these singletons. Creating them first makes them outlive this object.
+    // The objects passed to DestroyElsewhere use these singletons. A singleton that is created here outlives Leftovers.
     (void)PosixFileSystem();
     (void)SystemClock();
     (void)SystemRandom();

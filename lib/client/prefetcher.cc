@@ -14,7 +14,7 @@ namespace quorate::client {
 namespace {
 
 constexpr absl::Duration kPrefetchWait = absl::Seconds(5);  // an empty fetch is repeated after this long
-// How long to wait for an unknown topic, which may just have been created through another node.
+// How long a fetch waits for an unknown topic. The topic may be so new that this node hasn't learned of it yet.
 constexpr absl::Duration kMissingWait = absl::Milliseconds(500);
 constexpr absl::Duration kLookupWait = absl::Seconds(2);
 constexpr absl::Duration kTransientErrorBackoff = absl::Milliseconds(50);

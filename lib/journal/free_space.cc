@@ -14,8 +14,8 @@ namespace {
 constexpr absl::Duration kCheckInterval = absl::Milliseconds(200);
 constexpr uint64_t kMetadataBytes = 1u << 20;  // the file system's own overhead
 constexpr uint64_t kCopies = 2;                // a record is written to the journal and to its segment
-// The last part of the reserved disk space is kept for the metadata log, the catalog and deletions. This constant caps
-// the size of that part.
+// Some partitions may write into the reserved disk space (AllowReserve). A quarter of the reserve, capped at this size,
+// is held back for the metadata log, the catalog and deletions.
 constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 
 }  // namespace

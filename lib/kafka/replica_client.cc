@@ -36,8 +36,8 @@ constexpr int16_t kOffsetsOldest = 9;
 
 constexpr int16_t kMembershipOldest = 3;  // the first version in which LeaveGroup lists its members
 
-// A request is parked while the broker delays its response. This is the limit on parked requests per broker. It applies
-// once to consumer fetches, and once to JoinGroup and SyncGroup requests together.
+// A request is parked while the broker delays its response. This client may have this many consumer fetches parked at
+// each broker. JoinGroup and SyncGroup requests share a second allowance of the same size.
 constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {
@@ -142,8 +142,8 @@ class ClientImpl final : public ReplicaClient {
   template <typename Request, typename Response>
   void Send(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
             Done<Response> done);
-  // Sends a request that the broker may park, on a connection of its own. The function searches kParkedMax lanes for a
-  // free lane, starting at lane kFirstRead + `first`.
+  // The broker may park this request, so the request gets its own lane. SendParked takes the first free lane among the
+  // kParkedMax lanes that begin at kFirstRead + `first`.
   template <typename Request, typename Response>
   void SendParked(NodeId broker, int first, std::shared_ptr<const Request> request, int16_t oldest,
                   absl::Duration timeout, Done<Response> done);

@@ -3,9 +3,9 @@
 // A listening port. It accepts connections, reads their first bytes, and passes each to its protocol's handler.
 //
 // gRPC's listener isn't used, because version 1.51 never accepts again once accept() has run out of descriptors (the
-// class of CVE-2023-4785). This loop backs off and recovers. The loop keeps one spare descriptor, so that even then it
-// can refuse a client that would otherwise hang. The loop also limits connections per address, responds to HTTP/1 on
-// the wrong port, and lets several protocols share a port.
+// class of CVE-2023-4785). This loop backs off and recovers. The loop keeps one spare descriptor, so that it can still
+// refuse a client when descriptors run out. That client would otherwise hang. The loop also limits connections per
+// address, responds to HTTP/1 on the wrong port, and lets several protocols share a port.
 //
 // One thread polls the listening socket, a wake-up eventfd and the connections that have sent nothing yet. Such a
 // silent connection thus costs a descriptor, never a thread (F-X03). On a port that serves Kafka, a silent connection
@@ -79,8 +79,8 @@ struct AcceptLoopOptions {
   absl::AnyInvocable<void(AcceptedConnection)> on_http2;
   // Takes connections that begin as quorate's TCP protocol. If it is null, they are refused.
   absl::AnyInvocable<void(AcceptedConnection)> on_tcp;
-  // Takes connections that begin as Kafka's protocol, and counts and limits them itself. If it is null, they are
-  // refused.
+  // Takes connections that begin as Kafka's protocol. This handler applies its own connection limits. If the handler is
+  // null, Kafka connections are refused.
   std::shared_ptr<ConnectionHandler> kafka;
   // Called about once a second on the loop's thread, for housekeeping of the protocols behind it.
   absl::AnyInvocable<void()> on_tick;

@@ -56,8 +56,8 @@ absl::Status FailGroupRequest(kafka::Exchange* exchange, wire::ErrorCode error) 
 
 }  // namespace
 
-// Responds to the request with `error`. Supports every KafkaApi except Metadata. If this function returns an error
-// status, it has sent no response, as is the rule for all request handlers.
+// Responds to the request with `error`. Supports every KafkaApi except Metadata. Like any request handler, this
+// function sends no response if it returns an error status.
 absl::Status RespondWithError(kafka::Exchange* exchange, wire::ErrorCode error) {
 #define QUORATE_FAIL_WITH(Function, Api) \
   case wire::ApiKey::k##Api:             \

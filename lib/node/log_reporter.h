@@ -68,8 +68,8 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   std::mutex mutex_;  // guards all below
   MetadataImagePtr image_ = MetadataImage::Empty();
   BrokerEpoch epoch_ = kNoBrokerEpoch;
-  // The partitions that may need a report: those that are leaderless, in a failed directory, or have this broker in
-  // their ELR.
+  // A partition may need a report if it has no leader, is in a failed directory, or has this broker in its ELR. This
+  // set holds those partitions.
   absl::btree_set<PartitionId> watched_;
   // The replicas in failed directories. They stay in watched_, because each new controller needs the report again.
   absl::btree_set<PartitionId> offline_;

@@ -3,7 +3,7 @@
 // The state of a partition's idempotent and transactional producers (KIP-98). It deduplicates retried batches, and
 // tells readers which transactions are open or were aborted.
 //
-// The table keeps each producer's epoch and last five batches, which is as many as a client has in flight. All five
+// The table keeps each producer's epoch and last five batches, because a client has at most five in flight. All five
 // survive a restart and a leader change, because each replica learns them from the log (Observe) and keeps them in a
 // producer snapshot (Encode). The table has a size limit. At that limit a leader refuses new producers instead of
 // forgetting unexpired ones.
@@ -29,7 +29,7 @@ namespace quorate::partition {
 
 class Producers {
  public:
-  // The upper bound of a leader's producer limit, chosen so that all producers fit into a snapshot.
+  // The largest allowed value of `producers_max`. This many producers still fit into a producer snapshot.
   static constexpr size_t kProducersMax = 50'000;
   static constexpr size_t kBatchesKept = 5;
   static constexpr size_t kAbortedMax = 8192;
@@ -51,8 +51,8 @@ class Producers {
   // Checks the epochs of a batch without sequence numbers: a marker, or a coordinator's records (K-T24).
   [[nodiscard]] wire::ErrorCode CheckEpochs(const BatchInfo& batch) const;
 
-  // Records that `batch` is in the log. Followers accept whatever their leader accepted. `now_ms` is the time for
-  // producer expiry.
+  // Records that `batch` is in the log. Followers accept whatever their leader accepted. The producer's idle time
+  // counts from `now_ms` (see Expire).
   void Observe(const BatchInfo& batch, int64_t now_ms);
 
   // Records that batches are missing before the next batch, because they were deleted, compacted or damaged. Any known
@@ -60,8 +60,9 @@ class Producers {
   void OnGap() { ++gaps_; }
 
   // Forgets producers that were idle for `after_ms` and have no open transaction. Idle time normally counts from when
-  // this replica last saw the producer. But a replica that copies an old log sees all producers at once. So once the
-  // table is half full, idle time counts from the batches' timestamps, as in Kafka.
+  // this replica last saw the producer. But to a replica that copies an old log, every producer looks recently active,
+  // so the table could fill up. Once the table is half full, idle time therefore counts from the batches' timestamps,
+  // as in Kafka.
   void Expire(int64_t now_ms, int64_t after_ms, size_t producers_max = kProducersMax);
 
   // ---- Transactions ----
@@ -73,7 +74,7 @@ class Producers {
   };
   // A range of the log that was unreadable when this state was built. Any open transaction may have ended there.
   struct Hole {
-    Offset undecided_from;  // first offset of the oldest transaction open at `begin`, or else `begin`
+    Offset undecided_from;  // first offset of the oldest transaction open at `begin`; `begin` if none was open
     Offset begin;
     Offset end;
   };
@@ -99,8 +100,9 @@ class Producers {
   }
   // Whether the batch belongs to a transaction that is open here.
   [[nodiscard]] bool ContinuesTransaction(const BatchInfo& batch) const;
-  // Whether a transaction may have ended since its coordinator confirmed it. `log_end` is the log end offset at that
-  // time. True if the producer has a marker at or above `log_end`, or a marker from a later coordinator epoch.
+  // Whether the producer's transaction may have ended since the coordinator confirmed that it was open. `log_end` is
+  // the log end offset at the time of that confirmation. True if the producer has a marker at or above `log_end`, or a
+  // marker from a later coordinator epoch.
   [[nodiscard]] bool MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const;
   // When this replica saw the oldest open transaction begin; nullopt if there is none.
   [[nodiscard]] std::optional<int64_t> OldestOpenSinceMs() const;

@@ -3,8 +3,8 @@
 // Tracks a quorum's client sessions and their applied proposals, so that a retried proposal isn't applied twice
 // (quorate/client_session.h).
 //
-// The table is computed from the log alone (M-30). The size of a result decides whether that result is kept, but never
-// causes a session to expire. Result sizes may differ between members. If they affected expiry, members would disagree
+// The table is computed from the log alone (M-30). The state machine's results may differ in size between members. The
+// table may drop results to save memory, but never expires a session for that reason. Otherwise members would disagree
 // about which proposals to apply.
 //
 // Only the apply thread uses the table.
@@ -76,8 +76,8 @@ class SessionTable {
 //
 // The functions keep no state, so any thread may call them.
 
-// A QuorumNode reports this level to its peers in place of quorate.version. It means that the node can read session
-// records.
+// A QuorumNode tells its peers that it can read session records by reporting this level. The level goes in the field
+// that otherwise carries quorate.version.
 inline constexpr int16_t kSessionsLevel = 1;
 
 // Every record has a prefix. A proposal's first record also carries the proposal's id.

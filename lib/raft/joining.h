@@ -3,7 +3,7 @@
 // Requests changes to this replica's own entry in the voter set. A replica may ask to update its address (KIP-853,
 // UpdateRaftVoter), to become a voter (KIP-1186), or to replace a lost disk. The leader decides; see membership.cc.
 //
-// A voter of a static quorum (controller.quorum.voters) that starts on a new disk asks to replace its old entry.
+// In a static quorum (controller.quorum.voters), a voter that starts on a new disk asks to replace its old entry.
 //
 // A replica that was removed from the voter set sends no such request (M-36). Otherwise it would rejoin at once
 // (KAFKA-19850). The replica learns of its removal from the log's VotersRecord, which also lists the removed voters.

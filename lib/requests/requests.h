@@ -1,9 +1,9 @@
 // File: requests/requests.h
 //
 // The interface through which a protocol handler executes a request. The handler fills the request's struct and passes
-// the struct to Call. Each request type has a row in a table (requests/rows.cc). The row says whether this node, the
-// active controller or the quorum's leader handles the request. It also says what happens while there is no leader, and
-// whether the request may be retried. Kafka's protocol, gRPC and in-process calls share the rows.
+// the struct to Call. Each request type has a row in a table (requests/rows.cc). The row names the node that handles
+// the request: this node, the active controller or the quorum's leader. The row also says what happens while there is
+// no leader, and whether the request may be retried. Kafka's protocol, gRPC and in-process calls share the rows.
 //
 //   controller::CreateTopicsRequest request = …;
 //   requests->Call(std::move(request), context, [](absl::StatusOr<controller::CreateTopicsResponse> answer) {
@@ -12,8 +12,8 @@
 //
 //   requests->FreshImage(context, [](absl::StatusOr<requests::FreshImage> now) { … now->image->FindTopic(name) … });
 //
-// The request structs are in controller/requests.h, except for the quorum's, which are below. Calling with a request
-// type that has no ResponseTypeOf is a compile error.
+// The structs of requests to the quorum's leader are below. The controller's are in controller/requests.h. Calling with
+// a request type that has no ResponseTypeOf is a compile error.
 //
 // Thread-safe. `done` runs exactly once, by the context's deadline (30 s if it has none), and never with a lock held.
 // It may run on any thread, even inside the call. It must not block, because it may run on the serial executor that
@@ -133,7 +133,7 @@ const void* TagOf() {
 // ---- Calls --------------------------------------------------------------------------------------------------
 
 // A view of the metadata that includes every change that was committed before the call. If `stale` is set, the quorum
-// didn't confirm this in time, and `image` may lack recent changes.
+// didn't confirm in time that `image` is current, so `image` may lack recent changes.
 struct FreshImage {
   MetadataImagePtr image;
   bool stale = false;

@@ -65,8 +65,8 @@ class AclIndex {
  public:
   explicit AclIndex(AclSource source);
 
-  // Returns the operations that some ACL allows and none denies. Returns nullopt if the resource has no ACL at all, for
-  // any principal.
+  // Returns the operations that some ACL allows and none denies. Returns nullopt if no principal has an ACL for the
+  // resource.
   [[nodiscard]] std::optional<Operations> Find(absl::string_view principal, absl::string_view host,
                                                Resource resource) const;
   // Whether the ACLs allow the operation on at least one resource of this type, existing or not.
@@ -117,8 +117,8 @@ class Access {
   // Returns a retriable error until the node has applied the committed metadata log. Nothing is allowed until then.
   [[nodiscard]] absl::Status readiness() const;
 
-  // The next three methods don't log a refusal. As in Kafka, use them to filter results. Also use them where a
-  // different permission could still allow the request.
+  // The next three methods don't log a refusal. Use them to filter results, as Kafka does. Also use them if the request
+  // has a second way to be authorized.
   [[nodiscard]] bool Allows(AclOperation operation, Resource resource) const {
     return (OperationsOn(resource) & BitOf(operation)) != 0;
   }

@@ -98,7 +98,7 @@ Quotas::Found Quotas::FindLocked(QuotaKind kind, const CallContext& client, Inst
   const absl::string_view user = NameOf(client.principal);
   const absl::string_view id = client.client_id;
   const auto name_if = [](bool wanted, absl::string_view name) { return wanted ? name : absl::string_view(); };
-  // The two loops give Kafka's order of precedence.
+  // The loops try the quota entities in Kafka's order of precedence.
   for (const Part of_user : {Part::kNamed, Part::kDefault, Part::kAbsent}) {
     for (const Part of_id : {Part::kNamed, Part::kDefault, Part::kAbsent}) {
       const auto found = limits.find(

@@ -31,7 +31,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
   };
   enum class Cause : uint8_t {
     kBroken,    // no connection, a timeout, or a connection that ended
-    kDeclined,  // the server closed, or spoke another protocol, instead of responding to the preamble
+    kDeclined,  // after the preamble, the server closed the connection or spoke another protocol
     kRejected,  // the TLS handshake or the login failed: the server is there, and an operator has to act
     kRefused,   // the server ended an accepted connection with an error; `why` is that error
   };
@@ -40,8 +40,8 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
     virtual void OnReady() = 0;
     // Return false for an unexpected frame; the connection then ends.
     virtual bool OnFrame(FrameType type, net::Frame body) = 0;
-    // Runs once, as the last call. For every cause except kRefused, `why` has the reason kUnreachable. Its outcome is
-    // kNotApplied if OnReady hasn't run.
+    // Runs once, as the last call. For every cause except kRefused, `why` has the reason kUnreachable. The outcome of
+    // `why` is kNotApplied if OnReady hasn't run.
     virtual void OnEnd(Cause cause, absl::Status why) = 0;
 
    protected:

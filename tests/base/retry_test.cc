@@ -40,7 +40,7 @@ TEST_CASE("A call is retried only if its caller can meet the error's retry condi
                           {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode, RetryCondition::kQueueSpace}));
 }
 
-TEST_CASE("A failed connection is retried at another node, but a report of an unreachable peer needs an operator") {
+TEST_CASE("kUnreachable is retried at another node, but needs an operator if it carries a Kafka error code") {
   StatusDetail detail;
   detail.reason = Reason::kUnreachable;
   detail.outcome = Outcome::kNotApplied;

@@ -81,7 +81,8 @@ void Ledger::RefreshPolicies(PartitionHistory* partition, const MetadataImage& i
   partition->min_isr = std::stoi(Setting(image, topic, "min.insync.replicas", "1"));
   partition->unclean |= Setting(image, topic, "unclean.leader.election.enable", "false") == "true";
   // A retention or compaction policy counts as active until every running node has seen its removal. A node that
-  // restarts later may load older metadata that still has the policy. Any deletion by that node is a violation.
+  // restarts later may load older metadata that still has the policy. If that node deletes records under the removed
+  // policy, the ledger reports a violation.
   const auto applies = [&](bool applied, bool (*has)(const MetadataImage&, const TopicId&)) {
     const auto& machines = cluster_->machines();
     return has(image, topic) || (applied && std::any_of(machines.begin(), machines.end(), [&](const auto& machine) {
@@ -163,8 +164,8 @@ void Ledger::CheckCopies(RecordId id) {
     Machine& machine = cluster_->At(broker.value());
     if (machine.disk().Holds(id) && !machine.IsDamaged(record.partition->name)) return;
   }
-  // No intact copy is left, so losing this record is not a violation. That also applies to an unacknowledged record,
-  // because it may have been committed without any client knowing.
+  // No intact copy is left, so losing this record is not a violation. The loss of an unacknowledged record also makes
+  // the partition lossy, because the record may have been committed without any client knowing.
   record.last_copy_lost = record.partition->lossy = true;
 }
 
@@ -200,7 +201,7 @@ void Ledger::OnAbsent(const PartitionHistory& partition, int64_t from, int64_t t
 void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64_t committed_before,
                         int64_t log_start) {
   if (partition->deleted) return;
-  // The simulated disks don't track which of them hold the newest log start offset. Any data loss might have destroyed
+  // The simulator doesn't track which disks hold the newest log start offset. Any data loss might have destroyed
   // that offset, so the check applies only until the first loss.
   if (log_start < committed_before && !partition->unclean && data_losses_ == 0) {
     cluster_->report().Violate(

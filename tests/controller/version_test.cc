@@ -77,7 +77,7 @@ TEST_CASE("quorate.version is held back by the configuration of the active contr
   CHECK_FALSE(held.MayRaiseVersion());
 }
 
-TEST_CASE("F-P12: a level that this release doesn't know stops a node with an error message") {
+TEST_CASE("F-P12: a node stops with an error message if it replays an unknown quorate.version") {
   metadata::ImageBuilder builder(MetadataImage::Empty());
   const absl::Status refused =
       builder.Replay(metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kQuorateVersionMax + 1});

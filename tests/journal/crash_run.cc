@@ -125,8 +125,8 @@ void CrashRun::LiveWithCorruption() {
   if (const absl::Status started = Start(); !started.ok()) return Fail(std::string(started.message()));
   Check();
   Live();
-  // During this wait the journal writes one more entry. Recovery takes that entry as proof that the earlier writes were
-  // durable, and so doesn't mistake a flipped bit in them for a torn write.
+  // During this wait the journal writes one more entry. That entry proves that the earlier writes were durable.
+  // Recovery therefore treats a flipped bit in those writes as corruption, not as a torn write.
   executor_.RunFor(absl::Seconds(3));
   const size_t proven = answered_;
   for (uint64_t i = Below(10); i > 0; --i) Act();

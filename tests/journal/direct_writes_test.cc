@@ -96,7 +96,7 @@ TEST_CASE("A busy partition bypasses the journal, and uses it again when its bat
   CHECK(log.HasAllFrom(0));
 }
 
-TEST_CASE("Direct writes need their level of quorate.version, and can be switched off", "[journal]") {
+TEST_CASE("Direct writes need a high enough quorate.version, and can be switched off", "[journal]") {
   BusyLog log;
   const bool is_off = GENERATE(false, true);
   if (is_off) log.machine.options.direct_bytes = 0;
@@ -148,7 +148,7 @@ TEST_CASE("Retention and producer snapshots don't interrupt direct writes", "[jo
   CHECK(log.HasAllFrom(20));
 }
 
-TEST_CASE("A synced extent whose batches are lost is damage, and can be repaired", "[journal]") {
+TEST_CASE("Recovery marks the lost batches of a synced extent as damaged, and Repair restores them", "[journal]") {
   BusyLog log;
   log.Start();
   REQUIRE(log.machine.Call([&](auto done) { log.machine.journal->SetBrokerEpoch(7, std::move(done)); }).ok());
@@ -203,7 +203,7 @@ TEST_CASE("Without a flush, recovery doesn't mistake an extent of a deleted segm
   CHECK(log.machine.journal->Partitions().empty());
 }
 
-TEST_CASE("Without a flush, a missing segment costs no later records of other partitions", "[journal]") {
+TEST_CASE("Without a flush, other partitions keep their later records when a segment is missing", "[journal]") {
   BusyLog log(FlushMode::kNone);
   log.Start();
   REQUIRE(log.machine.Create(Key(1)) == absl::OkStatus());
@@ -218,7 +218,7 @@ TEST_CASE("Without a flush, a missing segment costs no later records of other pa
   CHECK_FALSE(log.machine.journal->DamagedRanges(Key(0)).empty());
 }
 
-TEST_CASE("The journal takes the batches for which a segment has no space", "[journal]") {
+TEST_CASE("Batches go to the journal when a write to their segment fails with ENOSPC", "[journal]") {
   BusyLog log(GENERATE(FlushMode::kJournal, FlushMode::kNone));
   log.Start();
   log.BecomeBusy();
@@ -343,7 +343,7 @@ TEST_CASE("Direct I/O sends batches to the journal when it can't allocate space"
   CHECK(log.HasAllFrom(0));
 }
 
-TEST_CASE("Direct I/O works up to a limit on the size of files", "[journal]") {
+TEST_CASE("Direct I/O still works when a segment is close to the file size limit", "[journal]") {
   DirectIoLog log;
   log.Start();
   log.BecomeBusy();
@@ -376,7 +376,8 @@ TEST_CASE("A failed write with direct I/O is never acknowledged", "[journal]") {
 struct JournaledLog : DirectIoLog {
   JournaledLog() { machine.options.direct_bytes = 0; }
 
-  // Appends batches and lets the settler copy them. Returns whether it used direct I/O, which alone allocates space.
+  // Appends batches and lets the settler copy them. Returns whether the settler used direct I/O. Only direct I/O
+  // preallocates space, so a kZeroFill call reveals it.
   bool Settle(size_t bytes, int count) {
     bool allocates = false;
     for (int i = 0; i < count; ++i) Append(bytes);

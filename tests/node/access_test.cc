@@ -101,7 +101,7 @@ TEST_CASE("W2: the controller authorizes the original client, and accepts a forw
   CHECK(forward("node", port, as_super_user) == 0);
 }
 
-TEST_CASE("W2: a node without an authorizer doesn't lend its own rights to its clients", "[node]") {
+TEST_CASE("W2: a request is forwarded with the client's rights, even by a node without an authorizer", "[node]") {
   GuardedCluster cluster;
   const int open = Other(cluster.AwaitController());
   cluster.Crash(open);
@@ -113,7 +113,7 @@ TEST_CASE("W2: a node without an authorizer doesn't lend its own rights to its c
   CHECK(cluster.AskAs<wire::DeleteTopicsResponse>("eve", open, deletion).responses.at(0).error_code == 29);
 }
 
-TEST_CASE("W6: a node with an authorizer doesn't start on a network without principals", "[node]") {
+TEST_CASE("W6: a node with an authorizer doesn't start if its network can't identify clients", "[node]") {
   NodeCluster cluster(1);
   cluster.At(1).options.security.authorizer.enabled = true;
   CHECK(ReasonOf(cluster.Start(1)) == Reason::kInvalidArgument);

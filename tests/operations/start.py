@@ -22,12 +22,12 @@ from nodes import TIMEOUT_S, Nodes, free_ports, require, wait_until
 
 PACKAGING = Path(__file__).resolve().parents[2] / "cmake/packaging"
 PROGRAM = sys.argv[1]
-READY = r"\] ready after"  # the bracket excludes "not ready after", which a slow start logs
+READY = r"\] ready after"  # a slow start logs "not ready after"; the bracket keeps that line from matching
 
 
 @contextmanager
 def running(log: Path, *arguments: object, **variables: str) -> Iterator[subprocess.Popen[bytes]]:
-    """Runs the program with `variables` instead of the inherited KAFKA_* variables. SIGTERM must end it with code 0."""
+    """Runs the program with `variables` instead of the inherited KAFKA_* variables. It must exit with 0 on SIGTERM."""
     environment = {name: value for name, value in os.environ.items() if not name.startswith("KAFKA_")} | variables
     with log.open("wb") as output:
         if "JOURNAL_STREAM" in variables:

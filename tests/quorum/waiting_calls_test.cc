@@ -1,7 +1,7 @@
-// Waiting calls must not slow down consensus. One serial executor handles both the calls and the elections. So each of
-// its tasks, called a turn, must stay short even while ten thousand calls of each kind wait. The tests count the work
-// of a turn instead of timing it. Only the last test measures time. Its limit is far above a linear cost and far below
-// a quadratic cost.
+// Waiting calls must not slow down consensus. One serial executor handles both the calls and the elections. A turn is
+// one task of that executor. Each turn must stay short, even with ten thousand waiting calls of each kind. The tests
+// count the work of a turn instead of timing it. Only the last test measures time. Its limit is far above a linear cost
+// and far below a quadratic cost.
 #include <algorithm>
 #include <ctime>
 #include <functional>
@@ -15,8 +15,8 @@ namespace quorate::quorum {
 namespace {
 
 constexpr int kCalls = 10'000;
-// The limits on the calls that complete in one turn, and on the reads that reach the Raft core in one step. They hold
-// no matter how many calls are waiting.
+// These limits hold for any number of waiting calls. The first bounds the calls that complete in one turn. The second
+// bounds the reads that reach the Raft core in one step.
 constexpr int kEndsPerTurnMax = 1024;
 constexpr size_t kReadsPerStepMax = 32;
 
@@ -107,7 +107,7 @@ TEST_CASE("proposals that wait for the disk end a few at a time", "[quorum][wait
   crowd.CheckTurns(kCalls);
 }
 
-TEST_CASE("waiting voter changes, transfers and snapshots end a few at a time", "[quorum][waiting]") {
+TEST_CASE("pending voter changes, leader transfers and snapshots end a few at a time", "[quorum][waiting]") {
   Crowd crowd;
   crowd.node.HoldApplying(true);
   const Voter newcomer{{NodeId(7), DirectoryId(Uuid(5, 7))}, {{"CONTROLLER", "node-7", 9093}}, 0, 1};

@@ -9,7 +9,7 @@
 namespace quorate::tidy {
 namespace {
 
-TEST_CASE("A name of quorate/limits.h is defined nowhere else", "[tidy]") {
+TEST_CASE("No other file reuses the name of a constant in quorate/limits.h", "[tidy]") {
   const std::regex constant(R"(\bconstexpr\b[^=]*\b(k[A-Z]\w*) =)");
   std::set<std::string> limits;
   std::smatch found;

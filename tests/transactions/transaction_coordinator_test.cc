@@ -164,7 +164,7 @@ TEST_CASE("A new producer aborts its predecessor's transaction", "[transactions]
   CHECK(ProducerOf(shard.Init()) == Producer{100, 2});
 }
 
-TEST_CASE("The old protocol adds and verifies partitions, and ends a transaction, without an epoch bump",
+TEST_CASE("The old protocol never bumps the epoch to add or verify partitions or to end a transaction",
           "[transactions]") {
   Shard shard;
   const Producer producer = ProducerOf(shard.Init());
@@ -230,7 +230,7 @@ TEST_CASE("The next transaction waits briefly for the markers", "[transactions]"
   }
 }
 
-TEST_CASE("A transaction is aborted at its timeout, also by the next coordinator", "[transactions]") {
+TEST_CASE("A transaction is aborted at its timeout, even after a coordinator failover", "[transactions]") {
   const int16_t version = GENERATE(kOldEnd, kNewEnd);
   Shard shard;
   const Producer producer = ProducerOf(shard.Init());
@@ -276,7 +276,7 @@ TEST_CASE("A producer whose epoch is exhausted gets a new producer id", "[transa
   CHECK(shard.Add(next, 4) == wire::kNone);
 }
 
-TEST_CASE("Idle transactional ids expire, sooner when ids_max is reached, but never in a transaction",
+TEST_CASE("Transactional ids expire when idle or over ids_max, unless they have an open transaction",
           "[transactions]") {
   Shard shard({.id_expiration = absl::Milliseconds(500), .ids_max = 2});
   REQUIRE(shard.Add(ProducerOf(shard.Init())) == wire::kNone);

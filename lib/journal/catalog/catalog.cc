@@ -23,7 +23,8 @@ const PartitionLog* Catalog::Find(const PartitionKey& key) const {
 
 PartitionLog* Catalog::FindFor(const FrameHeader& frame) {
   PartitionLog* log = Find(frame.key);
-  // Skip a frame that the catalog already reflects. If the partition is unknown, a later frame removes it.
+  // Skip a frame that the catalog already reflects. Also skip a frame of an unknown partition: the catalog already
+  // reflects the later frame that removes the partition.
   const bool known = log != nullptr && frame.position < log->as_of;
   return known ? nullptr : log;
 }
@@ -54,7 +55,8 @@ void Catalog::ReplayExtent(const FrameHeader& frame, const Extent& extent) {
   if (log == nullptr) return;
   log->sweep = true;  // a crash may have left batches without an extent
   if (!extent.is_first) return;
-  // Older directories of this name were deleted before direct writes began. Repeating that would lose records.
+  // Drop the pending removals of older partitions with the same directory name. Those removals finished before direct
+  // writes began. Running them again would delete this partition's records.
   std::erase_if(removals, [&](const Removal& removal) {
     return removal.key.partition == frame.key.partition && removal.topic == log->topic;
   });
@@ -200,8 +202,8 @@ void Catalog::QueueAll() {
 
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
   if (std::exchange(log->queued, true)) return;
-  // A partition with no data in the journal is queued at the current position. This keeps the journal from purging
-  // batches that the partition appends while it is queued.
+  // A partition with no data in the journal is queued at the current position. The partition may append batches while
+  // it is queued, and that position keeps the journal from purging them.
   if (position == UINT64_MAX) position = applied;
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });

@@ -48,8 +48,8 @@ void AppendBigEndian(T value, std::string* out) {
   out->append(bytes, sizeof(T));
 }
 
-// Binary-searches `index` for the last entry for which `is_before` is true. All such entries must come before the other
-// entries.
+// Returns the last entry of `index` that satisfies `is_before`. The search is binary, so the entries that satisfy
+// `is_before` must all come first.
 std::optional<std::string> FindLast(File* index, size_t entry_bytes, absl::FunctionRef<bool(const char*)> is_before) {
   const absl::StatusOr<uint64_t> size = index->Size();
   if (!size.ok()) return std::nullopt;

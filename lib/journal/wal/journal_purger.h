@@ -1,8 +1,8 @@
 // File: journal/wal/journal_purger.h
 //
 // Periodically makes the journal delete its files instead of recycling them. Otherwise deleted records could stay on
-// disk indefinitely. Even after a batch is copied to its partition's segment, it remains in the journal's file until
-// that file is overwritten. That may never happen. A purge also frees the space of an idle journal.
+// disk indefinitely. A batch remains in the journal's file even after it is copied to its partition's segment, and a
+// recycled file may never be overwritten. A purge also frees the space of an idle journal.
 //
 // A purge marks the present files as retired. The writer then begins a new file. The Settler copies the retired files'
 // batches to the partitions' segments, and then deletes those files. The purger works on `executor`, which it shares

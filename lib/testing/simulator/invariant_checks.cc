@@ -21,7 +21,7 @@ namespace {
 
 // A leader may go this many fetch timeouts without hearing from a majority. The margin allows for a slow clock.
 constexpr int64_t kPatience = 5;
-// The extra time that a leader gets to notice the lost majority after a pause.
+// The extra time that a leader gets to notice that it has lost its majority, in case its process was paused.
 constexpr absl::Duration kGrace = absl::Seconds(1);
 
 }  // namespace
@@ -91,7 +91,7 @@ void LeaderChecks::Delivers(int node, const Message& message) {
   heard = std::max(heard, evidence_.scheduler->now());
 }
 
-// F-P11: a leader must not keep serving a replica whose log is now shorter than what it had acknowledged.
+// F-P11: a leader must stop serving a replica that has lost records after acknowledging them.
 void LeaderChecks::CheckFenced(const Replica& leader, const Message& message) {
   const auto& answer = std::get<FetchResponse>(message.body);
   const auto lost = leader.lost_acknowledged.find(message.to);
@@ -129,15 +129,15 @@ void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
   replica->heard.clear();
   replica->overdue_since.reset();
   replica->lost_acknowledged.clear();
-  // Check only the commits before this epoch: a candidate that was paused during its election may win an epoch that
-  // others have already left.
+  // The new leader needs only the records that were committed in earlier epochs. A candidate that was paused during its
+  // election may win after the other nodes have moved on to a later epoch.
   const LogEntry* last = evidence_.history.LastCommittedBefore(epoch);
   if (last != nullptr && replica->log.start() <= last->end && replica->log.ChainAt(last->end) != last->chain) {
     evidence_.Fail("I-06", absl::StrCat("node ", replica->node, " leads epoch ", epoch.value(),
                                         " without what was committed before it, up to ", last->end.value(),
                                         "; its log ends at ", replica->log.end().value()));
   }
-  // I-16: a majority of the voters that the leader knows has sent it a vote.
+  // I-16: the leader must have votes from a majority of its own voter set.
   size_t votes = 0;
   for (const Voter& voter : replica->voters().voters()) {
     const Replica* granter = evidence_.Find(voter.key);
@@ -216,8 +216,8 @@ void ElectionChecks::Sends(int node, const Message& message) {
   CheckNamedLeader(replica, message);
   replica.incarnation = message.from_incarnation;
   if (const auto* vote = std::get_if<VoteResponse>(&message.body)) {
-    // A repeated vote skips the log check: it is granted again even if the log has changed (M-04), also after a
-    // restart.
+    // Skip CheckGrant for a repeated vote. A voter grants the same vote again even if its log has changed (M-04), and
+    // even after a restart.
     const bool repeated =
         !vote->pre_vote && (replica.votes.contains(vote->epoch) || replica.epoch_at_start == vote->epoch);
     if (vote->granted && !vote->pre_vote) NoteVote(&replica, vote->epoch, message.to);
@@ -411,7 +411,7 @@ bool CommitChecks::CommittedIsSafeWithout(const std::set<ReplicaKey>& without) c
 
 // ---- Membership checks ----------------------------------------------------------------------------------------------
 
-// I-14, checked at the leader, which makes the decision.
+// I-14: checks each change of the voter set on the leader that appends the change.
 void MembershipChecks::NoteVoters(Replica* replica, const raft::Core& core, const Batch& batch) {
   auto sets = raft::VoterSetsIn(batch);
   if (!sets.ok()) return evidence_.Fail("I-14", absl::StrCat("an unreadable control batch: ", sets.status().message()));
@@ -419,7 +419,8 @@ void MembershipChecks::NoteVoters(Replica* replica, const raft::Core& core, cons
     if (core.role() == ReplicaRole::kLeader && batch.epoch() == core.epoch()) {
       const raft::VoterSet& before = replica->voters();
       const bool first = replica->voter_records.empty();
-      // M-32. The first voters record came with the leader's own first record.
+      // M-32: a leader changes the voters only after committing a record of its own epoch. The log's first voters
+      // record is exempt, because the leader writes it together with the epoch's first record.
       if (!first && core.high_watermark() <= core.epoch_start() && batch.base_offset() > core.epoch_start()) {
         evidence_.Fail("I-14",
                        absl::StrCat("node ", replica->node, " appends a voters record at ", offset.value(),
@@ -447,7 +448,8 @@ void MembershipChecks::NoteVoters(Replica* replica, const raft::Core& core, cons
     evidence_.on_moment(replica->node, Moment::kChangesVoters);
 }
 
-// I-14: a new voter has caught up (M-34), and either it or an operator requested the change (M-36).
+// I-14: a new voter must have caught up (M-34). A removed voter may return only at an operator's request
+// (M-36).
 void MembershipChecks::CheckNewVoters(const Replica& leader, const raft::Core& core, const raft::VoterSet& before,
                                       const raft::VoterSet& after) {
   for (const Voter& voter : after.voters()) {
@@ -464,8 +466,8 @@ void MembershipChecks::CheckNewVoters(const Replica& leader, const raft::Core& c
   }
 }
 
-// I-15: any two nodes that could become leader must have voter sets whose majorities all intersect. A node could become
-// leader only if it has all committed records.
+// I-15: if two nodes could both become leader, every majority of one node's voter set must overlap every majority of
+// the other's. A node could become leader only if it has all committed records.
 void MembershipChecks::CheckMajoritiesIntersect() {
   std::vector<const Replica*> able;
   for (const auto& [key, replica] : evidence_.replicas) {

@@ -15,7 +15,7 @@
 
 namespace quorate::wire {
 
-// A client sends this ClientSoftwareName in its ApiVersions request to see quorate's own APIs.
+// A node lists quorate's own APIs only if the client's ApiVersions request has this ClientSoftwareName.
 inline constexpr absl::string_view kQuorateSoftwareName = "quorate";
 
 // Carries a call of quorate's admin API that Kafka's requests can't express. Examples are calls that need a
