@@ -59,7 +59,7 @@ class Brokers {
     return absl::InternalError(absl::StrCat("broker ", id, " stays fenced"));
   }
 
-  // Simulates the death of broker `dead`. Only the other brokers send heartbeats, until its session has expired.
+  // Simulates a crash of broker `dead`. The other brokers keep sending heartbeats while the session of `dead` expires.
   absl::Status Kill(int dead) {
     model_.WatchLeaderships(NodeId(dead));
     for (int second = 0; second < 10; ++second) {

@@ -49,8 +49,8 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length) {
 }
 
 // Uses syncfs only where it is reliable. syncfs flushes the device's cache on ext4 and XFS, and reports write errors
-// from Linux 5.8 on. sync_file_range must be available too. Without that call, a failed write-back is reported only by
-// an fsync of the affected file.
+// from Linux 5.8 on. sync_file_range must be available too. Without sync_file_range, a failed write-back is reported
+// only by an fsync of the affected file.
 int SyncFileSystem(int directory) {
   const bool is_reliable = IsOnExt4OrXfs(directory) && IsLinuxAtLeast(5, 8) &&
                            (::sync_file_range(directory, 0, 0, 0) == 0 || !IsUnsupportedCall(errno));
@@ -117,7 +117,7 @@ void WriteAndSync(AioContext context, AioWrite* writes, size_t count) {
     writes[i].result = 0;
   }
   const long started = ::syscall(SYS_io_submit, id, count, pointers);
-  for (long i = 0; i < started; ++i) writes[i].result = -EIO;  // remains if the write's event can't be read
+  for (long i = 0; i < started; ++i) writes[i].result = -EIO;  // the result if io_getevents fails below
   io_event events[kAioWritesMax];
   for (long in_flight = started; in_flight > 0;) {
     const long ended = ::syscall(SYS_io_getevents, id, in_flight, in_flight, events, nullptr);
@@ -144,8 +144,8 @@ std::optional<Wakeup> OpenWakeup() {
 bool HasSendFile() { return true; }
 
 // sendfile can raise SIGPIPE, because it has no MSG_NOSIGNAL flag. The calling thread may belong to the application,
-// and may not block that signal. This function therefore blocks SIGPIPE during the call, and consumes the signal if the
-// call raised it. A SIGPIPE that was already pending belongs to the application, and is left pending.
+// and may have SIGPIPE unblocked. This function therefore blocks SIGPIPE around sendfile, and consumes the signal if
+// sendfile raised it. A SIGPIPE that was already pending belongs to the application, and is left pending.
 ssize_t SendFile(int socket, int file, off_t position, size_t length) {
   sigset_t pipe;
   sigset_t before;

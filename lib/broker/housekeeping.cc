@@ -9,7 +9,8 @@ namespace quorate::broker {
 namespace {
 
 constexpr absl::Duration kIntervalMin = absl::Milliseconds(10);  // avoids a busy loop if log.cleaner.backoff.ms=0
-// The longest sleep between checks for a due compaction. The limit lets a shortened interval take effect soon.
+// The longest sleep between two calls of CheckCompacted. If the compaction interval is lowered at run time, the new
+// value takes effect within this time.
 constexpr absl::Duration kCheckMax = absl::Seconds(15);
 
 }  // namespace

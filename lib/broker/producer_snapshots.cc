@@ -105,8 +105,8 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
     std::move(done_)(std::move(log_));
   }
 
-  // Ends the snapshot's open transactions that have no batch left in the log. Retention or compaction may have removed
-  // such a transaction together with its marker, and the transaction would otherwise stay open for ever.
+  // Ends each transaction that is open in the snapshot but has no batch left in the log. Retention or compaction may
+  // have removed the transaction's batches and its marker. The transaction would then stay open for ever.
   void EndVanishedTransactions() {
     Offset from = snapshot_offset_;
     for (const auto& [id, producer] : unseen_) from = std::min(from, producer.transaction);

@@ -24,8 +24,8 @@ struct KeyVerdict {
 };
 KeyVerdict Judge(absl::string_view key, absl::string_view value = {});
 
-// Looks up an idle key: a numeric or boolean Kafka key that has no effect in quorate and isn't in the table of keys.h.
-// Returns null for any other name. The result has just the type and bounds, enough to reject `num.io.threads=eight`.
+// Looks up an idle key: a numeric or boolean Kafka key that has no effect in quorate. The table in keys.h omits these
+// keys. The result has just the type and bounds, enough to reject `num.io.threads=eight`. Returns null for other names.
 const Key* FindIdleKey(absl::string_view name);
 
 }  // namespace quorate::config

@@ -43,7 +43,7 @@ constexpr TextField kLibrdkafkaTexts[] = {
     {"ssl.ca.pem", &TlsOptions::trust_pem},
 };
 
-// Clients and listeners share these keys as well as the keys in kTlsTexts. SetTlsKey interprets their values.
+// Both clients and listeners accept these keys, in addition to kTlsTexts. SetTlsKey interprets their values.
 constexpr absl::string_view kTlsSettings[] = {"ssl.keystore.type",
                                               "ssl.truststore.type",
                                               "ssl.enabled.protocols",
@@ -55,7 +55,7 @@ constexpr absl::string_view kTlsSettings[] = {"ssl.keystore.type",
                                               "ssl.trustmanager.algorithm",
                                               "ssl.keymanager.algorithm",
                                               "ssl.protocol"};
-// These keys have no effect on a client: they choose among implementations, or concern only listeners.
+// These keys have no effect on a client: they select a TLS provider or a platform store, or apply only to listeners.
 constexpr absl::string_view kIdleClientKeys[] = {"ssl.provider",  "ssl.secure.random.implementation",
                                                  "ssl.providers", "ssl.ca.certificate.stores",
                                                  kClientAuthKey,  kMappingRulesKey};
@@ -156,8 +156,8 @@ absl::string_view SetClientKey(absl::string_view key, absl::string_view value, T
     return "is not known, or not supported: correct it or take it out";
   }
   const absl::string_view problem = SetTlsKey(key, value, options);
-  // A list without "TLS_" uses OpenSSL's cipher names, as librdkafka does. In librdkafka such a list doesn't restrict
-  // TLS 1.3, so the TLS 1.3 suites are added here.
+  // A cipher list that doesn't contain "TLS_" is in librdkafka's format, with OpenSSL's names. In librdkafka such a
+  // list doesn't restrict TLS 1.3, so the TLS 1.3 suites are added here.
   if (key == "ssl.cipher.suites" && !value.empty() && !absl::StrContains(value, "TLS_")) {
     options->cipher_suites.insert(options->cipher_suites.end(),
                                   {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"});

@@ -35,8 +35,8 @@ wire::ErrorCode CheckName(const std::string& id, const Request& request) {
   return id.size() > kRecordTextMax || (joins && id.empty()) ? wire::kInvalidGroupId : wire::kNone;
 }
 
-// Returns the response to a describe or delete request for a group that doesn't exist. Returns nullopt for all other
-// requests, which are handled by a temporary empty group.
+// Returns the response to a describe or delete request for a group that doesn't exist. Returns nullopt for any other
+// request. GroupTable passes such a request to a temporary empty group.
 std::optional<Response> ResponseForUnknown(const std::string& id, int16_t version, const Request& request) {
   Response response = Refuse(request, version, wire::kGroupIdNotFound);
   const std::string message = absl::StrCat("Group ", id, " not found.");
@@ -71,8 +71,8 @@ bool Passes(const std::vector<std::string>& filter, const std::string& value) {
 constexpr absl::Duration kBackoff = absl::Milliseconds(5);
 // The number of offsets checked in one slice, which takes a few milliseconds.
 constexpr size_t kSlice = 20'000;
-// An empty group is kept at least this long, even if Sweep runs sooner. A tool can then still see the group in the
-// state Empty after its last member has left.
+// An empty group is kept at least this long, or for offsets_check_interval if that is shorter. A tool can then
+// still see the group in the state Empty after its last member has left.
 constexpr absl::Duration kEmptyMin = absl::Minutes(1);
 
 bool IsForgotten(const Event& event, const Group& group) {
@@ -88,7 +88,8 @@ bool IsForgotten(const Event& event, const Group& group) {
 // A group stays in the table while it has members, issued member ids, records in the log, or offsets. For a request
 // about a group that isn't in the table, a temporary empty group is created.
 //
-// Long work is split into steps (slices). Each event appends at most one batch, and a timer continues the rest.
+// Long work is split into steps (slices). One call appends at most one batch to the log, and OnTime does the rest
+// later.
 //
 // Calls must come from one thread at a time.
 class GroupTable final : public Coordinator {
@@ -253,8 +254,8 @@ absl::Status GroupTable::ReplayGroup(GroupKind kind, const std::string& id, absl
   const auto entry = Enter(id);
   Entry& known = entry->second;
   absl::Status status;
-  // A group can change between the classic and the consumer protocol. The tombstones of the old kind may come before or
-  // after the records of the new kind, so a tombstone never changes the kind.
+  // A group can change between the classic and the consumer protocol. The tombstones for the old protocol's records may
+  // come before or after the new protocol's records, so a tombstone never changes the group's GroupKind.
   if (known.group->kind() != kind && value.has_value()) {
     if (std::unique_ptr<Group> other = MakeGroup(kind, id)) known.group = std::move(other);
   }
@@ -361,8 +362,8 @@ void GroupTable::Route(Event* event, const Caller& caller, uint64_t token, const
              request);
 }
 
-// Changes the group's kind if the request needs it. An empty group switches to the protocol of the member that joins
-// it. A classic group of consumers is converted to a KIP-848 group as soon as a KIP-848 member joins (K-G9).
+// Switches the group between the classic and the consumer protocol (KIP-848) when a member joins. An empty group takes
+// the new member's protocol. A classic group of consumers is converted as soon as a KIP-848 member joins (K-G9).
 void GroupTable::FitKind(Event* event, const Request& request, Entry* entry) {
   GroupKind kind = entry->group->kind();
   const auto* join = std::get_if<wire::JoinGroupRequest>(&request);

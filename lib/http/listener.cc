@@ -37,8 +37,8 @@ bool MayRetry() { return errno == EAGAIN || errno == EINTR; }
 }  // namespace
 
 struct Listener::Connection {
-  // In kDraining the response is sent, and input is discarded until the client closes. Closing a socket with unread
-  // input would reset the connection, and the client could lose the response.
+  // kDraining begins once the response has been sent. The listener then discards input until the client closes.
+  // Closing a socket with unread input would reset the connection, and the client could lose the response.
   enum class State : uint8_t { kReading, kHandling, kWriting, kDraining };
 
   void Respond(std::string response) {

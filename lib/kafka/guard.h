@@ -36,7 +36,7 @@ namespace quorate::kafka {
 struct Call;
 class Exchange;
 
-// `clock` and `replicas` must outlive the ApiTable.
+// The guard's dependencies. `clock` and `replicas` must outlive the ApiTable that uses the guard.
 struct GuardParts {
   std::shared_ptr<security::Authorizer> authorizer = {};  // if null, everything is allowed
   std::shared_ptr<security::Quotas> quotas = {};          // if null, no client is throttled

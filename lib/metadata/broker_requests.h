@@ -25,9 +25,9 @@ struct BrokerRegistrationRequest {
   std::vector<FeatureRange> features;  // the supported features; must include metadata.version
   std::vector<DirectoryId> log_dirs;   // may be empty: a broker without data of its own
   std::optional<std::string> rack;
-  // The broker guarantees that `log_dirs` still holds every write that the broker acknowledged in this broker epoch or
-  // an earlier one. Kafka's brokers can give this guarantee only after a clean shutdown. A broker that syncs each write
-  // before acknowledging it never loses such a write in a crash, so it may send the maximum epoch.
+  // The broker guarantees that `log_dirs` still holds every write acknowledged in `previous_epoch` or earlier.
+  // Kafka's brokers can give this guarantee only after a clean shutdown. If a broker syncs before it acknowledges, a
+  // crash loses no acknowledged write. Such a broker may send the maximum epoch.
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
 };
 struct BrokerRegistrationResponse {
@@ -70,7 +70,8 @@ struct AlterPartitionResponse {
     absl::Status status;
     PartitionInfo info;  // the current state; set only with an OK status
   };
-  // The caller compares this epoch with the one that it knows, to find out which side has stale metadata (F-B05).
+  // The broker compares this epoch with the newest controller epoch that it knows. The comparison shows whether the
+  // broker or the controller has stale metadata (F-B05).
   Epoch controller_epoch;
   std::vector<Partition> partitions;  // one for each requested partition, in request order
 };

@@ -36,7 +36,7 @@ class AccessControl {
   // connection's first request, or nullopt if it must refuse the connection.
   [[nodiscard]] std::optional<absl::Duration> AdmitConnection(const std::string& listener,
                                                               const std::string& peer) const;
-  // Returns a function that admits another node only if it has CLUSTER_ACTION. Returns null if there is no authorizer.
+  // Returns a function that admits only peers with the CLUSTER_ACTION permission, or null if there is no authorizer.
   [[nodiscard]] PeerAuthorizer peer_authorizer() const;
   [[nodiscard]] const std::shared_ptr<security::Authorizer>& authorizer() const { return authorizer_; }  // may be null
   [[nodiscard]] const std::shared_ptr<security::Quotas>& quotas() const { return quotas_; }
@@ -44,7 +44,7 @@ class AccessControl {
  private:
   const std::shared_ptr<security::Authorizer> authorizer_;
   const std::shared_ptr<security::Quotas> quotas_;
-  const std::set<std::string> listeners_of_nodes_;  // controller and inter-broker listeners without a rate limit
+  const std::set<std::string> listeners_of_nodes_;  // controller and inter-broker listeners; exempt from rate limits
 };
 
 // ---- Logins ---------------------------------------------------------------------------------------------------------
@@ -57,8 +57,8 @@ using AccountsByListener = std::map<std::string, std::shared_ptr<const security:
 AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
                                 const security::ScramLookup& lookup);
 
-// Logs one warning for all listeners that are open to other machines without a login or a certificate. Also warns about
-// each controller listener that admits every SCRAM user.
+// Logs one warning that lists the listeners that other machines can use without a login or a certificate. Also warns
+// about each controller listener that admits every SCRAM user.
 void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink);
 
 }  // namespace quorate::node

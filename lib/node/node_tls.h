@@ -4,9 +4,10 @@
 // certificates expire.
 //
 // The location of a key store or trust store may be set for one broker, and is kept in the metadata. If that broker
-// receives the request, it checks that the store loads before it forwards the change to the controller. If another node
-// receives the request, the broker loads the store once the change appears in its metadata. If loading fails then, the
-// broker keeps its old certificate. Passwords and keys never enter the metadata, where they would be readable.
+// receives the AlterConfigs request, it first checks that the store loads, and then forwards the change to the
+// controller. If another node receives the request, the broker loads the store once the change appears in its metadata.
+// A broker that can't load the store at that point keeps its old certificate.
+// Passwords and keys never enter the metadata, where they would be readable.
 //
 // Thread-safe. Files are read on a dedicated thread, which exists only if the node uses TLS.
 #ifndef QUORATE_NODE_NODE_TLS_H_
@@ -38,7 +39,7 @@ class NodeTls {
   // Call LoadListenerTls on `options` first.
   NodeTls(const NodeOptions& options, const NodeDependencies& dependencies);
   ~NodeTls() { Stop(); }
-  // Finishes the loads that have begun. Idempotent.
+  // Waits for the store loads that have begun. Idempotent.
   void Stop();
 
   void OnImage(const MetadataImage& image);

@@ -17,7 +17,7 @@ namespace quorate::partition {
 
 struct SilenceBounds {
   absl::Duration min = absl::InfiniteDuration();  // if infinite, only Kafka's timeouts apply
-  absl::Duration max = absl::InfiniteDuration();  // the timeout never exceeds this, even if `min` does
+  absl::Duration max = absl::InfiniteDuration();  // caps the timeout, even if `min` is larger
 
   [[nodiscard]] bool enabled() const { return min != absl::InfiniteDuration(); }
   // Failure detectors measure time by counting their periodic checks, not by reading the clock. If a detector's own

@@ -29,9 +29,9 @@ namespace quorate::quorum {
 // feature quorate.version. The other is the newest version of the application's records that the peer can read
 // (quorate/host_version.h).
 //
-// A level of quorate.version may be raised when all members support it. From then on, a member that lacks this level is
-// refused. It would otherwise halt at the first record that it can't read (fault F-P12). The versions of the
-// application's records ("host versions") are only stored; the application gives them their meaning.
+// The cluster may raise quorate.version to a level that all members support. From then on, Introduce refuses a peer
+// that lacks this level. Such a peer would otherwise halt at the first record that it can't read (fault F-P12). The
+// versions of the application's records ("host versions") are only stored; the application gives them their meaning.
 //
 // Thread-safe.
 class PeerVersions {
@@ -72,7 +72,7 @@ class PeerLinks final : public PeerHandler {
  public:
   explicit PeerLinks(EngineContext& context) : context_(context) {}
 
-  // Applies the peer address changes in `effects`, and sends its messages.
+  // Applies the peer address changes and sends the messages that `effects` lists.
   void Send(raft::Effects& effects);
   [[nodiscard]] HostVersion FindLowestHostVersion() const;
   [[nodiscard]] absl::Status CheckReaders(int32_t host_version) const;

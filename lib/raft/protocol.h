@@ -1,8 +1,8 @@
 // File: raft/protocol.h
 //
-// Assembles the parts of the Raft protocol. Each part is a member of the struct Protocol. It has some private state,
-// and shares a CoreState (core_state.h) with the other parts. A part calls only the role transitions (roles.h) and the
-// parts that are declared before it in Protocol.
+// Assembles the parts of the Raft protocol. Each part is a member of the struct Protocol. A part has some private
+// state, and shares a CoreState (core_state.h) with the other parts. A part calls only the role transitions (roles.h)
+// and the parts that are declared before it in Protocol.
 //
 // Logic that doesn't depend on the role lives in smaller classes, which are tested alone: VoteTally, Progress,
 // ReplicaLog, Outbox, Peers, LeaderWatch, LostRecords and ReadQueue. The functions that rank successors and compute

@@ -21,8 +21,8 @@ namespace quorate::requests {
 
 struct Verdict {
   absl::Status refusal = absl::OkStatus();  // not OK if the whole request is refused
-  // `merge` is set if individual items are refused. It adds their errors to the response that the request `rest`
-  // received. If `rest` is null, `merge` starts from an empty response.
+  // Set if individual items are refused. The node then handles only `rest`, and `merge` adds the refused items' errors
+  // to the response. If `rest` is null, `merge` starts from an empty response.
   std::function<AnyResponse(AnyResponse)> merge = {};
   AnyRequest rest = {};  // if `merge` is set: a request with the allowed items, or null if there are none
 
@@ -32,7 +32,7 @@ struct Verdict {
 struct Petition {
   const security::Access& access;
   const MetadataImage& image;
-  const void* request;  // null if the request type is an ImageRow (rows.h), which filters its own response
+  const void* request;  // null for an ImageRow request (rows.h), whose handler filters the response
   bool on_controller_listener;
 };
 

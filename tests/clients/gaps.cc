@@ -11,8 +11,8 @@
 namespace quorate::testing {
 namespace {
 
-// A gap begins at the client's last response, which can precede the fault by up to this long. Report adds this time to
-// the start of a gap before it looks for the fault.
+// The longest normal time between two responses to the client. A gap in the responses can therefore begin this long
+// before the fault that causes it. Report adds this time to a gap's start, and then finds the latest earlier fault.
 constexpr absl::Duration kBetweenAnswers = absl::Milliseconds(50);
 
 std::string Summary(std::vector<absl::Duration> times) {

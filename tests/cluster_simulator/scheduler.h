@@ -32,8 +32,8 @@ class Scheduler final : public Executor, public Clock {
   bool Cancel(TimerId id) override;
   void After(absl::Duration delay, Task task) { PostAt(Now() + delay, std::move(task)); }
 
-  // Runs the tasks that are due within `span`. Returns false if so many tasks run per second that a busy loop is
-  // likely.
+  // Runs the tasks that are due within `span`. Returns false on a likely busy loop: too many tasks in one virtual
+  // second.
   bool RunFor(absl::Duration span);
   // Drops all tasks.
   void Clear();

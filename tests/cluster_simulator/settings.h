@@ -13,7 +13,7 @@ namespace quorate::cluster_simulator {
 // Draws a number in [min, max]. The result is often min or max. Other results are spread over all orders of magnitude.
 int64_t DrawNumber(Random& random, int64_t min, int64_t max);
 
-// Draws settings with which a healthy cluster must make progress within the simulator's time limits.
+// Draws moderate settings. With them, a healthy cluster must make progress within the simulator's time limits.
 config::Values DrawBrokerSettings(Random& random);
 // Draws one to three settings from their whole allowed range, such as a session timeout of 1 ms. With such settings the
 // cluster may stop making progress, but it must stay safe.

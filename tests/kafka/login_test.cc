@@ -168,7 +168,7 @@ TEST_CASE("A session expires unless the same user logs in again", "[kafka]") {
   SECTION("another user logs in") {
     CHECK(LogInAs(client, "bob", "b-secret").error_code == wire::kSaslAuthenticationFailed);
   }
-  SECTION("the same user logs in again, but only once") {
+  SECTION("the same user renews the session once, and the renewed session expires") {
     CHECK(LogInAs(client, "alice", "a-secret").session_lifetime_ms == 60'000);
     CHECK(PrincipalOf(client) == "User:alice");
     clock.seconds += 61;

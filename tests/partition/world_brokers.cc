@@ -25,8 +25,8 @@ void WorldBrokers::Start(int id) {
   self.news = 0;
   self.proposing_until = stage_.now();
   Do(id, [&](Replica& replica, Effects* out) { replica.OnOpened(stage_.now(), self.memory.Opened(), out); });
-  // A restarted broker may act as the leader before it registers, because its metadata still names it. While the broker
-  // replays the metadata log, it may also briefly see a much older state.
+  // A restarted broker may act as the leader before it registers, because its metadata still lists it as the leader.
+  // While the broker replays the metadata log, it may also briefly see a much older state.
   if (!controller_.history().empty()) {
     self.in_the_past = stage_.random.Below(3) == 0;
     const PartitionInfo& then = self.in_the_past

@@ -20,7 +20,7 @@ Offset WorldReferee::deleted_below(int32_t leader_epoch) const {
   return highest;
 }
 
-// Checks the records that replica `id`'s high watermark has passed since the last check.
+// Checks replica `id`'s offsets, and the records that became visible on the replica since the last check.
 void WorldReferee::Check(int id) {
   WorldNode& self = stage_.node(id);
   const Replica& replica = *self.replica;
@@ -29,9 +29,9 @@ void WorldReferee::Check(int id) {
     Complain(absl::StrCat("node ", id, " has its offsets in disorder"));
   }
   if (!replica.open()) return;
-  // A leader must have applied only the deletions of its own and earlier epochs. As in Kafka, a deletion doesn't wait
-  // for a fenced broker, which may still believe that it leads. Clients that know a later epoch can't read the deleted
-  // records there, because that broker returns UNKNOWN_LEADER_EPOCH.
+  // A leader must have applied the deletions of its own and earlier epochs, but may miss those of later epochs. As in
+  // Kafka, a deletion doesn't wait for a fenced broker, which may still believe that it leads. A client that knows a
+  // later epoch gets UNKNOWN_LEADER_EPOCH from that broker, and so can't read the deleted records.
   if (replica.role() == Replica::Role::kLeader && replica.start() < deleted_below(replica.assignment().leader_epoch)) {
     Complain(absl::StrCat("leader ", id, " shows deleted records from ", replica.start().value(), " on"));
   }

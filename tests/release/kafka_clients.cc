@@ -53,7 +53,8 @@ bool HaveKafkaClients() {
 
 void CreateFirstTopics(Cluster& cluster) {
   Create(cluster, "old", 3);
-  // With one replica per partition, leadership can't move. So node 1 always leads one partition, as CheckRefusal needs.
+  // With one replica per partition, leadership can't move. Node 1 therefore always leads one partition of this topic.
+  // CheckRefusal relies on that.
   Create(cluster, "old-alone", 1);
 }
 

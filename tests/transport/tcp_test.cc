@@ -258,7 +258,7 @@ TEST_CASE("the TCP transport passes the conformance checks", "[transport][tcp]")
   }
 }
 
-TEST_CASE("a frame holds the codec's bytes, whether its batches are copied or shared", "[transport][tcp]") {
+TEST_CASE("EncodePeerFrame writes the same bytes as Flatten, for both copied and shared batches", "[transport][tcp]") {
   const TransportIdentity from = Identity(1), to = Identity(2);
   for (const Message& message : testing::SampleMessages(from, to)) {
     transport::PeerFrame frame;
@@ -290,7 +290,7 @@ TEST_CASE("a gRPC-only peer is reached over gRPC, and over TCP after it restarts
   b->Dial(a);
   CHECK(WaitFor([&] { return b->sink.connects == 1; }));
 
-  // Keep a call in flight, so that its failure makes the client notice the restart.
+  // Keep a call in flight, so that the client notices the restart when the call fails.
   std::future<Result> lost = Begin(*client, endpoint, "/t/Park");
   const RpcReply parked = b->port.AwaitParked();
   b->port.listener->Stop(absl::ZeroDuration());
@@ -421,7 +421,7 @@ TEST_CASE("a TCP call completes exactly once when either side goes away", "[tran
   }
 }
 
-TEST_CASE("every TCP call is answered once, from many threads, while both sides stop", "[transport][tcp]") {
+TEST_CASE("TCP calls from many threads each complete once while the server and the client stop", "[transport][tcp]") {
   auto port = std::make_unique<Port>(PortSettings{.port = ReservedPort()});
   port->Start();
   const Endpoint to = port->endpoint();

@@ -1,5 +1,5 @@
-// quorate consumer-groups: kafka-consumer-groups.sh. Shows groups and their lag, deletes them, and resets their
-// offsets.
+// `quorate consumer-groups` is the counterpart of kafka-consumer-groups.sh. It shows groups and their lag, deletes
+// groups, and resets their offsets.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <map>
@@ -101,7 +101,7 @@ int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   return kExitFailure;
 }
 
-// Returns the partitions that are assigned to the group or have a committed offset, with their log end offsets.
+// Returns the group's position in each partition that is assigned to a member or has a committed offset.
 absl::StatusOr<std::vector<GroupPosition>> PositionsOf(const GroupDescription& group, AdminClient& admin) {
   const absl::StatusOr<std::vector<PartitionOffset>> committed = admin.ListGroupOffsets(group.group);
   if (!committed.ok()) return OfRead(committed.status());

@@ -17,7 +17,7 @@
 namespace quorate::client {
 namespace {
 
-// Returns the id of the broker that must be asked about the resource, or an empty text if any node will do.
+// Returns the id of the broker that must handle the resource, or an empty string if any node can.
 std::string BrokerOf(const ConfigResource& resource) {
   return resource.type == ConfigResource::Type::kBroker ? resource.name : "";
 }
@@ -65,8 +65,8 @@ Results<ResourceDescription> DescribeAtKafka(ClusterClient& cluster, const Serve
   return descriptions;
 }
 
-// Fills in the elements of `all` at `indexes`. The resources are split over several requests, so that no response
-// becomes too large.
+// Describes the resources at `indexes` in `all`, and stores the results there. The resources are split over several
+// requests, so that no response becomes too large.
 absl::Status DescribeSome(ClusterClient& cluster, const Route& route, const std::vector<size_t>& indexes,
                           std::vector<ResourceDescription>* all) {
   for (size_t begin = 0; begin < indexes.size(); begin += requests::kResourcesPerDescription) {

@@ -3,10 +3,10 @@
 // Server-side assignors for groups on the consumer protocol (KIP-848). There are two, with Kafka's names and results:
 //
 //   uniform  The members' partition counts differ by at most one, as far as subscriptions allow. It is sticky:
-//            partitions move only as far as the balance requires. This is the default assignor.
+//            a partition moves only if the balance requires it. This is the default assignor.
 //   range    Each topic's partitions are split into ranges, one per subscriber, in a stable order. Topics with equal
 //            partition counts and the same subscribers are thus co-partitioned: one member reads partition 3 of
-//            both. It ignores the previous assignment.
+//            both. This assignor ignores the previous assignment.
 //
 // Both take time in proportion to subscriptions and partitions: a thousand members and ten thousand partitions take
 // milliseconds.

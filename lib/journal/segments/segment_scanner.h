@@ -3,7 +3,8 @@
 // Reads a partition's segment batch by batch, verifies each batch, and finds the next intact one after damage.
 //
 // A batch's CRC doesn't cover its offset, length and leader epoch. So the scanner checks that offsets are in order and
-// that epochs match the catalog. It can't detect a corrupt offset that stays within a gap left by compaction.
+// that epochs match the catalog. Compaction leaves gaps between offsets. If corruption moves a batch's offset within
+// such a gap, the offsets are still in order, and the scanner notices nothing.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SEGMENT_SCANNER_H_
@@ -36,7 +37,7 @@ class BadBlocks;
 struct SegmentBounds {
   LogSegment segment;
   Offset end;                      // the segment's batches all end at or below this offset
-  Offset log_start;                // the epochs of earlier batches aren't known
+  Offset log_start;                // the leader epochs of batches below this offset aren't known
   std::vector<EpochStart> epochs;  // the start offset of each leader epoch; empty if unknown
 };
 
@@ -49,7 +50,7 @@ class SegmentScanner {
   struct Item {
     uint64_t position = 0;
     OffsetRange offsets;               // begins where the previous item ended
-    std::optional<wire::Batch> batch;  // valid until window() changes, unless the caller holds the old window
+    std::optional<wire::Batch> batch;  // points into the read buffer; hold window() to keep the batch valid
     absl::string_view problem;         // describes the damage if there is no batch
   };
 
@@ -67,7 +68,7 @@ class SegmentScanner {
   // Reads into buffers of `pool`, which outlives the scanner.
   void UsePool(BufferPool<std::string>* pool) { pool_ = pool; }
 
-  // Moves close to `offset` if the index has an entry for it. The index is a hint, and is checked against the batch.
+  // Uses the index to move close to `offset`. An index entry is only a hint, so Seek checks it against the batch.
   absl::Status Seek(Offset offset);
   // Continues after an intact batch that an earlier scan has found.
   void Resume(uint64_t position, Offset next_offset);
@@ -93,8 +94,8 @@ class SegmentScanner {
   absl::StatusOr<Item> Verify(uint64_t position, Offset begin);
 
   absl::Status SkipDamage();
-  // Moves to `position` if an intact batch is there and its base offset can be trusted. That is so if the offset is at
-  // least `trusted_from`, or if the index or the next batch confirms it.
+  // Moves to `position` if an intact batch is there and its base offset can be trusted. A base offset is trusted if
+  // it is at least `trusted_from`, or if the index or the next batch confirms it.
   absl::StatusOr<bool> TryResume(uint64_t position, std::optional<Offset> trusted_from);
   // Follows the batch lengths from `position`. Returns the first position without a valid header, or nullopt if the
   // chain of headers is unbroken.

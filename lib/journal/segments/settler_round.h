@@ -5,12 +5,12 @@
 // at once. Only after that does it update the catalog (the manifest of all segments).
 //
 // Written bytes become part of a log only when the whole round is synced. A crash or a truncation before then leaves
-// extra bytes beyond a segment's end, which are cut off before the next write. The bytes below a segment's end are
-// written once and never changed, so a reader never gets a mixture of old and new bytes.
+// extra bytes in the file, beyond the segment end that the catalog records. These bytes are truncated before the next
+// write. The bytes before that end never change, so a reader never gets a mixture of old and new bytes.
 //
-// Large writes bypass the page cache (direct_io_appender.h), unless a consumer has recently read from a segment.
+// Large writes bypass the page cache (direct_io_appender.h), unless a consumer has recently read from any segment.
 //
-// For a partition that is written directly (direct_writer.h), a visit copies no batches. It only writes producer
+// If the DirectWriter (direct_writer.h) writes a partition, a visit copies no batches. The visit only writes producer
 // snapshots, and renames or removes the files of closed segments.
 //
 // Only the settler's thread may use a round.
@@ -49,8 +49,8 @@ class SegmentLimitsTable {
   std::map<PartitionKey, SegmentLimits> limits_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Returns how many segments the DirectWriter may keep open. The settler gets half of `open_files`, and these segments
-// come out of that half.
+// Returns how many segments the DirectWriter may keep open. The DirectWriter and the settler together may use half of
+// `open_files`.
 inline size_t DirectFilesMax(const JournalOptions& options) {
   return options.direct_bytes == 0 ? 0 : options.open_files / 8;
 }
@@ -60,7 +60,7 @@ class SettlerRound {
   // The settler pauses after this many bytes.
   static constexpr uint64_t kStepBytes = 4u << 20;
 
-  // The objects that the pointers refer to must outlive this object.
+  // All arguments must outlive the round.
   SettlerRound(const JournalOptions& options, SharedCatalog* catalog, const LogReader* reader, DamageTracker* damage,
                SegmentLimitsTable* limits)
       : options_(options),

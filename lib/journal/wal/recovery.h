@@ -26,11 +26,11 @@ struct RecoveredJournal {
   Catalog catalog;
   std::vector<WrittenCatalog> catalogs;  // the catalog files on disk, oldest first; at most two
   uint64_t durable_end = 0;              // the end of the last valid frame
-  // The segment that holds the copied frames, and in which writing continues; nullopt if nothing was copied.
+  // The new segment into which recovery copied frames; nullopt if it copied none. Writing continues in this segment.
   std::optional<JournalSegment> active;
   bool ends_in_last_segment = false;  // `durable_end` lies in the newest segment file, so writing may continue there
   bool must_revoke_epoch = false;     // the broker epoch is revoked in memory, but there was no space to record that
-  uint64_t write_position = 0;        // where the next frame goes; if `active` is empty, where the next segment begins
+  uint64_t write_position = 0;        // the position of the next frame, or of the next segment if `active` is nullopt
 };
 
 // Recovers the journal. It also lowers `journal_bytes` and `segment_bytes` in `options` to fit the volume.
