@@ -2,8 +2,8 @@
 //
 // Housekeeping for a node's partitions: retention by age and size (K-L33), compaction (K-L40), and the expiry of idle
 // producers (K-I6). These tasks delete data, so they run only while the MetadataLease proves that the broker's metadata
-// are current. The tasks read topic settings from the metadata image that the lease covers. A compaction is cancelled
-// when the lease ends or the topic's settings change.
+// are current. The tasks read topic settings from MetadataLease::CurrentImage. A compaction is cancelled when the lease
+// ends or the topic's settings change.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_HOUSEKEEPING_H_

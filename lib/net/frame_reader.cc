@@ -27,8 +27,8 @@ constexpr size_t kReusedFrameBytesMin = 128u << 10;
 // The pool keeps at most this many bytes of unused buffers. That is enough for a follower's fetch response, or for the
 // frames that the broker's cache of recent batches releases at once.
 constexpr size_t kIdleFrameBytesMax = 12u << 20;
-// A frame gets its whole buffer up front if the peer has already sent a frame of similar length. Above this length, the
-// buffer always starts small and grows as the bytes arrive.
+// A frame gets its whole buffer up front if the peer has already sent a frame of similar length. For a frame longer
+// than kUsualFrameBytesMax, the buffer always starts small and grows as the bytes arrive.
 constexpr size_t kUsualFrameBytesMax = 16u << 20;
 
 absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memory for a frame"); }

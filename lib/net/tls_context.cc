@@ -223,8 +223,8 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   return absl::OkStatus();
 }
 
-// Whether these settings accept their own certificate as a server certificate. If client authentication is on, they
-// must also accept it as a client certificate.
+// Whether the trust store of `context` accepts the context's own certificate for a server. If client authentication is
+// on, the trust store must also accept that certificate for a client.
 bool TrustsItself(SSL_CTX* context, TlsClientAuth client_auth) {
   X509* const own = SSL_CTX_get0_certificate(context);
   STACK_OF(X509)* chain = nullptr;

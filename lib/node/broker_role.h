@@ -1,8 +1,8 @@
 // File: node/broker_role.h
 //
-// The part of a node that makes it a broker. BrokerRole connects broker::Lifecycle (broker/lifecycle/lifecycle.h),
-// which registers and sends heartbeats, with DataPlane, which stores and serves records. It passes metadata updates and
-// controller changes to both. It also shuts the broker down when the disk has failed.
+// The part of a node that makes it a broker. broker::Lifecycle (broker/lifecycle/lifecycle.h) registers the broker and
+// sends heartbeats. DataPlane stores and serves records. BrokerRole connects the two, and passes metadata updates and
+// controller changes to both. BrokerRole also shuts the broker down when the disk has failed.
 //
 // Threads: call OnMetadata and OnControllerChanged on the Raft engine's strand (its serial executor), LeaveBecause on
 // Parts::executor, and the others on any thread.

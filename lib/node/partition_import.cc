@@ -151,8 +151,9 @@ absl::Status Transfer::CheckOutside() const {
 
 absl::Status Transfer::CheckPlaces() {
   for (const journal::DirectoryState& directory : records_.journal->Directories()) {
-    // Use the directory that already holds the partition, or else the first directory. During an import the journal
-    // (the node's write-ahead log) creates every new partition there, because it doesn't know quorate.version.
+    // Use the directory that already holds the partition, or else the first directory. The journal (the node's
+    // write-ahead log) spreads new partitions over the directories only from a certain quorate.version on. During an
+    // import the journal doesn't know that version, so it creates partitions in the first directory.
     const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
                                     [&](const journal::KnownPartition& known) { return known.key == key_; });
     if (target_.empty() || has_it) target_ = directory.path;
@@ -224,7 +225,7 @@ absl::Status Transfer::CopyAndImport() {
 
 absl::Status Transfer::CloseRecords() {
   journal::Journal* journal = records_.journal.get();
-  // Store the broker epoch again, so that the next start counts as clean: no acknowledged record was lost.
+  // Store the broker epoch again. At the next start, that epoch proves that no acknowledged record was lost.
   if (const std::optional<int64_t> epoch = journal->LastBrokerEpoch(); epoch.has_value()) {
     absl::Status status = Wait([&](auto done) { journal->SetBrokerEpoch(*epoch, std::move(done)); });
     if (!status.ok()) return status;

@@ -8,10 +8,10 @@
 //
 // A stuck replica behaves as a voter with priority 0: it votes and stores, campaigns only as the last resort, isn't
 // named as a successor, and isn't a transfer target. Its fetches carry priority 0, which tells the leader that the
-// replica is stuck. A stuck leader transfers its leadership (transfer.cc) to a voter that isn't stuck and has, or soon
-// has, all committed records. It doesn't simply resign, because a successor that lacks records can't win the election.
-// If there is no such voter, the stuck leader keeps leading, since it can still commit. Otherwise a record that blocks
-// every state machine would also leave the quorum without a leader.
+// replica is stuck. A stuck leader transfers its leadership (transfer.cc) to a voter that isn't stuck. That voter must
+// have all committed records, or get them soon. The leader doesn't simply resign, because a successor that lacks
+// records can't win the election. If no voter qualifies, the stuck leader keeps leading, since it can still commit. So
+// the quorum keeps a leader even if one record blocks every state machine.
 //
 // A stuck leader doesn't hand over at once. A record that blocks one state machine blocks all of them; the leader just
 // reaches it first. Handing over to a replica that is about to get stuck could leave no willing leader. So the leader
@@ -33,10 +33,11 @@ namespace quorate::raft {
 
 // Makes a voter yield to the others for a while if it is elected again and again while nothing is committed.
 //
-// A leader that no follower can fetch from resigns and names a successor (M-09). But two such voters can keep deposing
-// each other before either resigns. Each election gives the winner the most up-to-date log, because a new leader writes
-// a record. The two may also have the highest priorities, so the other voters may never win. Voters yield only in a
-// quorum of five or more, because a smaller quorum has no majority without those two voters.
+// If no follower can fetch from a leader, the leader resigns and names a successor (M-09). But if two voters have this
+// fault, they can keep deposing each other before either resigns. Each election gives the winner the most up-to-date
+// log, because a new leader writes a record. The two may also have the highest priorities, so the other voters may
+// never win. Voters yield only in a quorum of five or more, because a smaller quorum has no majority without those two
+// voters.
 class FutileTerms {
  public:
   // `term` is a duration, not a Raft term. It covers one election, plus the time that a leader lasts without fetches.
@@ -44,7 +45,8 @@ class FutileTerms {
     const size_t minority = (voters - 1) / 2;
     const bool again = high_watermark == elected_at_;
     elected_at_ = high_watermark;
-    // Yield for one `term` per voter of the largest minority, plus one `term` for the other voters' election.
+    // Up to `minority` voters may have this fault. Yield for one `term` for each of them, plus one `term` in which the
+    // healthy voters elect a leader.
     yields_until_ = again && minority > 1 ? now + term * (minority + 1) : Instant();
   }
   [[nodiscard]] bool MustYield(Instant now, Offset high_watermark) const {
@@ -74,11 +76,11 @@ class Candidacy {
 
   uint8_t Priority() const;  // the effective priority
   bool MayLead() const;      // whether this replica may become a candidate
-  // Whether this replica avoids leading but may have to lead, because it may be the only one with the last committed
-  // record.
+  // Whether this replica is a voter that avoids leading. Such a voter still campaigns as a last resort, because it may
+  // hold the only copy of the last committed record.
   bool IsLastResort() const;
-  // If this replica is a last resort, schedules its pre-vote after this many election timeouts, unless it hears from a
-  // leader first. An earlier deadline is kept.
+  // Does nothing unless IsLastResort(). Schedules a pre-vote after `timeouts` election timeouts, or keeps an earlier
+  // deadline. Hearing from a leader cancels the pre-vote.
   void CampaignAtLatest(int timeouts);
   void CancelLastResort() { last_resort_at_ = Instant::Infinite(); }
   Instant last_resort_at() const { return last_resort_at_; }

@@ -14,7 +14,8 @@
 // A failed Step ends the exchange with SASL_AUTHENTICATION_FAILED. The server's error message is safe to send to the
 // client, because it doesn't reveal whether the user exists.
 //
-// SaslAccounts and SaslLogin are thread-safe, and must be owned by a shared_ptr. An exchange isn't thread-safe.
+// SaslAccounts and SaslLogin are thread-safe, and must be owned by a shared_ptr. SaslClient and SaslServer aren't
+// thread-safe.
 #ifndef QUORATE_SECURITY_SASL_H_
 #define QUORATE_SECURITY_SASL_H_
 

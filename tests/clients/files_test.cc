@@ -39,7 +39,7 @@ class OneNode {
     INFO(made.text);
     REQUIRE(made.exit_code == 0);
   }
-  // Returns the sorted paths of the files of the topic's partition 0 that have this suffix.
+  // Returns the sorted paths of the files with this suffix in the topic's partition 0.
   [[nodiscard]] std::vector<std::string> Files(const std::string& topic, const std::string& suffix) const {
     std::vector<std::string> files;
     for (const auto& entry : std::filesystem::directory_iterator(Directory(topic))) {
@@ -265,8 +265,8 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
 
   if (!Have("Kafka's tools", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-tools-[0-9]*.jar"}))
     return;
-  // The first segment begins at the deleted offset 0 only if the broker copied that record from the journal into a
-  // segment before the kill. Otherwise the segment begins at offset 1.
+  // The test deleted the record at offset 0. The broker may have copied that record from the journal into a segment
+  // before it was killed. The first segment then begins at offset 0, and otherwise at offset 1.
   const bool has_deleted = std::filesystem::exists(directory + "/00000000000000000000.log");
   const std::string first = absl::StrCat(directory, "/0000000000000000000", has_deleted ? 0 : 1);
   CHECK_THAT(Dump({first + ".log", first + ".txnindex", directory + "/00000000000000000010.snapshot"}, {}),

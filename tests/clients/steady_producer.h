@@ -13,7 +13,8 @@
 
 namespace quorate::testing {
 
-// Returns true if the producer's Python client is installed. Have in clients.h describes how a test is skipped.
+// Returns true if the producer's Python client is installed. Otherwise the test should skip itself: see Have() in
+// clients.h.
 bool HaveSteadyProducer();
 
 // The methods fail the current test case on any error.

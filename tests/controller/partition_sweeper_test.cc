@@ -104,7 +104,7 @@ TEST_CASE("F-B07: a new controller finishes a half-done fencing, and the dead br
   CHECK(large.cluster.TakeLargest() <= kSlice);
 }
 
-TEST_CASE("a broker that returns while it is being fenced leads again only in new leader epochs") {
+TEST_CASE("if a broker returns during its fencing, the partitions that it led still get new leader epochs") {
   Large large;
   large.Die(1);
   REQUIRE(large.cluster.Take(large.cluster.controller().RegisterBroker(Back(1, true), large.cluster.ctx())).ok());
@@ -163,7 +163,7 @@ TEST_CASE("F-B06: after a power loss, the first broker to return becomes leader,
   CHECK(large.cluster.controller().unclean_elections() == 0);
 }
 
-TEST_CASE("a broker in controlled shutdown may stop once it has left all ISRs and the other brokers know that") {
+TEST_CASE("a controlled shutdown ends only after the other brokers have seen the broker leave all ISRs") {
   for (const bool changes_controller : {false, true}) {
     Large large;
     const auto beat = [&](int id, bool shuts_down = false) {
@@ -190,7 +190,7 @@ TEST_CASE("a broker in controlled shutdown may stop once it has left all ISRs an
   }
 }
 
-TEST_CASE("a broker with many partitions is removed, and its id is free once it has left the ISRs") {
+TEST_CASE("an unregistered broker's id can be reused only after the broker has left all ISRs") {
   Large large;
   REQUIRE(large.cluster.Take(large.cluster.controller().UnregisterBroker({NodeId(1)}, large.cluster.ctx())).ok());
   CHECK(large.image().FindBroker(NodeId(1)) == nullptr);

@@ -215,7 +215,8 @@ TEST_CASE("A client's certificate gives its principal, and both sides learn why 
   CHECK(port.loop->counters().handed_over == 1);
 }
 
-TEST_CASE("An optional client certificate is verified, and an unrequested one leaves the client anonymous", "[net]") {
+TEST_CASE("A server verifies an optional client certificate, and ignores the certificate if it requested none",
+          "[net]") {
   const TestAuthority authority;
   TlsPort requested(authority.Server(TlsClientAuth::kRequested));
   CHECK(requested.Visit(authority.Client()) == "User:ANONYMOUS");
@@ -310,7 +311,7 @@ TEST_CASE("Frames of all sizes pass both ways, from memory and from files", "[ne
   }
 }
 
-TEST_CASE("Encrypted bytes that the socket doesn't take count as unsent, and a changed record ends the stream",
+TEST_CASE("Encrypted bytes count as unsent until the socket takes them, and a corrupt TLS record ends the stream",
           "[net]") {
   const TestAuthority authority;
   int ends[2];
@@ -385,7 +386,7 @@ TEST_CASE("A changed file is loaded for new connections, and a bad file leaves t
   CHECK(open->Await(1) == "still there");
 }
 
-TEST_CASE("With mutual TLS or between cluster members, a node must still trust its certificate after a reload",
+TEST_CASE("A listener for mutual TLS or for cluster members refuses a reload that distrusts its own certificate",
           "[net]") {
   const TlsClientAuth client_auth = GENERATE(TlsClientAuth::kNone, TlsClientAuth::kRequested, TlsClientAuth::kRequired);
   const TestAuthority authority;

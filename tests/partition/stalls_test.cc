@@ -122,7 +122,7 @@ TEST_CASE("a leader whose disk hangs resigns instead of dropping the followers t
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{2, 3});
 }
 
-TEST_CASE("a deletion waits for an eligible leader replica whose broker is fenced", "[stalls]") {
+TEST_CASE("DeleteRecords waits for a fenced replica only if that replica is in the ELR", "[stalls]") {
   LeaderOfThree leader(3);
   leader.Append();
   leader.Catch({1, 2, 3});
@@ -140,7 +140,7 @@ TEST_CASE("a deletion waits for an eligible leader replica whose broker is fence
   CHECK(effects.finished.empty() == is_eligible);
 }
 
-TEST_CASE("a deletion doesn't wait for a follower that repairs its log and can't lead", "[stalls]") {
+TEST_CASE("DeleteRecords waits for a follower under repair only if that follower is in the ELR", "[stalls]") {
   LeaderOfThree leader(3);
   leader.Append();
   leader.Catch({1, 2, 3});
@@ -198,7 +198,7 @@ TEST_CASE("followers that were dropped for silence don't rejoin without a fetch"
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2});
 }
 
-TEST_CASE("a silent follower that the controller removes holds up no write", "[stalls]") {
+TEST_CASE("writes stop waiting for a silent follower once the controller removes it from the ISR", "[stalls]") {
   LeaderOfThree leader;
   leader.Append();
   leader.Catch({1, 2});
@@ -211,7 +211,7 @@ TEST_CASE("a silent follower that the controller removes holds up no write", "[s
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2, 3});
 }
 
-TEST_CASE("a stalled follower is dropped when a new leader has only a repeated batch to commit", "[stalls]") {
+TEST_CASE("a new leader drops a stalled follower even if the only waiting write is a duplicate batch", "[stalls]") {
   LeaderOfThree leader;
   BatchInfo batch;
   batch.last_delta = batch.first_sequence = 0;

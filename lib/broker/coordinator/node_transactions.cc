@@ -174,9 +174,9 @@ void NodeTransactions::DescribeProducers(const wire::DescribeProducersRequest& r
 
 namespace {
 
-// Markers are sent in rounds until all are written. The first round's timeout is about the time that it takes to
-// replace an unresponsive leader. Each further round doubles the timeout. Every retry appends another marker, so with a
-// fixed timeout a slow disk might never catch up.
+// Markers are sent in rounds until all are written. The first round waits about as long as a leader failover takes.
+// Each further round doubles the timeout, because every retry appends another marker. Retries at a fixed interval could
+// add markers faster than a slow disk writes them.
 constexpr absl::Duration kFirstMarkerTimeout = absl::Seconds(2);
 constexpr int kMarkerTimeoutDoublingsMax = 4;
 constexpr absl::Duration kMarkersLateAfter = absl::Minutes(1);
@@ -223,8 +223,8 @@ void MarkerWriter::SendRound(const std::shared_ptr<Job>& job) {
         markers.commit,         {},
         job->coordinator_epoch, static_cast<int8_t>(markers.bumps_epoch ? transactions::kBumpsEpochs : 0)};
     for (auto& [name, indexes] : markers.partitions) {
-      // This broker's metadata is at least as new as that of any earlier coordinator of the transaction. So a partition
-      // that is missing from the metadata must have been deleted, and needs no marker.
+      // No earlier coordinator of the transaction had newer metadata than this broker has. So a partition that is
+      // missing from the metadata must have been deleted, and needs no marker.
       const std::optional<TopicInfo> topic = image->FindTopic(name);
       indexes.erase(indexes.lower_bound(topic.has_value() ? topic->partition_count : INT32_MIN), indexes.end());
       for (const int32_t index : indexes) {

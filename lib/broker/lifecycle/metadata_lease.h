@@ -6,7 +6,7 @@
 //
 // To get the lease, the broker sends a read barrier, which asks the quorum for the committed offset of the metadata
 // log. The lease lasts a few seconds from that request. The lease becomes valid when this broker's metadata image
-// reaches that offset. The image must also show this broker as unfenced under its current registration.
+// reaches the committed offset. The image must also show this broker as unfenced under its current registration.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_LIFECYCLE_METADATA_LEASE_H_

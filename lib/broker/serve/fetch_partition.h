@@ -106,10 +106,10 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void ChargeThrottle(const BrokerContext& context) const;
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
-  // `has_aborted` is set if the consumer uses read_committed and there is an aborted transaction from its offset on.
+  // `has_aborted` is set for a read_committed consumer if aborted records may lie at or after the fetch offset.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
-  // Like TakeSlices, but also lists the aborted transactions. It is needed after a disk read, and when the replica may
-  // have forgotten some of those transactions. Any thread may call it.
+  // Like TakeSlices, but also lists the aborted transactions. Use it after a disk read, and when the replica may have
+  // dropped some aborted transactions from memory. Any thread may call it.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
   // Returns true if the read hit a damaged range. The replica is told of it, so the caller can plan the read again.
@@ -132,9 +132,9 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   int64_t throttle_rate_ = partition::kUnthrottled;  // the rate that applies to the current read
   Instant throttle_wake_at_;
 
-  Offset nothing_below_ = kNoOffset;  // there is no batch from the fetch offset up to here
+  Offset nothing_below_ = kNoOffset;  // no batch lies between the fetch offset and this offset
   Offset read_from_;                  // the fetch offset, or the end of the damaged range that holds it
-  // The offset of the damage that the last read hit before it found any batch. The next read clears it.
+  // If the last read hit damage before it found any batch, this is the damaged offset. The next read resets the field.
   Offset gap_end_ = kNoOffset;
   std::shared_ptr<Place> place_;  // null if the partition is still to be looked up
 };

@@ -151,8 +151,9 @@ class BalancingPass {
   }
 
  private:
-  // A topic's surplus is the number of replicas that it has on the source broker, minus the number on the destination.
-  // FindMovable tries these minimum surpluses in order, so that it moves the least evenly spread topics first.
+  // A topic's surplus is its replica count on the source broker minus its replica count on the destination. FindMovable
+  // looks for a topic with a surplus of at least 2, then of at least 1, and then for any topic. So the most unevenly
+  // spread topics move first.
   static constexpr std::array<int, 3> kTopicSurpluses = {2, 1, INT32_MIN};
 
   std::optional<size_t> FindMovable(NodeId from, NodeId to) {

@@ -49,8 +49,8 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
         return Bad(absl::StrCat(setting.where, ": '", setting.key, "' isn't a property that this client knows"));
       }
       // Only warn, as Kafka's tools do, because the file may also hold properties for other programs. Quote the key
-      // only if the line looks like a property. Any other line may be the rest of a multi-line password or private key
-      // whose continuation backslash is missing.
+      // only if the line looks like a property. Any other line may be part of a secret: a multi-line password or
+      // private key falls apart into separate lines if a continuation backslash is missing.
       if (setting.value.empty() || !absl::StrContains(setting.key, '.')) {
         Warn(context, absl::StrCat(setting.where, " isn't a known property, and has no effect"));
       } else {
@@ -289,7 +289,7 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
     if (left > part) {
       const absl::Status trouble = Unreachable();
       // If the first step finds the port closed, skip FindProtocolMismatch, which would only delay the warning. Later
-      // steps always call it, because their "Connection refused" may be left over from an earlier attempt.
+      // steps always call it, because by then the port may be open although `trouble` still says "Connection refused".
       if (reported || !absl::StrContains(trouble.message(), "Connection refused")) {
         const absl::Status mismatch = FindProtocolMismatch(client_, servers_, std::min(left - part, part));
         if (!mismatch.ok()) return mismatch;

@@ -27,13 +27,13 @@ class DamageTracker {
       : options_(options), catalog_(catalog), save_(std::move(save)), bad_blocks_(options) {}
 
   // `generation` is the PartitionLog::generation that the caller saw before it examined the bytes. If the generation
-  // has changed since, both methods do nothing, because those bytes may have left the log.
+  // has changed since, Mark and Clear do nothing, because those bytes may have left the log.
   void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
   void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
   // Marks the offsets of missing segment files as damaged. Blocks for the disk.
   void CheckSegmentsExist(const PartitionKey& key);
-  // Marks all segments as damaged if the directory belongs to another topic. Returns false in that case, or if the
-  // directory's topic id can't be read. Blocks for the disk.
+  // Marks all segments as damaged if the partition's directory belongs to another topic. Returns false in that case, or
+  // if the directory's topic id can't be read. Blocks for the disk.
   bool CheckOwner(const PartitionKey& key);
   [[nodiscard]] BadBlocks* bad_blocks() { return &bad_blocks_; }
 

@@ -34,8 +34,8 @@ constexpr uint64_t RoundUp(uint64_t value, uint64_t to) { return (value + to - 1
 
 struct SegmentHeader {
   uint64_t position = 0;  // journal position of the segment's first byte
-  // Recovery ignores the frames between this position and the start of this segment. A crash left those frames behind,
-  // and an earlier recovery has already copied the intact ones.
+  // Recovery ignores the frames between `cancels_from` and `position`. A crash left those frames behind, and an earlier
+  // recovery has already copied the intact ones.
   uint64_t cancels_from = 0;
   // If set, the file extends at least one block beyond each group, unless the segment is full. Recovery can then detect
   // a file that was cut short. Release 0.2 doesn't ensure this.
@@ -74,8 +74,8 @@ class FrameCodec {
   // The header at the start of `bytes`, if there is one that was written for `position`. Its checksum isn't verified,
   // because that needs the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
-  // Works like Peek, but also accepts a frame of an unknown kind. Such a frame counts as a change, whose checksum
-  // covers the whole body.
+  // Works like Peek, but also accepts a frame of an unknown kind. Such a frame is treated as kChange, so its checksum
+  // must cover the whole body.
   [[nodiscard]] static std::optional<FrameHeader> PeekAnyKind(absl::string_view bytes, uint64_t position);
   // Whether the checksum is right. `frame` has header and body.
   [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const {
@@ -85,8 +85,8 @@ class FrameCodec {
   [[nodiscard]] uint32_t Syndrome(const FrameHeader& header, absl::string_view frame) const;
 
   // Writes a sync marker of kSyncMarkerBytes bytes, which records that a group is durable. Once the group's sync has
-  // returned, the marker is written behind the group, where the next group overwrites it. The marker itself is never
-  // synced, so it survives a killed process, but usually not a power loss.
+  // returned, the marker is written after the group's end. The next group overwrites the marker. The marker itself is
+  // never synced, so it survives a killed process, but usually not a power loss.
   void EncodeSyncMarker(uint64_t position, uint64_t durable_end, char* out) const;
   // The `durable_end` of the marker at the start of `bytes`, if there is one that was written for `position`.
   [[nodiscard]] std::optional<uint64_t> ParseSyncMarker(absl::string_view bytes, uint64_t position) const;
@@ -95,15 +95,16 @@ class FrameCodec {
   uint32_t seed_;  // CRC of the directory id
 };
 
-// Appends to `heads` the leading bytes of each batch, which the batch's own CRC doesn't cover. Stops at an incomplete
-// batch.
+// A batch's own CRC doesn't cover its leading bytes. This function appends those bytes of each batch to `heads`. Stops
+// at an incomplete batch.
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads);
 
 // A frame's checksum covers its header and the first 21 bytes of each batch. After a mismatch the header can't be
 // trusted, so the affected partition is unknown. The functions below find the damaged byte.
 
-// Returns the header at the start of `bytes` with its magic and position corrected, if at most one of their bytes is
-// wrong. The caller must verify the checksum, because the frame may be left from the segment's earlier use.
+// Returns the header at the start of `bytes` with its magic and position corrected, if those two fields have at most
+// one wrong byte in total. The caller must verify the checksum, because the frame may be left from the segment's
+// earlier use.
 std::optional<std::string> CorrectMagicAndPosition(absl::string_view bytes, uint64_t position);
 
 // Returns the frame as it was written, if exactly one damaged byte explains its wrong checksum. That byte may be in the
@@ -114,7 +115,7 @@ std::optional<std::string> CorrectFrame(const FrameCodec& codec, const FrameHead
 // The frame as it was written, if one byte of its length or its kind is damaged. `rest` begins with the frame.
 std::optional<std::string> CorrectLengthOrKind(const FrameCodec& codec, uint64_t position, absl::string_view rest);
 
-// Whether the only fault of `frame`, a frame of batches, is one damaged byte in its header.
+// Whether `frame` is intact except for one byte of its header. The frame must be of kind kBatches.
 bool IsOnlyHeaderDamaged(const FrameCodec& codec, uint64_t position, absl::string_view frame);
 
 // Parses the segment header in a block that may have one damaged byte.
