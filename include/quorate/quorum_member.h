@@ -7,14 +7,14 @@
 //   options.listener.bind = {"CONTROLLER", "host-1", 9093};
 //   options.quorum.initial_voters = voters;              // the same on all members
 //   options.state_machine = &counter;
-//   auto member = quorate::QuorumMember::Open(std::move(options));   // runs when it returns
+//   auto member = quorate::QuorumMember::Open(std::move(options));   // also starts the member
 //   quorate::ProposeAndWait(*(*member)->node(), {.records = {"+1"}});            // quorate/blocking.h
 //   (*member)->Shutdown(absl::Seconds(5));
 //
 // An application that needs a different storage, transport or executor must build the QuorumNode itself
 // (docs/manual/embedding-a-quorum.md).
 //
-// Link quorate::service, or only quorate::member for OpenTcp. Thread-safe.
+// Link quorate::service. If you call only OpenTcp, quorate::member is enough. Thread-safe.
 #ifndef QUORATE_QUORUM_MEMBER_H_
 #define QUORATE_QUORUM_MEMBER_H_
 
@@ -37,8 +37,8 @@ namespace quorate {
 struct QuorumMemberOptions {
   FileStorageOptions storage = {};
   // If the directory is unformatted, Open formats it with this identity. If this field is unset, Open fails with
-  // kNotFormatted instead. Use it only for experiments, because a member that lost its disk must not return under its
-  // old identity.
+  // kNotFormatted instead. Set the field only for experiments, because a member that lost its disk must not return
+  // under its old identity.
   std::optional<DirectoryIdentity> format_if_empty = {};
   // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. Without
   // `listener.serve_tcp`, they use only gRPC.

@@ -32,7 +32,8 @@ class BatchWalk {
   absl::Status ReadBatch(std::string* bytes) const;
   // Whether the batch that Next returned last is an LZ4 frame with linked blocks, which Kafka's Java client refuses.
   [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
-  // Truncates `slices` before the current batch of `at`. That is the batch that Next last returned or failed to read.
+  // Drops one batch and all later batches from `slices`. The first to go is the batch that `at.Next` last returned or
+  // failed to read.
   static void TruncateBefore(const BatchWalk& at, std::vector<BufferSlice>* slices);
 
  private:
@@ -47,9 +48,9 @@ class BatchWalk {
 };
 
 partition::BatchInfo ToInfo(const wire::BatchHeader& header);
-// Like the overload above, but also reads whether a control batch commits or aborts. If the marker can't be read from
-// its file, the result is Marker::kEmptied. That can't happen within WalkLog, which reads its batches into memory
-// first.
+// Like the overload above, but also reads whether a control batch commits or aborts. If the batch can't be read from
+// its file, the marker is reported as Marker::kEmptied. The read can't fail within WalkLog, which loads its batches
+// into memory first.
 partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& walk);
 
 // Truncates the slices before the first batch that begins at or above `limit`, or whose header can't be read.

@@ -14,7 +14,7 @@ namespace quorate::controller {
 namespace {
 
 // A suspect is a broker that other brokers report as unreachable. If a scan of its partitions finds nothing to change,
-// the next scan is delayed by this duration times the number of its replicas.
+// the next scan is delayed by this duration for each replica that the suspect holds.
 constexpr absl::Duration kScanBackoffPerReplica = absl::Microseconds(10);
 
 bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, const MetadataImage& image, Instant now,
@@ -44,8 +44,8 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
     return !has_objectors;
   });
   if (!is_refused || has_objectors) return false;
-  // If some brokers can't confirm the refusal, more evidence is needed. Another node must have been refused, and this
-  // controller must have missed the broker's heartbeats.
+  // Abstainers can't confirm that `broker` refuses connections, so more evidence is needed. A node other than this
+  // controller must have reported a refused connection, and `broker` must be missing heartbeats.
   return !has_abstainers || (is_refused_elsewhere && misses_heartbeat(broker.id));
 }
 
@@ -101,8 +101,8 @@ absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, 
   std::optional<Instant> refused_at;
   if (!request.silent) refused_at = now + -request.ago;
   if (sessions.OverSince(request.reporter).has_value()) {
-    // The reporter is restarting after a crash. If the reported broker is down too, it is fenced when the reporter
-    // registers again (F-B06).
+    // The reporter is restarting after a crash. If the reported broker is down too, mark its session as over, so that
+    // both brokers are fenced together when the reporter registers again (F-B06).
     if (refused_at.has_value() && !(sessions.LastHeard(broker->id) > *refused_at)) sessions.SetOver(broker->id, now);
     return BrokerGoneResponse{false};
   }

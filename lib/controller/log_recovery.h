@@ -1,9 +1,9 @@
 // File: controller/log_recovery.h
 //
 // Elects a leader for a partition whose ISR is empty and that has no eligible leader replicas (ELR, KIP-966). The
-// election waits until every assigned replica has reported its log under its current broker epoch. The log whose last
-// record has the highest leader epoch wins, and the highest end offset breaks a tie. The epoch comes first because a
-// deposed leader may have the longest log only thanks to uncommitted records.
+// election waits until every assigned replica has reported its log under its current broker epoch. The logs are
+// compared by the leader epoch of their last record, then by end offset, and the highest wins. The epoch comes first
+// because a deposed leader may have the longest log only thanks to uncommitted records.
 //
 // A replica whose directory has failed is reported as offline. The replica loses its leadership and leaves the ISR and
 // the ELR. The election treats its log as not yet reported.

@@ -108,7 +108,7 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
 }
 
 // Reports each certificate that expires within 14 days, or within a fifth of its validity period if that is shorter.
-// The second limit keeps a short-lived certificate from being reported before its automatic renewal is due.
+// With the 14 days alone, a short-lived certificate would be reported before its automatic renewal is due.
 void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* problems) {
   constexpr absl::Duration kNoticeMax = absl::Hours(24 * 14);
   for (const CertificateFacts& certificate : facts.certificates) {

@@ -195,7 +195,7 @@ void DataPlane::MakeReplicas() {
   producer_ids_ = std::make_unique<ProducerIds>(given_.requests, given_.clock);
   broker::ReplicasOptions replicas;
   replicas.self = options.id;
-  // Config validation accepts no selector other than the rack-aware one, so any non-empty value means that selector.
+  // Any non-empty value means the rack-aware selector, because config validation rejects all others.
   const auto selector = properties_.find("replica.selector.class");
   replicas.rack_aware_reads = selector != properties_.end() && !selector->second.empty();
   replicas.response_budget = response_budget_;
@@ -476,8 +476,8 @@ void DataPlane::SetLeadingEpoch(BrokerEpoch epoch) {
   if (replicas_ != nullptr) replicas_->SetBrokerEpoch(epoch);
 }
 
-// Starts listening once this broker has replayed its own registration, because the controller unfences the broker soon
-// after. If an unfenced broker refused a connection, the other brokers would report it as dead.
+// Starts listening once this broker has replayed its own registration. The controller unfences the broker soon after,
+// and the port must be open by then: other brokers report an unfenced broker as dead if it refuses a connection.
 void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);

@@ -30,7 +30,7 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
                          .request_offsets = request_offsets_,
                          .in_isr = Contains(assignment_.isr, options_.self)};
   const std::optional<OffsetRange> repair = NextRepair();
-  // Send no log start offset, which keeps the leader from admitting this follower to the ISR.
+  // Omit the log start offset. Without that offset, the leader doesn't admit this follower to the ISR.
   if (repair.has_value() || MayHideRecords()) position.start = kNoOffset;
   if (repair.has_value() && history_matches_) {
     position.from = repair->begin;
@@ -69,8 +69,8 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   }
   if (response.diverging.has_value()) {
     const EpochEnd ours = log_.epochs().EndOf(response.diverging->epoch, log_.end());
-    // If this log has no records of that epoch, keep only the earlier epochs. The next fetch checks those against the
-    // leader (KIP-279).
+    // If this log has no records of the diverging epoch, keep only the earlier epochs. The next fetch checks those
+    // against the leader (KIP-279).
     Offset common = std::min(ours.epoch < 0 ? response.diverging->end : ours.end, log_.end());
     if (ours.epoch == response.diverging->epoch) common = std::min(common, response.diverging->end);
     Discard(now, common, response.start, out);
@@ -185,8 +185,8 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   if (response.batches.empty()) return;
   const Offset end = std::min(response.batches.back().end(), requested.repair_end);
   if (end <= requested.from) return BackOff(now + kBackoff);
-  // If corruption changed the last batch's record count, the log may end inside that batch. No intact record follows
-  // the batch, so truncate the damaged range and fetch it normally.
+  // If corruption changed the record count of this log's last batch, the log's end offset may lie inside the leader's
+  // copy of that batch. No intact record follows the batch, so truncate the damaged range and fetch it normally.
   const auto holds_end = [this](const BatchInfo& batch) { return batch.base < log_.end() && batch.end() > log_.end(); };
   if (end == log_.end() && std::ranges::any_of(response.batches, holds_end)) {
     // Members of the ISR and eligible leader replicas (ELR) must not truncate. The controller may elect them, so their

@@ -2,7 +2,7 @@
 //
 // Raft relies on voters that remember what they acknowledged: a majority that has a record shares a member with every
 // majority that elects a leader. A voter that has lost records could help to elect a candidate that lacks committed
-// records. Such a voter therefore withholds its vote from these candidates until the risk is gone.
+// records. Until the risk is gone, such a voter therefore refuses any candidate that may lack the lost records.
 //
 // There are two cases. In the first, the replica's last batch is corrupt, and the replica knows where its log had ended
 // (RecoveredState::lost_end). Until the log is that long again, the replica votes for no candidate whose log ends
@@ -11,14 +11,15 @@
 //
 // The other case is an empty disk that was formatted with the identity of the disk that it replaces. It has no trace of
 // what the old disk acknowledged, and looks just like a member of a new cluster. So a replica that starts with an empty
-// log votes only for candidates with empty logs. This restriction ends when the replica has everything that was
-// committed when its leader was elected. The exception is a founding member: a replica that voted for an empty
-// candidate before the records were written. A replica that is killed while it catches up loses this protection, and
-// restarts as an ordinary lagging replica.
+// log votes only for candidates with empty logs. This restriction ends once the replica has caught up to a high
+// watermark in its leader's epoch. It also ends if the replica is killed while it catches up: the log is no longer
+// empty, so the replica restarts as an ordinary lagging one. A founding member is exempt from the restriction. That is
+// a replica that voted for an empty candidate, and so was present before the records were written.
 //
 // Only the newest epoch's vote is stored, so a restarted replica may have forgotten that it is a founding member. A new
-// cluster of two or four voters could then wait for ever, although all its members are alive. So once every other voter
-// has reported its log end, such a replica votes for the voter with the best log, since no replica has more.
+// cluster of two or four voters could then wait for ever, although all its members are alive. So a restarted replica
+// with an empty log collects the log ends from the other voters' vote requests. Once it has them all, it may vote for
+// the voter with the best log, since no replica has more.
 //
 // Single-threaded, like everything here.
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_

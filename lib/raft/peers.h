@@ -52,7 +52,8 @@ class Peers {
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
 
   // ---- Connections. -----------------------------------------------------------------------------------
-  // Pass true for `matters` if Disconnected should report the loss of this connection as kStood.
+  // `matters` decides how Disconnected later reports the loss of this connection: as Break::kStood (an established
+  // connection broke) if true, and as a failed attempt if false.
   void Connected(NodeId peer, bool matters) {
     unreachable_.erase(peer);
     moved_.erase(peer);

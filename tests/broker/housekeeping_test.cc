@@ -361,7 +361,8 @@ TEST_CASE("a stray log is renamed with all its data, and deleted after the delay
   CHECK(Values(table.broker.ReadNow(kTopicName, 0).records) == std::vector<std::string>{"new"});
 }
 
-TEST_CASE("a replica that is reassigned while its log becomes a stray loses no acknowledged record", "[housekeeping]") {
+TEST_CASE("no acknowledged record is lost if a replica moves back while its old log becomes a stray",
+          "[housekeeping]") {
   Table table;
   const TopicId topic = table.broker.CreateTopic(kTopicName);
   table.Fill(3);

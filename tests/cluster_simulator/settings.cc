@@ -13,7 +13,7 @@ namespace quorate::cluster_simulator {
 
 namespace {
 
-// A configuration key, and the range of its values with which a healthy cluster makes progress.
+// A healthy cluster makes progress if the value of `key` lies between `min` and `max`.
 struct LiveRange {
   const char* key;
   int64_t min = INT64_MIN;

@@ -160,9 +160,9 @@ class Simulation {
            now->leader.value() == faulty_node_ && now->leader_epoch != before->leader_epoch;
   }
 
-  // Describes a write that should have completed, or returns "". An early failover is one that happens before the
-  // leader's session expires, and it needs two remaining ISR members. So `early_failover_only` skips partitions with
-  // fewer than three replicas.
+  // Describes a write that should have completed, or returns "". `early_failover_only` limits the check to partitions
+  // that can fail over before the leader's session expires. Such a failover needs two ISR members besides the leader,
+  // so the partition must have at least three replicas.
   std::string PendingWrite(bool early_failover_only) {
     for (Workload::Clients& clients : workload_.clients()) {
       const PartitionHistory& partition = *clients.partition;
@@ -222,7 +222,7 @@ class Simulation {
     // may become the leader just before its removal, which starts a second wait.
     const absl::Duration limit = kRecoveryLimit + 2 * cluster_.plan().options.broker.replica_lag_time_max;
     Require("writable", limit, [this] { return PendingWrite(false); });
-    // Give the broker time to notice a full disk. Then write to every partition, even to partitions that must refuse.
+    // Give the broker time to notice a full disk. Then write to every partition, even to the unwritable ones.
     cluster_.RunFor(absl::Milliseconds(300));
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Produce();
     Require("writable", limit, [this] { return PendingWrite(false); });

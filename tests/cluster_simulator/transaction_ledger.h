@@ -46,8 +46,9 @@ class TransactionLedger {
   // Returns the leader's id, or 0 if the partition has no leader or doesn't exist.
   int LeaderOf(NamedPartition partition);
 
-  // Returns true once so many disks have lost data that a committed record may be gone. That normally takes two disks,
-  // or one disk with a single broker or after a reassignment. From then on, Violate reports nothing.
+  // Returns true once so many disks have lost data that a committed record may be gone. That normally takes two disks.
+  // One disk is enough in a single-broker cluster, or after a reassignment. Once data may be lost, Violate reports
+  // nothing.
   [[nodiscard]] bool MayHaveLostData() const;
   void Violate(const std::string& property, const std::string& detail);
 

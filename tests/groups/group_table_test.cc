@@ -82,7 +82,7 @@ TEST_CASE("a consumer group without offsets lives as long as its members", "[gro
   CHECK(desk.Compacted().empty());
 }
 
-TEST_CASE("a group that its members have just left is empty, not gone", "[groups]") {
+TEST_CASE("a group remains, as Empty, for a while after its last member leaves", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   Member member(&desk);
   member.Settle();
@@ -103,7 +103,7 @@ TEST_CASE("a group that its members have just left is empty, not gone", "[groups
   CHECK(desk.Compacted().empty());
 }
 
-TEST_CASE("an empty group id is refused with the error of each group protocol", "[groups]") {
+TEST_CASE("each group protocol refuses an empty group id with its own error code", "[groups]") {
   Desk desk;
   CHECK(desk.Ask<wire::HeartbeatResponse>(wire::HeartbeatRequest()).error_code == wire::kInvalidGroupId);
   wire::ConsumerGroupHeartbeatRequest request = Heartbeat("a", 0);

@@ -40,7 +40,7 @@ TEST_CASE("a static member rejoins without a rebalance", "[groups]") {
   CHECK(fixed.Heartbeat() == wire::kFencedInstanceId);
 }
 
-TEST_CASE("a static leader with an old client isn't told that it leads when it rejoins", "[groups]") {
+TEST_CASE("with an old JoinGroup version, a rejoining static leader isn't told that it is the leader", "[groups]") {
   Desk desk({.initial_rebalance_delay = absl::ZeroDuration()});
   Member fixed(&desk, {.instance = "i1"});
   fixed.Settle();

@@ -196,7 +196,8 @@ class SecondDirectory : public RecordsCluster {
                  : absl::OkStatus();
     });
   }
-  // Restarts node 3 with a directory whose calls fail with `error`. ENOENT simulates an unmounted disk.
+  // Restarts node 3, and makes every file operation in `directory` fail with `error`. ENOENT simulates an unmounted
+  // disk.
   absl::Status RestartWithout(const std::string& directory, int error) {
     Crash(3);
     if (error == ENOENT) {
@@ -255,7 +256,7 @@ TEST_CASE("partitions spread over log.dirs, and a failed directory takes only it
   }
 }
 
-TEST_CASE("a broker starts without one of its log.dirs, whose replicas are offline until it returns") {
+TEST_CASE("a broker starts despite an unavailable directory, whose replicas stay offline until the repair") {
   const auto [replicas, error] = GENERATE(table<int, int>({{3, EIO}, {1, ENOENT}, {1, EACCES}}));
   CAPTURE(replicas, error);
   SecondDirectory cluster;
@@ -290,7 +291,7 @@ TEST_CASE("a broker with a failed directory halts if quorate.version is too low 
   CHECK(absl::StrContains(cluster.At(3).fault.message(), "needs level 5"));
 }
 
-TEST_CASE("a broker that replays a topic's creation and deletion deletes its records, and leaves no directory") {
+TEST_CASE("a restarted broker removes the directories of a topic that was deleted while the broker was down") {
   SecondDirectory cluster;
   REQUIRE_FALSE(cluster.Fill(3).empty());
   cluster.Crash(3);

@@ -5,7 +5,7 @@
 // Three epochs track the group's progress:
 //
 //   group epoch    rises when members join, leave or change their subscription, and when their topics change
-//   target epoch   the group epoch when the assignor (assignor.h) last ran; by default it runs at most once a second
+//   target epoch   the group epoch at the last run of the assignor (assignor.h); by default runs are 1 s or more apart
 //   member epoch   the epoch of the target that the member has reached
 //
 // The group's state is Assigning while the target epoch is behind the group epoch, Reconciling while a member is behind
@@ -36,7 +36,8 @@ namespace quorate::groups {
 //   kStable ──a new target──▶ kUnrevoked ──the member has revoked──▶ kUnreleased ──the others have revoked──▶ kStable
 //
 // A member skips the states in which it has nothing to do. It moves to the target's epoch as soon as it has revoked
-// every partition outside its target. From then on, its commits from older epochs are refused for those partitions.
+// every partition outside its target. From then on, an offset commit for a revoked partition is refused if it carries
+// an older member epoch.
 
 // A member's target assignment, and the group epoch in which it was computed.
 struct Target {

@@ -82,7 +82,7 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     const size_t active = is_disk_full && IsLastSegmentClosed(*log) ? 0 : 1;
     for (size_t i = 0; i + active < log->segments.size() && log->SegmentEnd(i) <= end; ++i) {
       const LogSegment& segment = log->segments[i];
-      // Leave the segments up to the last damaged range untouched, because they may be the only copy of their records.
+      // Skip every segment that begins before the last damaged range ends. It may hold the only copy of its records.
       if (!log->damaged.empty() && segment.base < log->damaged.back().end) {
         found.job.is_partial = true;
         continue;

@@ -98,9 +98,9 @@ bool GroupWriter::IsRemoving(const PartitionKey& key) const {
   });
 }
 
-// Offers the new batches to the DirectWriter, which may write them straight to their partition's segment. The frame of
-// such batches then becomes an extent, which only records where the batches are. A retried Write doesn't offer the same
-// frames again.
+// Offers the new batches to the DirectWriter, which may write them straight to their partition's segment. If it does,
+// the journal gets an extent frame instead, which only records where the batches are. A retried Write doesn't offer the
+// same frames again.
 absl::Status GroupWriter::WriteDirectly() {
   const size_t from = std::exchange(offered_, frames_.size());
   if (!direct_->is_enabled()) return absl::OkStatus();
@@ -154,9 +154,9 @@ absl::Status GroupWriter::BeginSegment() {
   return absl::OkStatus();
 }
 
-// Continues writing in the last segment. This is the fallback if no inode is free to create the first new segment after
-// startup. A crash may have left frames at the positions that are about to be used. Those frames are first erased, and
-// the file is synced.
+// Continues writing in the last segment. The first write after startup normally creates a new segment, and falls back
+// to this function if no inode is free. A crash may have left frames at the positions that are about to be used. Those
+// frames are first erased, and the file is synced.
 absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
   std::optional<JournalSegment> last = segments_->Find(written_end_);
   const uint64_t position = RoundUp(written_end_, kBlockBytes);
@@ -241,7 +241,7 @@ absl::Status GroupWriter::Write() {
   const bool fits = active_.has_value() && position_ + RoundUp(bytes_, kBlockBytes) <= active_->end();
   if (!fits || segments_->IsRetired(*active_)) {
     absl::Status status = BeginSegment();
-    // Without space for a new segment, the retired one stays in use.
+    // If the disk is full, keep writing to the retired segment, provided that the frames fit into it.
     if (!status.ok() && !(fits && ReasonOf(status) == Reason::kDiskFull)) return status;
   }
   slices_.clear();
@@ -249,8 +249,8 @@ absl::Status GroupWriter::Write() {
   // A block that holds something durable is never written again.
   QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
                     " written=", written_end_);
-  // Padding each small extent to a block would waste much I/O, so further frames join a group with extents until that
-  // group is flushed.
+  // A group that holds extents stays open until it is flushed, and new frames follow it without padding. Padding each
+  // small extent to a block would waste much I/O.
   if (!has_unflushed_extents_) group_ = position_;
   const uint64_t begin = has_unflushed_extents_ ? written_end_ : position_;
   const uint64_t end = Encode(begin);
