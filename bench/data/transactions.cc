@@ -1,6 +1,6 @@
 // transactions: the rate and commit latency of small transactions through librdkafka.
 //
-//   transactions --kafka FOLDER_WITH_JARS       quorate, synced and not, beside Apache Kafka
+//   transactions --kafka FOLDER_WITH_JARS       compares quorate with Apache Kafka, with and without fsync
 //   transactions --bootstrap-server HOST:PORT   a running cluster; each run leaves a topic there
 //
 // Each producer commits one transaction after another. The latency is the duration of the commit call, which includes

@@ -59,11 +59,11 @@ class InspectionClient {
   static absl::StatusOr<std::unique_ptr<InspectionClient>> Create(InspectionClientOptions options);
   virtual ~InspectionClient() = default;
 
-  // Returns the cluster id as the operator typed it (quorate/cluster_name.h). `servers` may also be controllers for
-  // this call.
+  // Returns the cluster id as the operator typed it (quorate/cluster_name.h). This call also works if
+  // InspectionClientOptions::servers names controllers.
   virtual absl::StatusOr<std::string> ClusterName() = 0;
-  // Describes these brokers, or all unfenced brokers if nullopt. Fails with INVALID_REQUEST if a broker doesn't exist.
-  // If a broker is unreachable, only its own result carries the error.
+  // Describes the log directories of `brokers`, or of all unfenced brokers if `brokers` is nullopt. Fails with
+  // INVALID_REQUEST if a broker doesn't exist. If a broker is unreachable, only its own result carries the error.
   virtual absl::StatusOr<std::vector<BrokerLogDirs>> DescribeLogDirs(std::optional<std::vector<NodeId>> brokers) = 0;
   // Fails with GROUP_ID_NOT_FOUND if no group of this name uses the consumer protocol.
   virtual absl::StatusOr<AssignedGroup> DescribeGroup(const std::string& group) = 0;

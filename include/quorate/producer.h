@@ -113,8 +113,8 @@ class Producer {
   virtual ~Producer() = default;
 
   // Copies the record. `done` may be null. A later record may be stored even if this one is refused with kOverloaded.
-  // The callbacks of refused records wait in a queue. If a slow callback lets thousands of them pile up, each further
-  // refused Send blocks for a millisecond.
+  // The callbacks of refused records wait in a queue. If thousands pile up behind a slow callback, Send blocks for a
+  // millisecond each time it refuses a record.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
   // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed. Returns
@@ -136,11 +136,11 @@ class Producer {
 
   // ---- Transactions. These calls retry each of their requests for up to delivery_timeout. PRODUCER_FENCED is final,
   // because a newer producer has taken over the transactional id. After any other error, begin a new transaction.
-  // Wait until `done` has run with OK before you send records. The first call fences earlier producers with the same
-  // transactional id, and aborts their open transaction.
+  // Wait until `done` has run with OK before you send records. The first BeginTransaction fences earlier producers with
+  // the same transactional id, and aborts their open transaction.
   virtual void BeginTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }
-  // Waits for the transaction's records, then commits the transaction. If a record has failed, it aborts instead.
-  // Either way, the transaction ends. After an error, OutcomeOf(status) says whether it may have been committed.
+  // Waits for the transaction's records, then commits the transaction. If a record has failed, the call aborts instead.
+  // Either way, the transaction ends. After an error, OutcomeOf(status) says whether the commit may have succeeded.
   virtual void CommitTransaction(TransactionOffsets /*offsets*/, TransactionDone done) {
     RefuseTransaction(std::move(done));
   }

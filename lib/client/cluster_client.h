@@ -1,7 +1,7 @@
 // File: client/cluster_client.h
 //
 // Sends admin requests to a cluster. It finds the server that the request's Route selects, such as the controller or a
-// partition's leader. If a failure is safe to retry, it retries with backoff until the deadline.
+// partition's leader. If a failed request is safe to repeat, the client retries with backoff until the deadline.
 //
 //   auto response = cluster->Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), Effect::kIdempotent);
 //

@@ -7,8 +7,9 @@
 //   void Describe(wire::Fields& f, GroupKey& m) { f("group", m.group); }
 //   std::string key = EncodeKey(RecordType::kGroup, GroupKey{id});
 //
-// A key consists of a record type and then fields, whose layout is fixed for that type. A value consists of a version
-// and then fields. Keys have no tagged fields. Values have tagged fields only in "flexible" versions (KIP-482).
+// A key consists of a record type and then fields. The type alone determines the layout of those fields. A value
+// consists of a version and then fields. Keys have no tagged fields. Values have tagged fields only in "flexible"
+// versions (KIP-482).
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_RECORD_CODEC_H_

@@ -1,6 +1,6 @@
 // File: http/cluster_facts.h
 //
-// The facts from which a cluster's health is judged, and the rules that derive a list of problems from those facts. A
+// Defines the facts that describe a cluster's health, and the rules that turn those facts into a list of problems. A
 // node gathers the facts from its own state, and CheckHealth gathers them through an AdminClient. Both use these rules,
 // so they report a fault in the same way.
 //
@@ -80,8 +80,8 @@ struct DiskFacts {
   int64_t reserve_bytes = 0;  // records are refused when `free_bytes` falls to this value
 };
 
-// The certificate that limits how long a listener's TLS keeps working. For the listener's own chain, this is the first
-// certificate to expire. For its trust store, this is the last to expire.
+// The certificate whose expiry breaks a listener's TLS. In the listener's own chain, that is the certificate that
+// expires first. In the listener's trust store, it is the certificate that expires last.
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};
@@ -111,8 +111,8 @@ struct ClusterFacts {
   std::vector<std::string> held_partitions = {};
 };
 
-// Whether the leader hasn't heard from this replica for a few seconds. It compares only timestamps from the leader's
-// clock, so clock skew doesn't matter.
+// Whether the leader hasn't heard from this replica for a few seconds. IsSilent compares only timestamps from the
+// leader's clock, so clock skew doesn't matter.
 bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica);
 
 // Returns the problems in the order of kProblemKinds.

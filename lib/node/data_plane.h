@@ -87,12 +87,12 @@ class DataPlane {
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnRegistered(BrokerEpoch epoch);
-  // Called when the controller refuses to register this broker, because it considers the broker's previous process to
-  // be alive.
+  // Called when the controller refuses to register this broker, because the controller believes that the broker's
+  // previous process is still alive.
   void OnFormerLifeInTheWay() {
     if (watch_ != nullptr) watch_->OnFormerLifeInTheWay();
   }
-  // This broker has caught up with the metadata and is unfenced. Clients are served from now on.
+  // Called when this broker has caught up with the metadata and is unfenced. Clients are served from then on.
   void OnInService();
   // Sets the broker epoch in which this broker may lead and propose ISRs. With kNoBrokerEpoch it may do neither.
   void SetLeadingEpoch(BrokerEpoch epoch);

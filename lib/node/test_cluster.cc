@@ -120,7 +120,7 @@ absl::StatusOr<std::string> FindKeptCluster(const std::string& directory, int no
 }
 
 // Binds a node's ports before the node exists, because the other nodes need the port numbers. The node takes over the
-// bound listeners at its first start. At a later start it binds the same ports itself.
+// bound listeners at its first start. After a restart, the node binds the same ports itself.
 class HeldPorts final : public NodeNetwork {
  public:
   explicit HeldPorts(std::shared_ptr<NodeNetwork> network) : network_(std::move(network)) {}
@@ -306,7 +306,7 @@ class Cluster final : public TestCluster {
   ReachableImages Reachable();
   // The number of nodes besides `except` that can still vote.
   int CountVoters(bool reachable_only, int except);
-  // Calls `problem` until it returns an empty text.
+  // Polls `problem` until it returns an empty string. Fails after start_timeout.
   absl::Status Await(absl::FunctionRef<std::string()> problem) const;
   absl::StatusOr<std::unique_ptr<node::LeaderMover>> MakeMover(int id);
   absl::Status MoveCoordinator(node::LeaderMover::KeyType type, const std::string& topic, const std::string& key,
@@ -396,7 +396,7 @@ absl::Status Cluster::Launch(int id) {
   NodeOptions options = member.options;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // A wiped node must rejoin a dynamic quorum. A static quorum accepts the empty disk as it is.
+    // If the quorum is dynamic, a wiped node must join it again. A static quorum accepts the empty disk as it is.
     if (member.is_wiped && options.static_voters.empty()) {
       options.format_if_empty = NodeFormat{member.cluster.ToString(), given_.nodes == 1};
       options.auto_join = given_.nodes > 1;
@@ -421,7 +421,7 @@ absl::Status Cluster::AwaitService(int id) {
   Node* started = node(id);
   if (started == nullptr) return BadNode(id, "was stopped meanwhile");
   if (absl::Status running = started->WaitUntilBrokerRunning(given_.start_timeout); !running.ok()) return running;
-  // A cluster accepts records once quorate.version is at least 1, the level at which all its nodes can store them.
+  // A cluster accepts records only from quorate.version 1 on. That level means that every node can store records.
   const auto takes_records = [](const MetadataImage& image) { return image.quorate_version() >= 1; };
   if (!Watcher::Wait(started, takes_records, given_.start_timeout)) {
     return TookTooLong("the cluster doesn't take records", given_.start_timeout);

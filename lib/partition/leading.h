@@ -3,14 +3,14 @@
 // The leader role of a replica, for one leader epoch. The leader assigns offsets to batches, acknowledges them,
 // advances the high watermark, and decides which followers are in sync.
 //
-// Followers may fetch all records up to the log end, even those that aren't on the leader's disk yet. But the high
-// watermark counts only the records that are on a replica's disk, and that applies to the leader too. So the records
-// that consumers see are on the disks of all in-sync replicas (K-R24).
+// Followers may fetch all records up to the log end, even those that aren't on the leader's disk yet. But for the high
+// watermark, each replica, including the leader, counts only the records on its own disk. So the records that consumers
+// see are on the disks of all in-sync replicas (K-R24).
 //
 // A broker that restarts must not go on leading in the same leader epoch. A crash may lose records that the leader had
-// already sent to followers. If the restarted leader reused their offsets in the same epoch, the two versions could
-// never be told apart. So a replica that finds the epoch already in its log waits for the next epoch (K-R6). For the
-// same reason, followers get no records of an epoch until the epoch's start is durable.
+// already sent to followers. If the restarted leader reused their offsets in the same epoch, the lost records could
+// never be told apart from the new ones. So a replica that finds the epoch already in its log waits for the next epoch
+// (K-R6). For the same reason, followers get no records of an epoch until the epoch's start is durable.
 //
 // A replica that holds up the others is removed from the ISR early, before replica.lag.time.max.ms has passed. A leader
 // whose own disk stalls removes itself in the same way.
@@ -30,7 +30,7 @@
 namespace quorate::partition {
 
 // The last retriable error with which a batch was refused. The producer may already have sent further batches. Until
-// `successors_until`, they get the same error, even if this replica has become the leader meanwhile.
+// `successors_until`, those batches get the same error, even if this replica has become the leader meanwhile.
 struct LastRefusal {
   wire::ErrorCode error = wire::kNone;
   Instant successors_until;
@@ -40,7 +40,8 @@ struct LastRefusal {
 
 class Leading {
  public:
-  // The metadata names this replica as the leader. Returns whether the epochs in its log allow it to take that role.
+  // Returns whether the epochs in `log` allow this replica to lead. Call it when `assignment` names the replica as the
+  // leader.
   [[nodiscard]] static bool MayBegin(const LogState& log, const PartitionInfo& assignment);
 
   // The arguments belong to the replica, and must outlive this object.
@@ -71,7 +72,7 @@ class Leading {
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   [[nodiscard]] const Follower* FindFollower(NodeId id) const { return followers_.Find(id); }
-  // Returns the end of the damaged range at `offset` that the follower has reported, or `offset` if it reported none.
+  // If `follower` has reported a damaged range at `offset`, returns the end of that range. Otherwise returns `offset`.
   [[nodiscard]] Offset DamageEndOf(NodeId follower, Offset offset) const;
   [[nodiscard]] bool KnowsLatest() const { return log_.high_watermark() >= epoch_start_; }
   void CheckInvariants() const;
@@ -121,7 +122,7 @@ class Leading {
   LastRefusal& refusal_;
 
   Followers followers_;
-  std::vector<FollowerDamage> shared_damage_;  // followers' damaged ranges that start in this log's own damage
+  std::vector<FollowerDamage> shared_damage_;  // followers' damaged ranges whose start is damaged in this log too
   Offset first_end_;                           // the log end when this role began
   Offset epoch_start_;                         // the log end when this leader epoch began
   bool epoch_durable_ = true;                  // whether the epoch's start is on disk

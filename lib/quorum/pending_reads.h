@@ -1,18 +1,18 @@
 // Tracks linearizable reads. Each read waits until the quorum confirms a read offset, and then until the state machine
 // has applied the log up to that offset.
 //
-// All waiting reads share one request to the core, called a *probe*. A probe covers every read that had arrived when it
-// was sent (M-28). So a probe stores only the id of its newest read, and its cost doesn't grow with the number of
+// All waiting reads share one request to the core, called a *probe*. A probe covers every read that arrived before the
+// probe was sent (M-28). So a probe stores only the id of its newest read, and its cost doesn't grow with the number of
 // callers. Few probes are in flight at a time; at the limit, new reads wait for a probe to end.
 //
-// A probe that is refused for lack of a leader is followed by a single retry after retry_backoff. So ten thousand
+// If a probe is refused for lack of a leader, one new probe retries all its reads after retry_backoff. So ten thousand
 // readers that wait out an election cost no more probes than one reader.
 //
 // Each read completes exactly once: it succeeds, its deadline passes, or the node stops. Reads that become ready
 // together complete a few at a time. Otherwise they would block the engine's strand (its serial executor), which also
 // handles elections.
 //
-// The table belongs to the engine's strand.
+// Only the engine's strand may use this class.
 #ifndef QUORATE_QUORUM_PENDING_READS_H_
 #define QUORATE_QUORUM_PENDING_READS_H_
 
@@ -39,7 +39,7 @@ class PendingReads {
   void Add(Instant deadline, ReadDone done);
 
   // ---- Probing. --------------------------------------------------------------------------------------
-  // Whether a read is waiting that no probe covers, and another probe is allowed.
+  // Whether some waiting read has no probe yet, and another probe is allowed.
   [[nodiscard]] bool MayProbe() const;
   // Like MayProbe, but also requires that the backoff has passed.
   [[nodiscard]] bool WantsProbe(Instant now) const { return MayProbe() && now >= retry_at_; }

@@ -1,8 +1,8 @@
 // File: requests/strict_parse.h
 //
 // Protobuf's parser accepts unknown fields. quorate refuses a request with an unknown field, because silently ignoring
-// a field is worse than a refusal (fault F-P12). It ignores unknown fields in a response, because a later release may
-// add fields. Release 0.1 refuses unknown fields in responses too. So a response to a request from release 0.1 must not
+// a field is worse than a refusal (fault F-P12). In a response, quorate ignores unknown fields, because a later release
+// may add fields. Release 0.1, however, refuses them there too, so a response that is sent to release 0.1 must not
 // contain new fields (docs/internals/contributing.md).
 //
 // Include this header only from .cc files, because it depends on protobuf. The functions keep no state, so any thread

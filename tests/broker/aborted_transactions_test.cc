@@ -148,7 +148,7 @@ TEST_CASE("Transaction outcomes are recomputed when a damaged batch is readable 
   CHECK(broker.ReadCommitted() == Strings{"plain", "committed"});
 }
 
-TEST_CASE("A follower that fetches a range that the leader has lost still gets the abort marker", "[transactions]") {
+TEST_CASE("A follower gets an abort marker even if the leader's copy is damaged", "[transactions]") {
   BrokerWithLog broker(AbortThenCommit(), 2, {NodeId(1), NodeId(2)});
   wire::FetchRequest request = OneBroker::From("orders", 2);
   request.max_wait_ms = 0;
@@ -162,8 +162,8 @@ TEST_CASE("A follower that fetches a range that the leader has lost still gets t
   CHECK((first.header.is_control() && wire::CommitsTransaction(first) == false));
 }
 
-// Corrupts a follower's batch at offset `damaged`, and repairs it with `sent`. The topic is compacted, and `sent`
-// stands for the batches that the leader returns. Returns the follower's batches from that offset to the end.
+// Corrupts a follower's batch at offset `damaged` in a compacted topic. Then repairs the batch as if the leader had
+// returned the batches in `sent`. Returns the follower's batches from `damaged` to the end.
 std::string Repaired(const TransactionLog& log, int64_t damaged, const std::string& sent) {
   Partitions follower;
   log.Store(&follower.machine, journal::Key(0));
@@ -189,13 +189,13 @@ TEST_CASE("A repair restores an abort marker that the leader has compacted", "[t
   CHECK(rest == log.batches[3] + log.batches[4]);
 }
 
-TEST_CASE("A repair skips aborted records if the follower may have compacted their marker", "[transactions]") {
+TEST_CASE("A repair skips aborted records if compaction may have removed the follower's marker", "[transactions]") {
   const TransactionLog log = AbortThenCommit();
   CHECK(Repaired(log, 1, log.batches[1]) == log.batches[2] + log.batches[3] + log.batches[4]);
   CHECK(Repaired(log, 3, log.batches[3]) == log.batches[3] + log.batches[4]);
 }
 
-TEST_CASE("A later epoch doesn't commit a transaction that has lost its marker", "[transactions]") {
+TEST_CASE("A transaction without a marker isn't committed by a later producer epoch's marker", "[transactions]") {
   TransactionLog log;
   log.Write(5, "without a marker");
   log.Write(6, "without a marker");

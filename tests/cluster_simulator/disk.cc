@@ -48,8 +48,8 @@ class Disk::WatchedFile final : public File {
     return written;
   }
   absl::Status Sync() override {
-    // ZeroFill below skips the zeros that preallocate the journal. A journal file that ends exactly at a block boundary
-    // would then look truncated, so append one zero byte.
+    // ZeroFill below skips the zeros that preallocate the journal. Without them, a journal file looks truncated if it
+    // ends exactly at a block boundary. Append one zero byte in that case.
     if (const uint64_t size = file_->Size().value_or(UINT64_MAX); size < allocated_ && size % 4096 == 0) {
       file_->ZeroFill(size, 1).IgnoreError();
     }

@@ -34,7 +34,7 @@ int64_t EndOfNewestRecord(const PartitionHistory& partition) {
 }  // namespace
 
 void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit) {
-  // New partitions add clients during the loop, which would invalidate an iterator.
+  // The loop uses an index, because a new partition appends to clients() and would invalidate an iterator.
   for (size_t i = 0; i < workload.clients().size(); ++i) {  // NOLINT(modernize-loop-convert)
     Workload::Clients& clients = workload.clients()[i];
     const std::optional<int> replica = ReplicaToRepair(cluster, *clients.partition);

@@ -94,7 +94,7 @@ class TransactionLoops::Process {
   }
 
   // Sends a request and ignores the response, which may arrive during a later step. `bytes` keeps the request's records
-  // alive until then.
+  // alive until the response arrives.
   template <typename Response, typename Request>
   void SendAndForget(NamedPartition to, const Request& request, int16_t version, const std::shared_ptr<void>& bytes) {
     const int broker = ledger_.LeaderOf(to);

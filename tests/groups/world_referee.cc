@@ -97,7 +97,7 @@ void WorldReferee::CheckClaim(const wire::SyncGroupRequest& sync, const std::str
   }
 }
 
-// Forgets who owned each partition when the group becomes empty or is deleted. The group may then reuse generation
+// Clears owners_ if a record shows that the group is empty or deleted. The group may then reuse generation
 // numbers, and the old owners would look like conflicts.
 void WorldReferee::LookAtLog(const std::vector<Record>& records) {
   for (const Record& record : records) {

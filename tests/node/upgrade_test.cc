@@ -26,7 +26,7 @@ TEST_CASE("quorate.version rises from level 0 once all nodes allow it, and the t
   }
 }
 
-TEST_CASE("A voter that the active controller has never heard from keeps quorate.version from rising") {
+TEST_CASE("quorate.version doesn't rise until the active controller has heard from every voter") {
   NodeCluster cluster(3);
   cluster.Configure([](NodeOptions& options) { options.quorate_version_max = 0; });
   cluster.StartAll();

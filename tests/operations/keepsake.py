@@ -68,7 +68,7 @@ def read_offsets(nodes: Nodes, topic: str, partition: int) -> list[int]:
 
 
 def delete_oldest_records(nodes: Nodes) -> None:
-    """Deletes records while writing to orders-0. In 0.2, only new records bring the log start offset to followers."""
+    """Deletes records while writing to orders-0. A 0.2 follower learns the log start offset only with new records."""
     request = nodes.folder / "delete.json"
     partitions = [{"topic": "orders", "partition": 0, "offset": DELETED}]
     request.write_text(json.dumps({"version": 1, "partitions": partitions}))

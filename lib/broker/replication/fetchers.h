@@ -2,7 +2,7 @@
 //
 // The followers' side of replication: one fetch session per leader, shared by all local replicas that follow that
 // leader. Each replica decides which offset to fetch from and which batches to accept (partition/replica.h). This class
-// sends the replicas' fetch positions to the leader, and hands them the responses.
+// sends the replicas' fetch positions to the leader, and passes the responses to the replicas.
 //
 //   auto fetchers = Fetchers::Make(context, channel);
 //   context->hooks.on_fetch = …                    // OnChange
@@ -13,15 +13,15 @@
 // log) covers all partitions of a response. A new follower replica doesn't wait for a parked request to return.
 // Instead, a new request adds its partition and supersedes the parked request (fetch_session_client.h).
 //
-// A request's cost depends on the changes since the last one. Responses are bounded in bytes, and nothing is fetched
-// while the journal is full. After an error, only the affected partition backs off. The backoff doubles from 2 ms up to
-// replica.fetch.backoff.ms (K-R36). It starts low because brokers often need only a moment to learn of an election. An
-// unreachable leader is retried with the same backoff. That backoff ends early when the metadata show that the same
-// broker has just been elected for some partition.
+// A request's cost depends on how many partitions have changed since the previous request. Responses are bounded in
+// bytes, and nothing is fetched while the journal is full. After an error, only the affected partition backs off. The
+// backoff doubles from 2 ms up to replica.fetch.backoff.ms (K-R36). It starts low because brokers often need only a
+// moment to learn of an election. An unreachable leader is retried with the same backoff. That backoff ends early when
+// the metadata show that the unreachable broker has just been elected for some partition.
 //
-// A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. The replica
-// waits for its turn in a single queue, whichever leader it follows. While waiting, the replica is removed from its
-// fetch session, so that the session's other partitions aren't slowed down.
+// A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. All such
+// replicas wait for their turns in one queue, even if they follow different leaders. While waiting, the replica is
+// removed from its fetch session, so that the session's other partitions aren't slowed down.
 //
 // Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_REPLICATION_FETCHERS_H_
@@ -98,7 +98,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   // ---- With mutex_ held ----
   Leader& LeaderOf(NodeId id) QUORATE_REQUIRES(mutex_);
   void Update(Follower& follower, const PartitionId& id, const partition::Replica& replica) QUORATE_REQUIRES(mutex_);
-  // Whether the throttle holds this follower back. If so, it is queued.
+  // Whether the throttle holds this follower back. If so, the follower is queued in awaiting_turn_.
   bool AwaitsTurn(Follower& follower, const PartitionId& id, const partition::Replica& replica)
       QUORATE_REQUIRES(mutex_);
   void EndTurn(Follower& follower, const wire::Records& records) QUORATE_REQUIRES(mutex_);

@@ -1,7 +1,7 @@
 // File: cli/common/text_input.h
 //
-// Reads text that may come from Windows. It may have CRLF line ends or a byte order mark, or be in UTF-16, which
-// PowerShell writes to files and pipes. Bytes in any other encoding are passed on unchanged.
+// Reads text that may come from Windows. Such text may have CRLF line ends or a byte order mark. It may also be in
+// UTF-16, which PowerShell writes to files and pipes. Bytes in any other encoding are passed on unchanged.
 //
 //   LineReader lines(context.read_input);
 //   while (true) {

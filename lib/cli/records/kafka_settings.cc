@@ -30,8 +30,8 @@ const std::map<std::string, std::string>& Renamed() {
   return *renamed;
 }
 
-// These properties aren't passed to librdkafka. Each one either tunes only the Java client, is overridden by Kafka's
-// console tools, or is applied by quorate's commands themselves.
+// These properties aren't passed to librdkafka. Some tune only the Java client, and Kafka's console tools override
+// others. quorate's commands apply the rest themselves.
 constexpr std::array<absl::string_view, 25> kOfJava = {
     "key.serializer",
     "value.serializer",
@@ -141,7 +141,7 @@ absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& pro
 absl::StatusOr<std::vector<KafkaSetting>> SecuritySettings(const std::vector<ClientProperty>& properties) {
   std::map<std::string, std::string> all;
   for (const auto& [key, value, where] : properties) {
-    // Leave out the other ssl.* keys, which go to librdkafka directly.
+    // Among the ssl.* keys, take only those of the key and trust stores. The rest go to librdkafka directly.
     if (!absl::StartsWith(key, "ssl.") || key == "ssl.key.password" || IsJavaSecurityKey(key)) all[key] = value;
   }
   // librdkafka supports GSSAPI and OAUTHBEARER, but ParseClientSecurity doesn't. For these mechanisms, remove the SASL_

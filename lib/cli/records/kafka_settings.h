@@ -1,7 +1,7 @@
 // File: cli/records/kafka_settings.h
 //
-// Users' client properties are written for the Java client. The console commands use librdkafka, which has other names
-// for some properties and lacks others. This file translates the properties, so that existing property files keep
+// Users' client properties are written for the Java client. The console commands use librdkafka, where some properties
+// have different names and some don't exist. This file translates the properties, so that existing property files keep
 // working:
 //
 //   ToLibrdkafka({"max.request.size", "2000000", …})  →  {{"message.max.bytes", "2000000"}}

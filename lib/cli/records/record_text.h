@@ -65,7 +65,7 @@ struct RecordFormat {
 // nothing and returns an error that names the record.
 absl::Status AppendRecord(const RecordFormat& format, const OutputRecord& record, std::string* out);
 
-// Appends one line of JSON with all fields. Bytes that aren't UTF-8 go into keyBase64 and valueBase64.
+// Appends one line of JSON with all fields. A key or value that isn't UTF-8 goes into keyBase64 or valueBase64.
 absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& record, std::string* out);
 
 // ---- Reading --------------------------------------------------------------------------------------------------------

@@ -4,22 +4,22 @@
 // frame that says where the batches are. A busy partition has a *stream*, which goes through four states: requested,
 // catching up, writing directly, and stopped. The rules:
 //
-// 1. A partition's active segment has one writer. The settler, which normally copies batches from the journal to the
-//    segments, grants the segment to the stream (PartitionLog::direct) after it has prepared and synced the directory.
-//    It gets the segment back only when all of the stream's extents have been applied to the catalog.
+// 1. A partition's active segment has one writer. Normally that is the settler, which copies batches from the journal.
+//    The settler prepares and syncs the directory, and then grants the segment to the stream (PartitionLog::direct).
+//    The settler gets the segment back only when all of the stream's extents have been applied to the catalog.
 // 2. Batches reach a segment in offset order. So a new stream first catches up: with each group commit, it copies some
 //    of the partition's batches that are still in the journal (its *runs*). New batches go to the journal meanwhile.
-//    The stream's first extent releases all runs at once.
-// 3. Written bytes are part of the log only once a durable extent covers them. The settler later removes any others.
+//    The stream's first extent covers all runs, so the journal can release them at once.
+// 3. Written bytes belong to the log only once a durable extent covers them. The settler later removes uncovered bytes.
 // 4. The batches, and a new segment's directory entry, are synced before their extent is written. With FlushMode::kNone
 //    the batches are synced only just before each sync of the journal, so recovery verifies the last extents.
-// 5. A change that may remove the active segment, or runs that are being copied, stops the stream first.
-// 6. A write that fails for lack of space, descriptors or permissions sends its batches to the journal, where the
-//    settler deals with the cause. Any other failed write, and every failed sync, takes the directory offline.
+// 5. The stream stops before any change that may remove the active segment or the runs that it is copying.
+// 6. If a write fails for lack of space, descriptors or permissions, its batches go to the journal instead. The settler
+//    later deals with the cause. Any other failed write, and every failed sync, takes the directory offline.
 //
-// With FlushMode::kJournal, a stream that writes directly also bypasses the page cache (direct_io_appender.h). It uses
-// the page cache again while a reader is too far behind to be served from memory, so that the reader doesn't wait for
-// the disk.
+// With FlushMode::kJournal, a stream that writes directly also bypasses the page cache (direct_io_appender.h). But
+// while a reader is too far behind to be served from memory, the stream writes through the page cache. That reader then
+// doesn't wait for the disk.
 //
 // Only the thread `quorate-journal` may call this class. It uses the `quorate-sync` threads to sync several segments in
 // parallel.

@@ -9,10 +9,10 @@
 // journal segment's batches at a time, so that space is freed in small steps. This class decides when to write.
 // SettlerRound does the writing: a round visits several partitions and then syncs them together.
 //
-// It works in steps of a few MiB and no faster than necessary, because its writes slow down every flush of the journal.
-// Visiting a partition also has a fixed cost. The settler therefore rests between rounds when many partitions are
-// queued only because their batches are old. All methods may be called from any thread unless their comment says
-// otherwise. The work runs on `executor`.
+// The settler works in steps of a few MiB and no faster than necessary, because its writes slow down every flush of the
+// journal. Visiting a partition also has a fixed cost. The settler therefore rests between rounds if many partitions
+// are queued and only the age of their batches makes them due. All methods may be called from any thread unless their
+// comment says otherwise. The work runs on `executor`.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
 #define QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
 
@@ -51,8 +51,8 @@ class UnusableDirectories {
   // `options` and `catalog` must outlive this object.
   UnusableDirectories(const JournalOptions& options, SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
 
-  // Records a failure of a partition that the caller has already requeued. After a first failure the partition stays
-  // queued, because the next attempt recreates a removed directory.
+  // Records a failure of a partition that the caller has already requeued. The first failure leaves the partition
+  // queued, because the directory may only be missing, and the next attempt recreates it.
   void OnFailure(const PartitionKey& key, const absl::Status& cause);
   // Forgets the partitions that have settled or are gone. Returns true if one of them had left the settler's queue.
   bool ForgetSettled();
@@ -85,7 +85,7 @@ class Settler {
     std::function<uint64_t()> durable_end;            // returns the journal's durable end
     std::function<void()> freed;                      // called when the journal may have space again
     std::function<void(const absl::Status&)> failed;  // called when the disk has returned an error
-    std::function<void()> touch;                      // writes an empty frame, so that a new catalog gets a new name
+    std::function<void()> touch;                      // writes an empty frame; catalogs are named by journal position
     // While the disk is full, the settler doesn't rest, because it may free space by deleting obsolete files.
     std::function<bool()> is_disk_full = nullptr;
   };
@@ -115,7 +115,7 @@ class Settler {
   // OK unless the partition's own directory keeps it from settling.
   [[nodiscard]] absl::Status CheckDirectory(const PartitionKey& key) const { return unusable_.Check(key); }
   // Settles as much as it can within `limit`, so that the next start has little to read. Set `is_last` if the journal
-  // stops next. No reader is left then, so truncated batches can be cut from the segment files.
+  // stops next. In that case no reader is left, so the settler can remove truncated batches from the segment files.
   void SettleAll(absl::Duration limit, Journal::Done done, bool is_last = true);
 
  private:
@@ -128,7 +128,8 @@ class Settler {
   void Step();
   absl::Status Work();
   void OnError(absl::Status error);
-  // Not OK if partitions that can't settle pin so much of the journal that the others may never get space.
+  // Partitions that can't settle pin journal segments. Returns an error if they pin so many that the other partitions
+  // may never get space.
   [[nodiscard]] absl::Status CheckPinned() const;
   void SetStalled(const absl::Status& cause);  // an OK status ends the stall
   void TakeTick();
@@ -146,7 +147,7 @@ class Settler {
   absl::Status FinishRound();
 
   // Whether journal segments whose batches have all settled should be freed now. A segment can be freed only after two
-  // more catalog files are written, because recovery may use either of the two on disk.
+  // more catalog files are written, because two catalog files are kept on disk and recovery may use either.
   [[nodiscard]] bool MustFree() const;
   [[nodiscard]] bool CatalogIsDue(bool is_wanted);
   absl::Status WriteNewCatalog();
@@ -174,7 +175,7 @@ class Settler {
   std::deque<Tick> ticks_;
   SettlerRound round_;
   uint64_t step_bytes_ = 0;
-  size_t rests_after_ = 0;             // partitions in the last round if this step ended early to rest; else 0
+  size_t rests_after_ = 0;             // size of the round that the settler now rests after; 0 if no rest is due
   std::optional<Instant> busy_since_;  // start of the busy period that MeasureRate measures next
   double measured_bytes_ = 0;
   double measured_seconds_ = 0;

@@ -1,7 +1,7 @@
 // File: wire/messages/produce.h
 //
 // Produce appends one record batch to each partition. A decoded request doesn't own its batches: they point into the
-// buffer that it was decoded from. With acks=0 there is no response (K-P1).
+// request's input buffer. With acks=0 there is no response (K-P1).
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_WIRE_MESSAGES_PRODUCE_H_
