@@ -26,8 +26,8 @@ struct ProducerStamp {
 };
 
 // A batch of one partition's records. It encodes each record on arrival, and compresses the records once, before the
-// first attempt. Each retry sends a copy of the buffer, because a broker in this process modifies the buffer in place
-// and keeps it.
+// first attempt. A broker in this process keeps the buffer that it receives and modifies it in place, so each retry
+// sends a new copy.
 class OutgoingBatch {
  public:
   OutgoingBatch(wire::Compression compression, Instant deadline)
@@ -136,8 +136,8 @@ namespace {
 constexpr absl::Duration kProduceTimeoutMax = absl::Seconds(30);  // request.timeout.ms
 constexpr size_t kBatchBytesMin = 1024;
 
-// Whether the error says that the batch's producer id, epoch or sequence isn't the one that the leader expects. If so,
-// the leader doesn't have the batch, even if a former leader stored an earlier attempt.
+// Whether `error` means that the leader expected a different producer id, epoch or sequence. Such an error proves that
+// the current leader doesn't have the batch, even if a former leader stored an earlier attempt.
 bool IsProducerStateMismatch(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kUnknownProducerId;
@@ -372,7 +372,7 @@ void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
   Complete(turn, RecordError(result.error_code, batch->outcome(), message));
 }
 
-// Splits a batch that was refused for its size or for some of its records, so that the valid records are still stored.
+// Splits a batch that the leader refused as too large or as partly invalid. The valid records can then still be stored.
 void BatchSender::Split(const Turn& turn, bool is_too_large) {
   Turn next;
   {

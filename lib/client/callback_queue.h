@@ -2,7 +2,7 @@
 //
 // A queue of application callbacks that are ready to run. They run one at a time, on the thread that the node uses for
 // application code. A producer or consumer that is being destroyed calls Drain. Drain runs the queued callbacks
-// immediately, before the objects that they refer to are destroyed.
+// immediately, while the objects that the callbacks use still exist.
 //
 //   struct Callback { void operator()() &&; };   // movable; runs the application's function
 //   auto callbacks = std::make_shared<CallbackQueue<Callback>>(node);

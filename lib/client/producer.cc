@@ -35,8 +35,8 @@ constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(10);
 constexpr size_t kRecordOverhead = 96;
 // A blocked SendOrWait checks this often whether its record fits or the producer has been closed.
 constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
-// Send queues an error callback for each record that it refuses. To limit their memory, Send slows down once this many
-// error callbacks are queued.
+// Send queues an error callback for each record that it refuses. Once this many are queued, Send slows down to limit
+// the memory that the callbacks use.
 constexpr size_t kQueuedRefusalsMax = 4096;
 constexpr absl::Duration kRefusalDelay = absl::Milliseconds(1);
 // The key in Topic::held for records whose topic is unknown. The other keys are partition indexes.

@@ -31,8 +31,8 @@ absl::Status StalledError(const std::string& path) {
                    absl::StrCat("the journal of ", path, " is full, and its records can't be written to segments"));
 }
 
-// Returns the stored broker epoch, or nullopt if this directory may have lost data unnoticed. A known damaged range
-// doesn't count as such a loss, because the replica knows which offsets are missing and can repair them.
+// Returns the stored broker epoch, or nullopt if this directory may have lost records at unknown offsets. Damage at
+// known offsets doesn't invalidate the epoch, because the replica can repair that damage.
 std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
   // Release 0.2.0 records damage without its offsets, so the replica can't tell which records are lost.
   const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(), [](const auto& entry) {
@@ -412,7 +412,7 @@ void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   if (absl::Status refusal = queue_.BeginImport(key); !refusal.ok()) {
     return queue_.Push(ChangeCall{key, std::nullopt, std::move(done), std::move(refusal)});
   }
-  // The settler's thread deletes the files in partition directories that the catalog doesn't list. Move the imported
+  // The settler's thread deletes a file from a partition's directory unless the catalog lists it. Move the imported
   // segments on that same thread, so that the move can't race with such a deletion.
   settle_executor_->Post([this, key, log, done = std::move(done)]() mutable {
     absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, key, log);

@@ -41,7 +41,7 @@ class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChan
  public:
   static std::unique_ptr<ReplicaClient> Make(net::IoThreads* threads, ReplicaClientOptions options);
   // Keeps a connection to this broker open, even without requests, to detect when the broker dies. The connection opens
-  // once `after` has passed. If the broker is still gone then, `on_broker_gone` is called for it again.
+  // once `after` has passed. If the broker is gone then, `on_broker_gone` runs, even if it has run before.
   virtual void Watch(NodeId broker, absl::Duration after) = 0;
   // Probes now whether the broker is gone, even if there was never a connection to it.
   virtual void Look(NodeId broker) = 0;

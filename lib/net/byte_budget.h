@@ -28,9 +28,9 @@ class ByteBudget {
   explicit ByteBudget(size_t limit) : limit_(limit) {}
 
   [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
-  // Call when the budget is full. Returns true if space is available again. Also returns true if `reader` is in the
-  // middle of a frame and no other reader exceeds the limit. Otherwise returns false, and `again` runs once there is
-  // space, on the thread that released the space.
+  // Call when the budget is full. Returns true if `reader` may read on. It may if space has been freed since, or if it
+  // is in the middle of a frame and no other reader exceeds the limit. Otherwise returns false, and `again` runs once
+  // there is space, on the thread that released the space.
   bool EnterOrWait(const void* reader, bool in_frame, Task again);
   // Call when `reader` completes a frame. If the reader held the right to exceed the limit, that right passes to
   // `share`, the completed frame's part of the budget.

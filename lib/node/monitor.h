@@ -37,13 +37,13 @@ namespace quorate::node {
 //
 // Calls block, and any thread may make them.
 
-// The key of a read-only broker config. The value names a partition that the broker leads and that has a long-running
-// open transaction. Because the leader reports it, this config also reveals hanging transactions, which no coordinator
-// knows about.
+// The key of a read-only broker config. A broker sets the value if it leads a partition with a long-running open
+// transaction. The value is that partition's name. The config thus also reveals hanging transactions, which no
+// coordinator knows about.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 
-// Adds the disks of the unfenced brokers to `facts`, and marks the brokers that don't respond. Also checks whether the
-// leaders that are alone in their ISR lack records.
+// Adds the disks of the unfenced brokers to `facts`, and marks the brokers that don't respond. Also checks each leader
+// that is alone in its ISR, and adds it to `facts` if it has a damaged log or refuses to lead.
 void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
 
 struct GroupSurvey {

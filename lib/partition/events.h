@@ -141,8 +141,8 @@ struct Write {
   bool follows_refusal = false;  // this broker may just have refused an earlier batch of the producer (K-I5)
   size_t producers_max = Producers::kProducersMax;
   std::optional<Verification> verification = std::nullopt;  // if this is outdated, the batch is refused
-  // Set only for a write by a group or transaction coordinator. It is the leader epoch in which that coordinator loaded
-  // the log. A coordinator's batches have no sequence numbers.
+  // The leader epoch in which the writing coordinator loaded the log. Only a group or transaction coordinator sets this
+  // field. A coordinator's batches have no sequence numbers.
   std::optional<int32_t> coordinator_of_epoch = std::nullopt;
 };
 
@@ -185,7 +185,7 @@ struct ClientRead {
   bool from_follower = true;  // a follower may serve the read (Fetch version 11 and later)
 };
 
-// A follower sends this as its last fetched epoch to repair a damaged range. The fetch's high watermark field then
+// To repair a damaged range, a follower sends this as its last fetched epoch. The fetch's high watermark field then
 // carries the end of that range. Leaders of earlier releases treat such a request as a fetch without an epoch.
 inline constexpr int32_t kRepairEpoch = -2;
 
@@ -206,8 +206,8 @@ struct FetchPosition {
   Offset from;
   Offset start;
   bool request_offsets = false;  // first request the leader's start and end offsets (K-R32)
-  // A change of this flag makes the follower list the partition in its next incremental fetch. Otherwise the follower
-  // of an idle partition couldn't rejoin the ISR.
+  // A change of this flag makes the follower list the partition in its next incremental fetch. Incremental fetches
+  // normally omit an idle partition, and the follower can't rejoin the ISR until a fetch lists that partition.
   bool in_isr = true;
   Offset repair_end = kNoOffset;  // end of the damaged range, if last_epoch is kRepairEpoch
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;

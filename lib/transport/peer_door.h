@@ -1,6 +1,6 @@
 // Routes a port's inbound peer streams. Many quorums may share a port. A stream's first message, the hello, names the
-// cluster and usually the node that it is meant for. PeerDoor owns the stream until the hello arrives, and then passes
-// it to that node's transport (PeerHub). A stream that sends nothing is closed after a timeout (F-X03).
+// cluster and usually the destination node. PeerDoor owns the stream until the hello arrives, and then passes the
+// stream to that node's transport (PeerHub). A stream that sends nothing is closed after a timeout (F-X03).
 //
 // Thread-safe.
 #ifndef QUORATE_LIB_TRANSPORT_PEER_DOOR_H_
@@ -21,7 +21,7 @@ class PeerHub;
 
 class PeerDoor {
  public:
-  // From now on streams may be routed to `hub`, for as long as it lives.
+  // Registers `hub` as a destination for streams. PeerDoor doesn't keep the hub alive.
   void Add(const std::shared_ptr<PeerHub>& hub);
   // Whether any hub was ever added.
   [[nodiscard]] bool IsInUse() const;

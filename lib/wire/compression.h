@@ -44,7 +44,7 @@ std::string Compress(Compression compression, absl::string_view bytes, const Com
 // Returns whether Kafka's Java client can read `compressed`, which must be valid input for Decompress. For LZ4, Java
 // reads only a single frame of independent blocks.
 bool IsPortable(Compression compression, absl::string_view compressed);
-// The part of IsPortable's check that needs only the first kLz4PrefixBytes of an LZ4 frame.
+// HasPortableLz4Prefix is a partial IsPortable check. It reads only the first kLz4PrefixBytes of an LZ4 frame.
 inline constexpr size_t kLz4PrefixBytes = 5;
 bool HasPortableLz4Prefix(absl::string_view compressed);
 

@@ -85,9 +85,9 @@ std::optional<std::string> MakePortable(const Batch& batch);
 std::optional<bool> CommitsTransaction(const Batch& control);
 // The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
 int32_t CoordinatorEpochOf(const Batch& marker);
-// Returns true if a batch with producer epoch `epoch` shows that the marker of its producer's open transaction was
-// lost. All records of that transaction have `open_epoch`, and its marker has the same epoch or the next. A batch with
-// a higher epoch must belong to a later transaction.
+// Detects that the marker of an open transaction was lost. The transaction's records have producer epoch `open_epoch`,
+// and its marker has that epoch or the next. `epoch` and `is_marker` describe a later batch of the same producer.
+// Returns true if `epoch` is too high for the batch to belong to the open transaction.
 constexpr bool FollowsLostMarker(int16_t epoch, bool is_marker, int16_t open_epoch) {
   return epoch > open_epoch + (is_marker ? 1 : 0);
 }

@@ -391,7 +391,7 @@ TEST_CASE("a coordinator learns of new topics, and fails all pending requests wh
   CHECK(broker.Beat() == wire::kNotCoordinator);
 }
 
-TEST_CASE("A coordinator doesn't fence a static member if it may have lost leadership", "[coordinator_shards]") {
+TEST_CASE("A coordinator that may have lost leadership doesn't fence a static member", "[coordinator_shards]") {
   Groups groups;
   groups.Create({NodeId(1), NodeId(2)});
   groups.one.has_quorum = GENERATE(true, false);

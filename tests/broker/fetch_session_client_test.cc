@@ -69,7 +69,7 @@ TEST_CASE("An incremental fetch lists only the partitions that changed") {
   CHECK(Next(session) == "9/3:");
 }
 
-TEST_CASE("A partition that is removed and added again between two fetches is listed, not forgotten") {
+TEST_CASE("Removing and re-adding a partition between two fetches doesn't drop it from the session") {
   FetchSessionClient session = Opened();
   session.Remove({kOrders, 0});
   session.Set({kOrders, 0}, At(5), Offset(4));
@@ -98,7 +98,7 @@ TEST_CASE("A fetch response is matched to the position in its request") {
   CHECK(session.PositionIn({kOrders, 0}, parked) == At(5));
   CHECK(session.PositionIn({kOrders, 7}, parked) == std::nullopt);
 
-  // The request is still waiting at the leader. A change of the follower's log start offset doesn't invalidate it.
+  // The parked request stays valid if only the follower's log start offset changes.
   FetchSessionClient::Position raised = At(5);
   raised.start = Offset(2);
   session.Set({kOrders, 0}, raised, Offset(4));

@@ -157,7 +157,7 @@ TEST_CASE("A follower writes the fetched records, and acknowledges them with its
   const auto stored = f.machine.ReadAll(f.all.at(0)->key(), 0);
   REQUIRE(stored.ok());
   CHECK(*stored == journal::MakeBatch(0, 4, 3, 10) + journal::MakeBatch(3, 4, 2, 10));
-  // The response has only a high watermark, so the next request lists no partition.
+  // This response has no records, so the fetch offset stays the same and the next request lists no partition.
   f.Answer(std::move(second), {FetchersFixture::Data(0, 5)});
   auto third = f.Next();
   CHECK(Named(third).empty());
@@ -191,7 +191,7 @@ TEST_CASE("A newly followed partition doesn't wait for a fetch that is parked at
   CHECK(overtaking.request->session_epoch == parked.request->session_epoch + 1);
   f.Answer(std::move(parked), {}, wire::kInvalidFetchSessionEpoch);
   CHECK(f.leaders.open.empty());
-  // The later request covers both partitions.
+  // `overtaking` lists only partition 1, but its fetch session also covers partition 0.
   f.Answer(std::move(overtaking), {FetchersFixture::Data(0, 0, journal::MakeBatch(0, 4, 1, 10))});
   CHECK(Named(f.Next()) == "0@1");
 }
@@ -336,7 +336,7 @@ TEST_CASE("A follower backs off if it can't append the leader's batches") {
   CHECK(f.End(0) == 1);
 }
 
-TEST_CASE("A follower lists an idle partition in its fetch again when it needs to rejoin the ISR") {
+TEST_CASE("To rejoin the ISR, a follower lists an idle partition in its fetch again") {
   FetchersFixture f;
   f.Assign(0, 2, 4);
   f.Answer(f.Next(), {});

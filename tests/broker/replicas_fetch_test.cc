@@ -165,7 +165,7 @@ TEST_CASE("a leader sends a consumer to the in-sync follower in its rack", "[rep
   CHECK(preferred("") == -1);
 }
 
-TEST_CASE("a fetch response holds whole batches: at least one, and otherwise no more than fit", "[replicas]") {
+TEST_CASE("a fetch response holds whole batches, and only its first batch may exceed the size limits", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("orders", 2);
   const std::string value(300, 'x');
@@ -348,7 +348,7 @@ TEST_CASE("a session's next fetch replaces its waiting fetch", "[replicas]") {
   CHECK(Values(next->value().responses.at(0).partitions.at(0).records) == Strings{"x"});
 }
 
-TEST_CASE("a fetch session ends with its last partition, and accepts only its next epoch", "[replicas]") {
+TEST_CASE("a fetch session accepts only its next epoch, and ends when its last partition is removed", "[replicas]") {
   OneBroker broker;
   broker.CreateTopic("a");
   broker.CreateTopic("b");
@@ -475,7 +475,7 @@ struct FollowerSession {
   int32_t epoch = 0;
 };
 
-TEST_CASE("A fetch that a newer fetch replaces before it starts still updates its session") {
+TEST_CASE("A session records the offsets of a queued fetch, even if a newer fetch replaces that fetch") {
   FollowerSession s;
   s.Write(2);
   (void)s.one.Fetch(s.Naming(1, 0));  // keeps the session busy until partition 1's log is open
@@ -495,7 +495,7 @@ TEST_CASE("A session ends when too many of its fetches wait for the disk") {
   CHECK(last->value().error_code == wire::kFetchSessionIdNotFound);
 }
 
-TEST_CASE("A follower's fetch offset in a future leader epoch takes effect once the leader learns of that epoch") {
+TEST_CASE("If a follower fetches with a newer leader epoch, its offset counts once the leader learns that epoch") {
   FollowerSession s;
   s.Write(0);
   wire::FetchRequest early = s.Naming(0, 1);

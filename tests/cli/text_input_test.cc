@@ -40,7 +40,7 @@ std::vector<std::string> Lines(const std::string& bytes, size_t piece) {
   }
 }
 
-TEST_CASE("Input lines are the same whichever program wrote them, and however they are split into reads", "[cli]") {
+TEST_CASE("A line reader returns the same lines for any encoding, line ending and read size", "[cli]") {
   const std::vector<std::string> expected = {"eins", "", "gr\xc3\xbc\xc3\x9f\x65 \xf0\x9f\x98\x80", "last"};
   const std::u16string wide = u"eins\r\n\r\ngr\u00fc\u00dfe \U0001F600\r\nlast";
   const std::string text = "eins\n\ngr\xc3\xbc\xc3\x9f\x65 \xf0\x9f\x98\x80\r\nlast";

@@ -23,8 +23,8 @@ constexpr int kKills = 6;
 constexpr int kPartitions = 6;
 // librdkafka's reconnect backoff grows to ten seconds, even after successful connections. That backoff would dominate
 // the measured waits, so these settings shorten it when QUORATE_KILLS is set. Other runs keep the default, because a
-// short backoff can make librdkafka 2.0 fail. The client may reach a new leader before that broker knows of its
-// election, and then give up when the broker takes over.
+// short backoff can make librdkafka 2.0 fail. With a short backoff, the client may reach a newly elected leader too
+// early, before the broker knows that it leads. The client then gives up when the broker starts to lead.
 const std::vector<std::string> kWithoutBackoff = {"reconnect.backoff.ms=10", "reconnect.backoff.max.ms=50",
                                                   "retry.backoff.ms=10", "topic.metadata.refresh.fast.interval.ms=10"};
 
@@ -86,7 +86,7 @@ TEST_CASE("An idempotent producer's records survive kills of any node, once and 
 }
 
 // Followers normally notice a dead broker when their fetches fail, but they don't fetch from a broker that leads
-// nothing. Until that broker leaves the ISR, the partition's leader waits for it on every record.
+// nothing. Such a broker must still leave the ISRs quickly, because leaders wait for every ISR member on each record.
 TEST_CASE("A broker that leads no partition leaves the ISRs as soon as it dies", "[clients]") {
   Cluster cluster(3, 3, "broker.session.timeout.ms=300000\n");
   for (int id = 1; id <= 3; ++id) cluster.Start(id);

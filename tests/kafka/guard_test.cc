@@ -1,4 +1,5 @@
-// The guard in front of a real connection, which remembers the topics that its client may write to.
+// Tests the guard (the ACL check before each handler) on a real connection. The connection caches the topics that its
+// client may write to.
 #include <map>
 #include <string>
 #include <utility>

@@ -111,7 +111,8 @@ TEST_CASE("A large frame's buffer is reused, but only when nothing refers to it"
   CHECK(third.bytes == std::string(200'000, 'c'));
 }
 
-TEST_CASE("A buffer pool limits idle memory, returns close fits, and evicts buffers of unused sizes", "[net]") {
+TEST_CASE("A buffer pool limits idle memory, hands out nearly exact sizes, and evicts buffers of unused sizes",
+          "[net]") {
   constexpr size_t kLimit = 1 << 20;
   auto pool = std::make_shared<BufferPool<std::string>>(kLimit);
   std::vector<std::shared_ptr<std::string>> held;
@@ -134,7 +135,7 @@ TEST_CASE("A buffer pool limits idle memory, returns close fits, and evicts buff
   held.back()->assign(50'000, 'x');
 }
 
-TEST_CASE("F-X04: lengths beyond the limit and negative ones are refused", "[net]") {
+TEST_CASE("F-X04: a frame length is refused if it is negative or above the limit", "[net]") {
   const auto refused = [](const std::string& length) {
     FrameReader reader(1000);
     absl::string_view bytes(length);

@@ -145,7 +145,8 @@ TEST_CASE("The index agrees with a scan of all ACLs", "[security]") {
   }
 }
 
-TEST_CASE("Before the ACLs are loaded only super users pass, and the others may retry", "[security]") {
+TEST_CASE("Until the ACLs are loaded, only super users are allowed, and other users get a retriable error",
+          "[security]") {
   Judge judge({}, /*allows_uncovered=*/true, /*is_ready=*/false);
   CHECK(judge.authorizer.CheckCluster("User:root", "", Op::kClusterAction, "Peer").ok());
   CHECK(IsRetriable(judge.authorizer.CheckCluster("User:a", "", Op::kClusterAction, "Peer")));

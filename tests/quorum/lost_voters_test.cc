@@ -53,7 +53,7 @@ TEST_CASE("A static quorum survives the loss of every disk, one at a time", "[qu
   CHECK(cluster.Propose(cluster.AwaitLeader(), {"1"}).value().results.front() == "4");
 }
 
-TEST_CASE("A static voter may lose its disk before the voter set names that disk", "[quorum]") {
+TEST_CASE("A static voter recovers if it loses its disk before the voter set has its directory id", "[quorum]") {
   QuorumCluster cluster(3);
   MakeStatic(cluster);
   cluster.StartAll();
@@ -70,7 +70,7 @@ TEST_CASE("A static voter may lose its disk before the voter set names that disk
   CHECK(cluster.At(victim).fault == absl::OkStatus());
 }
 
-TEST_CASE("A new quorum is formed from one survivor, and fences the others until they rejoin", "[quorum]") {
+TEST_CASE("One survivor forms a new quorum, which fences the other nodes until they rejoin", "[quorum]") {
   QuorumCluster cluster(3);
   MakeStatic(cluster);
   cluster.StartAll();
@@ -79,7 +79,8 @@ TEST_CASE("A new quorum is formed from one survivor, and fences the others until
   REQUIRE(cluster.Read(1).ok());
   CHECK(ReasonOf(FormNewQuorum(StorageOfMember(cluster, 1)).status()) == Reason::kInUse);
   cluster.Crash(1);
-  // Node 2 gets a committed record that the new quorum will lack, and in one variant a snapshot. Node 3 loses its disk.
+  // Node 2 gets a committed record that the new quorum will lack. In one variant, node 2 also takes a snapshot. Node 3
+  // loses its disk.
   REQUIRE(cluster.Propose(cluster.AwaitLeader(), {"1000"}).ok());
   REQUIRE(cluster.Read(2).ok());
   if (GENERATE(false, true)) REQUIRE(cluster.TakeSnapshot(2).ok());

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy, with the short list of .clang-tidy, over the translation units of a finished build.
+"""Runs the checks that .clang-tidy lists over the translation units of a finished build.
 
-clang can't read gcc's precompiled headers, so each command is given to it without them. The plugin
-skip_system_headers.cc halves the time. It needs libclang-14-dev and llvm-14-dev; without them the checks are the same.
+clang can't read gcc's precompiled headers, so this script drops them from each compile command. The plugin
+skip_system_headers.cc halves the time. The plugin needs libclang-14-dev and llvm-14-dev. Without those packages, the
+same checks run more slowly.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ PLUGIN_SOURCE = Path(__file__).resolve().with_name("skip_system_headers.cc")
 
 class Unit(NamedTuple):
     file: Path
-    sources: list[Path]  # ours; several in a unity build
+    sources: list[Path]  # the unit's sources under FOLDERS; several in a unity build
     flags: list[str]
 
 
@@ -49,7 +50,7 @@ def units_of(build: Path) -> list[Unit]:
 
 
 def added_since(commit: str) -> set[Path]:
-    """The C++ files that this commit didn't have."""
+    """Returns the C++ files that were added after `commit`."""
     command = ["git", "-C", str(ROOT), "diff", "--name-only", "--diff-filter=A", commit, "--", "*.cc", "*.h"]
     names = subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
     return {ROOT / name for name in names}
@@ -92,7 +93,7 @@ def main() -> int:
         units.append(Unit(PLUGIN_SOURCE, [PLUGIN_SOURCE], ["-std=c++17", f"-isystem{llvm_headers()}"]))
     if arguments.since is not None:
         added = added_since(arguments.since)
-        # A new header counts for the sources of its folder, which include it.
+        # clang-tidy sees a new header only through a source file, so check all sources in the header's folder.
         folders = {path.parent for path in added if path.suffix == ".h"}
         units = [unit for unit in units if any(path in added or path.parent in folders for path in unit.sources)]
         options.append("--line-filter=" + json.dumps([{"name": str(path.relative_to(ROOT))} for path in added]))

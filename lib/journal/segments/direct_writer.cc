@@ -36,8 +36,8 @@ absl::Status Declined(absl::string_view why) { return MakeError(Reason::kOverloa
 // Syncs run in parallel, because a sync mostly waits for the device, and one cache flush can complete several syncs.
 constexpr size_t kSyncThreads = 3;
 
-// Syncs files on several threads. Each thread, including the caller's, takes the next unsynced file, so the caller
-// never waits for a thread that hasn't started.
+// Syncs files on several threads. Each thread, including the caller's, takes unsynced files until none is left. If a
+// helper thread starts late, the caller thus syncs the files itself instead of waiting.
 class ParallelSync {
  public:
   explicit ParallelSync(std::vector<File*> files) : files_(std::move(files)) {}
@@ -142,8 +142,8 @@ bool DirectWriter::StaysBusy(Stream* stream, Instant now) const {
   const Load load = found == loads_.end() ? Load() : found->second;
   if (options_.flush == FlushMode::kJournal && 2 * load.bytes < load.groups * options_.direct_bytes) return false;
   if (load.bytes / kQuietLoad >= options_.direct_bytes) stream->busy_at = now;
-  // Stop an idle stream early if it hasn't caught up. Neither the idle stream nor the settler would copy the
-  // partition's batches, so they would keep occupying the journal.
+  // Stop an idle stream early if it hasn't caught up. A stream copies old batches only during appends, and the settler
+  // leaves those batches to the stream. They would therefore keep occupying the journal.
   if (stream->state != State::kDirect) return now - stream->busy_at <= kWindow;
   // Check that the file still exists, because writes and syncs succeed even on a removed file.
   const std::string path =
@@ -313,7 +313,7 @@ absl::Status DirectWriter::AddBatches(Stream* stream, Append* append) {
 }
 
 // Starts the writeback of the new bytes. Unless a sync follows at once, the writeback ends at a multiple of
-// kWriteOutBytes. Writing the last page would be wasted, because the next append dirties it again.
+// kWriteOutBytes. That skips the partly filled last page, which the next append would dirty again.
 absl::Status DirectWriter::StartWriteOut(Stream* stream) const {
   const bool is_all = options_.flush == FlushMode::kJournal && stream->state == State::kDirect;
   const uint64_t bytes = stream->writer->segments().back().bytes;

@@ -26,12 +26,12 @@ class PartitionDirectories {
   PartitionDirectories(FileSystem* files, std::string path) : files_(files), path_(std::move(path)) {}
 
   [[nodiscard]] std::string PathOf(const PartitionKey& key, absl::string_view topic) const;
-  // If the directory at this partition's path belongs to another topic, returns that topic's id; otherwise zero. A
-  // stored id that can't be parsed, or is off by one character, is taken to be a corrupt copy of this topic's id.
+  // If the directory at this partition's path belongs to another topic, returns that topic's id; otherwise zero. Also
+  // returns zero if the directory's topic id looks corrupt: unparsable, or one character away from the id in `key`.
   [[nodiscard]] absl::StatusOr<Uuid> ForeignTopic(const PartitionKey& key, absl::string_view topic) const;
   // Ensures that the partition's directory exists. If another topic's directory is at that path, that directory gets
-  // the suffix "-stray". Set `has_files` if the catalog lists segments for the partition. A slightly corrupt topic id
-  // is then tolerated, as in ForeignTopic.
+  // the suffix "-stray". Set `has_files` if the catalog lists segments for the partition. Make then keeps a directory
+  // whose topic id looks corrupt (see ForeignTopic).
   absl::Status Make(const PartitionKey& key, absl::string_view topic, bool has_files) const;
   // Replaces the partition's directory with the directory `prepared`, which has the same parent. The replacement is
   // durable.
