@@ -49,7 +49,7 @@ absl::StatusOr<Measurement> OneRecordAtATime(System& system, const Extent& exten
 // Measures a consumer that reads a backlog on an idle system. Then measures a steady producer's latency while the
 // consumer reads a second backlog. With `cold`, the backlogs are first evicted from the page cache.
 absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool cold);
-// Measures the time from when a 64 KiB batch is due to be sent until a consumer has received it.
+// Measures the latency of 64 KiB batches, from a batch's scheduled send time until a consumer has received the batch.
 absl::StatusOr<Measurement> EndToEnd(System& system, const Extent& extent, double bytes_per_second);
 
 // ---- real_clients.cc. Both producers are idempotent, and compress JSON records. Figures count uncompressed bytes.
@@ -59,8 +59,8 @@ absl::StatusOr<Measurement> LibrdkafkaWrites(System& system, const Extent& exten
 absl::StatusOr<Measurement> PerfTestWrites(System& system, const Extent& extent, const std::string& codec,
                                            const std::string& libraries);
 
-// ---- overhead.cc. Each function compares the CPU time per request of several brokers. Their configurations are
-// `plain` with and without the measured feature.
+// ---- overhead.cc. Each function compares the CPU time per request of several brokers. Every broker uses the options
+// in `plain`, with the measured feature either on or off.
 
 absl::StatusOr<Measurement> CostOfAcls(const BrokerOptions& plain, absl::Duration time);
 absl::StatusOr<Measurement> CostOfMetrics(const BrokerOptions& plain, absl::Duration time);

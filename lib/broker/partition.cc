@@ -27,7 +27,8 @@ constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
 
 // Returns true for errors that depend on the producer state. A deposed leader lacks its successor's batches, so its
-// producer state may be stale. ConfirmError therefore checks the leadership before a client gets such an error.
+// producer state may be stale. So before a client gets such an error, ConfirmError checks that this replica is still
+// the leader.
 bool FollowsFromProducerState(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kInvalidTxnState || error == wire::kPolicyViolation;
@@ -287,8 +288,8 @@ void Partition::AppendNow(NewBatch batch, partition::Write write, Finish finish,
   if (write.refused == wire::kKafkaStorageError) replica_.HandOver(context_->clock->Now(), out);
   replica_.SetIsolated(context_->contact->isolated());
   const partition::Admission admission = replica_.Append(context_->clock->Now(), batch.info, write, out);
-  // Appends by a group or transaction coordinator skip ConfirmError. It is asynchronous, so the coordinator could get
-  // its results out of order.
+  // Appends by a group or transaction coordinator skip ConfirmError. That call is asynchronous, and would let the
+  // coordinator get its results out of order.
   if (FollowsFromProducerState(admission.error) && !write.coordinator_of_epoch.has_value()) {
     ConfirmError(admission.error,
                  [finish = std::move(finish)](wire::ErrorCode error) mutable { std::move(finish)(error, kNoOffset); });

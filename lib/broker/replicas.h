@@ -1,7 +1,7 @@
 // File: broker/replicas.h
 //
-// All partition replicas on this node: the data plane as Kafka's protocol sees it. A handler passes in the decoded
-// request and gets the response, with its partitions in request order:
+// Holds all partition replicas on this node, and serves Kafka's data requests such as Produce and Fetch. A request
+// handler passes in the decoded request and gets the response, with its partitions in request order:
 //
 //   replicas->Produce(context, version, std::move(request), frame, [](wire::ProduceResponse response) { … });
 //
@@ -15,8 +15,8 @@
 //
 // Threads: every method may be called from any thread. The calling thread does the request's work until the request has
 // to wait. The ResponseCallback runs on the calling thread, or on the thread that completes the request's last wait.
-// The callback runs exactly once, with no lock held, possibly before the call returns. It must not block. One thread's
-// calls about one partition take effect in order, so a connection's records stay in order.
+// The callback runs exactly once, with no lock held, possibly before the call returns. It must not block. If one thread
+// makes several calls for the same partition, the calls take effect in order, so a connection's records stay in order.
 #ifndef QUORATE_BROKER_REPLICAS_H_
 #define QUORATE_BROKER_REPLICAS_H_
 
@@ -132,9 +132,9 @@ struct ReplicasDependencies {
   // Creates an empty coordinator for the groups of one partition. It must be thread-safe. If it is null, this node
   // coordinates no groups.
   std::function<std::unique_ptr<groups::Coordinator>()> make_coordinator;
-  // A read barrier. Calls `done` once, on any thread, with an offset that covers everything that the metadata log had
-  // committed at the time of the call. `done` gets an error if the quorum can't confirm such an offset. If this
-  // function is null, the broker treats the metadata from OnMetadata as current.
+  // A read barrier. Calls `done` once, on any thread, with an offset of the metadata log. The offset covers all records
+  // that were committed at the time of the call. `done` gets an error if the quorum can't confirm such an offset. If
+  // this function is null, the broker treats the metadata from OnMetadata as current.
   std::function<void(ChannelDone<Offset> done)> metadata_barrier;
   // Runs when an invariant breaks: this node can't be trusted with records, and has to stop. It may run on any thread,
   // more than once, and must not block. May be null.
@@ -185,12 +185,12 @@ class Replicas {
   virtual void OnControllerChanged() = 0;
 
   // Call it after the controller has moved this broker's partitions to other leaders
-  // (Lifecycle::BeginControlledShutdown). Followers keep fetching until then. Completes all pending requests, accepts
-  // no more, and runs `done` once everything is synced.
+  // (Lifecycle::BeginControlledShutdown). This broker's followers keep fetching until Stop is called. Stop completes
+  // all pending requests, accepts no more, and runs `done` once everything is synced.
   virtual void Stop(absl::AnyInvocable<void()> done) = 0;
 };
 
-// The response to a request about several partitions, which waits for the slowest of them:
+// Collects the response to a request for several partitions, and sends it when the last partition is done:
 //
 //   auto pending = PendingResponse<Response>::Make(std::move(respond));
 //   for (…) { pending->Expect(); Ask(…, [pending, slot] { *slot = …; pending->Done(); }); }

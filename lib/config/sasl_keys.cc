@@ -79,8 +79,8 @@ void FillLogin(const std::vector<security::LoginModule>& modules, SaslOptions* l
   }
 }
 
-// Replaces ${name} in a JAAS file with the value of -Dname, as Java does. Otherwise the literal reference would become
-// the password.
+// Replaces ${name} in a JAAS file with the value of -Dname, as Java does. Otherwise a password of "${name}" would be
+// taken literally.
 absl::Status ExpandJavaProperties(const std::map<std::string, std::string>& properties,
                                   security::JaasSections* sections) {
   for (auto& [section, modules] : *sections) {
@@ -157,8 +157,8 @@ class SaslReader {
   }
 
  private:
-  // Looks `key` up under each prefix, and returns the first match. The other matches are marked as used too, so that
-  // they cause no warning. Another listener may need them.
+  // Looks `key` up under each prefix, and returns the first match. The other matches may apply to another listener, so
+  // they are marked as used too and cause no warning about unused keys.
   const Property* Find(const std::vector<std::string>& prefixes, absl::string_view key) {
     const Property* first = nullptr;
     for (const std::string& prefix : prefixes) {

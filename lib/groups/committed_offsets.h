@@ -3,8 +3,8 @@
 // Stores one group's committed offsets, and handles the requests that commit, fetch or delete them. The group decides
 // which clients may commit (group.h).
 //
-// An offset belongs to a topic id. When a topic is deleted and its name is reused, the old offsets are hidden at once,
-// and deleted soon after (DropUnused).
+// Each offset is stored with its topic's id. When a topic is deleted and its name is reused, the old offsets are hidden
+// at once, and deleted soon after (DropUnused).
 //
 // An offset that is committed in a transaction stays pending until the transaction ends. If two commits are for the
 // same partition, the later one in the log wins, regardless of which transaction ends first. Only one thread at a time

@@ -84,8 +84,8 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool is_offline() const { return loop_.is_offline(); }
   // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const { return queue_.Knows(key); }
-  // Stops the threads and completes all pending calls. Returns true if there were any. The destructor calls Close only
-  // if it hasn't been called yet. If you make further calls after Close, call Close again to complete them.
+  // Stops the threads and completes all pending calls. Returns true if any call was pending. The destructor calls Close
+  // only if the journal is still open. If you make further calls after Close, call Close again to complete them.
   bool Close();
 
  private:
@@ -96,8 +96,8 @@ class DiskJournal final : public Journal {
   // Returns an error if the disk is full, the settler is stuck with a full journal, or a partition's directory is
   // unusable.
   [[nodiscard]] absl::Status FindObstacle(const std::vector<PartitionAppend>& appends) const;
-  // Returns an error if the writer is offline or stuck. Unlike low disk space, this blocks all appends, including those
-  // of partitions that may use the reserved disk space.
+  // Returns an error if the writer is offline or stuck. The error blocks appends to every partition, even to a
+  // partition that may use the reserved disk space.
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
   // Stops direct writes (appends that bypass the journal), so that the settler handles every partition. Then calls

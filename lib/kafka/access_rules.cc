@@ -49,8 +49,8 @@ class AnyRuling {
   [[nodiscard]] wire::ErrorCode Judge(AclOperation operation, security::Resource resource) const {
     return wire::ErrorCode{KafkaErrorOf(access.Check(operation, resource))};
   }
-  // Like Judge, for an item that names a topic. An unknown topic id is refused here, because the handler may find the
-  // topic in newer metadata and serve it unchecked.
+  // Like Judge, for an item that names a topic. An unknown topic id is refused here. Otherwise the handler might find
+  // the topic in newer metadata, and serve the topic without an ACL check.
   template <typename Topic>
   [[nodiscard]] wire::ErrorCode JudgeTopic(AclOperation operation, const Topic& topic) {
     if constexpr (requires { topic.topic_id; }) {
@@ -113,7 +113,7 @@ class Ruling : public AnyRuling {
     return *this;
   }
 
-  // Removes each item that `judge` refuses from the request, and appends that item's error to the response.
+  // Calls `judge` on each item. A refused item is removed from the request, and its error is appended to the response.
   template <typename Item, typename Result, typename ItemJudge>
   Ruling& Each(std::vector<Item> Request::*items, std::vector<Result> Response::*results, ItemJudge judge) {
     if (has_responded_) return *this;
@@ -255,7 +255,7 @@ void OffsetForLeaderEpoch(QUORATE_RULING(OffsetForLeaderEpoch) & r) {
 
 // ---- Topics and configurations -------------------------------------------------------------------------------
 
-// Returns the missing topics that the request would auto-create, but that the client may not create.
+// A Metadata request can auto-create missing topics. Returns the missing topics that the client may not create.
 absl::flat_hash_set<std::string> Uncreatable(QUORATE_RULING(Metadata) & r) {
   absl::flat_hash_set<std::string> names;
   if (!r.parts.auto_create_topics || !r.request.allow_auto_topic_creation || r.HasOnCluster(kCreate)) return names;
@@ -316,8 +316,8 @@ void DescribeConfigs(QUORATE_RULING(DescribeConfigs) & r) {
          [&](const auto& item) { return r.Judge(kDescribeConfigs, ResourceOfConfig(item)); });
 }
 
-// requests/access_rules.cc authorizes topics and brokers. The other resource types never reach those rules, so they are
-// checked here.
+// requests/access_rules.cc authorizes changes to the configs of topics and brokers. Other resource types never reach
+// that file's rules, so they are checked here.
 template <typename Request, typename Response>
 void AlterConfigs(Ruling<Request, Response>& r) {
   r.Each(&Request::resources, &Response::responses, [&](const auto& item) {
@@ -382,7 +382,8 @@ void OffsetFetch(QUORATE_RULING(OffsetFetch) & r) {
     r.Each(&wire::OffsetFetchRequest::groups, &wire::OffsetFetchResponse::groups,
            [&](const auto& group) { return r.Judge(kDescribe, Resource::Group(group.group_id)); });
   }
-  // Whether each group asks for all topics, in response order. Refused groups come last and have no topics.
+  // listings[i] is true if the request asks for all topics of the response's group i. Refused groups need no entry:
+  // they come last in the response, and have no topics.
   std::vector<bool> listings;
   for (const auto& group : r.request.groups) listings.push_back(!group.topics.has_value());
   r.Amend([access = r.access, image = r.parts.image, listings,
@@ -509,8 +510,8 @@ constexpr Rule MakeRule(Steps /*steps*/) {
 
 bool Pass(const GuardParts&, const Access&, const std::shared_ptr<Exchange>&, void*) { return true; }
 
-// Builds a table entry. Within its steps, `r` is the Ruling, Q the request type and A the response type. Need without a
-// resource checks the cluster.
+// Builds a table entry. Within its steps, `r` is the Ruling, Q the request type and A the response type. If r.Need()
+// gets no resource, it checks the permission on the cluster.
 #define QUORATE_RULE(Api, ...)                                \
   MakeRule<QUORATE_RULING(Api)>([](QUORATE_RULING(Api) & r) { \
     using Q [[maybe_unused]] = wire::Api##Request;            \

@@ -61,7 +61,8 @@ class Connection::Request final : public Exchange {
     if (!in_flight.has_value()) return;
     share_ = net::BudgetShare();
     if (*in_flight <= 1) return connection_->OnEnded();
-    // This thread may be about to complete the connection's other requests too.
+    // This thread may be about to complete the connection's other requests too. Deferring OnEnded lets all their
+    // responses go out in one write.
     SendScope::Defer([connection = connection_] { connection->OnEnded(); });
   }
 
@@ -136,8 +137,8 @@ void Connection::OnClosed(absl::Status why) {
     thread_->Cancel(mute_timer_);
   }
   thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
-  // Count and log the closes that refuse a request: an invalid frame length, a frame or login that never completed, or
-  // a frame over the memory budget.
+  // Three causes of a close count as a refused request: a frame's length is invalid, a frame or login never completed,
+  // or a frame exceeds the memory budget.
   if (absl::IsInvalidArgument(why) || absl::IsAborted(why) || absl::IsResourceExhausted(why)) {
     ++state_->refused_requests;
     Log(nullptr, why.message());
@@ -366,7 +367,7 @@ void Connection::OnEnded() {
       if (request->end == End::kClose) {
         finishing_ = true;
         refused = std::move(request);
-        // The later requests get no response, because the client would take the first of them for the missing one.
+        // The later requests get no response. The client would mistake the next response for this request's.
         std::move(in_flight_.begin(), in_flight_.end(), std::back_inserter(ended));
         in_flight_.clear();
         in_flight_bytes_ = 0;

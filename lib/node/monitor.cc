@@ -34,8 +34,8 @@ constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
 constexpr absl::Duration kSurveyWait = absl::Seconds(1);
 constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // the timeout of each request in a survey
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(10);
-// How long an HTTP request waits if there is no recent survey. This is enough for a survey that a hanging broker
-// delays. It is below the ten-second timeout of Prometheus and of the status page.
+// How long an HTTP request waits if there is no recent survey. The wait is long enough even if a hanging broker delays
+// the survey, and stays below the ten-second timeout of Prometheus and of the status page.
 constexpr absl::Duration kScrapeWaitMax = absl::Seconds(6);
 constexpr size_t kLagSeriesMax = 2000;
 
@@ -392,8 +392,9 @@ namespace {
 
 constexpr size_t kSurveyedGroupsMax = 1000;
 
-// Reads the broker's configs. Adds to `facts` the broker's certificates, and the partition that it reports as held back
-// by a long transaction. Returns the broker's quorate.data.reserve.bytes. An Apache Kafka broker reports none of these.
+// Reads the broker's configs. Adds the broker's certificates to `facts`. If the broker reports that a long transaction
+// holds back a partition, adds that partition too. Returns the broker's quorate.data.reserve.bytes. An Apache Kafka
+// broker reports none of these.
 int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
   const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
   if (!described.ok() || described->empty()) return 0;

@@ -47,15 +47,15 @@ class DecidedImages {
     decisions_.push_back(std::move(decision));
   }
 
-  // Returns the image that results from applying the log's records up to `end` to `base`. Returns nullopt if a decision
-  // in that range wasn't kept. Drops the decisions that begin below `end`.
+  // Returns `base` as updated by the log's records up to `end`. Returns nullopt if a decision in that range
+  // wasn't kept. Drops the decisions that begin below `end`.
   std::optional<metadata::BuiltImage> Take(const MetadataImagePtr& base, MetadataProvenance end) {
     metadata::BuiltImage built{base, {}};
     MetadataDelta& delta = built.delta;
     delta.base = base;
     for (; !decisions_.empty() && decisions_.front().begin < end.end; decisions_.pop_front()) {
       Decision& next = decisions_.front();
-      if (next.begin != built.image->provenance().end) continue;  // this decision and all later ones follow a gap
+      if (next.begin != built.image->provenance().end) continue;  // an earlier decision wasn't kept
       built.image = std::move(next.image);
       std::move(next.topics_created.begin(), next.topics_created.end(), std::back_inserter(delta.topics_created));
       delta.partitions.insert(delta.partitions.end(), next.partitions.begin(), next.partitions.end());

@@ -31,7 +31,7 @@ struct StoredTopic {
 };
 
 struct StoredValue {
-  Transaction transaction;  // its state and partitions are stored in `status` and `topics` instead
+  Transaction transaction;  // its state is encoded as `status`, and its partitions as `topics`
   int8_t status = 0;
   std::optional<std::vector<StoredTopic>> topics;
   int16_t next_producer_epoch = -1;

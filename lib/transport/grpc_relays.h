@@ -4,8 +4,8 @@
 // gRPC's own TLS can't share a port with other protocols. The relay also closes a connection whose HTTP/2 header block
 // is too long, because gRPC 1.51 takes quadratic time to parse such a block.
 //
-// gRPC identifies a relayed connection only by the name of the socket pair's other end. So each pair gets a unique
-// name. Find maps that name back to the real caller.
+// gRPC doesn't see the client's address. It sees only the name of the relay's socket, so each relay's socket gets a
+// unique name. GrpcRelays::Find maps that name back to the real caller.
 //
 // Thread-safe. The relays share one I/O thread, which starts with the first connection.
 #ifndef QUORATE_LIB_TRANSPORT_GRPC_RELAYS_H_

@@ -2,7 +2,7 @@
 
     check_snippets.py COMPILER [INCLUDE_DIRECTORY;...]
 
-A snippet below a line `<!-- from PATH -->` quotes the source file PATH, a program that some test runs. The snippet's
+A snippet below a line `<!-- from PATH -->` quotes the source file PATH, which is a tested program. The snippet's
 lines must appear in that file in the same order. `// …` stands for lines that are left out. All other snippets are
 compiled together, each in a namespace of its own.
 """

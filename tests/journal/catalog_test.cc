@@ -36,8 +36,8 @@ void AppendToEnds(SharedCatalog* catalog, std::vector<Written>* frames) {
   }
 }
 
-// Writes a catalog, and appends batches before each of its file writes. Then recovers from that catalog, and returns
-// whether the recovered state equals the live state.
+// Writes a catalog file, and appends batches before each write call to that file. Then recovers from that catalog, and
+// returns whether the recovered state equals the live state.
 bool ComesBack() {
   SharedCatalog catalog;
   catalog.With([](Catalog& now) {
@@ -70,7 +70,7 @@ bool ComesBack() {
   });
 }
 
-TEST_CASE("A catalog that is written during appends recovers the same state as the appends produced", "[journal]") {
+TEST_CASE("Recovery restores the live state, even if batches were appended during the catalog write", "[journal]") {
   CHECK(ComesBack());
   const testing::OneMutant frames_take_effect_twice("J-as-of");
   bool comes_back = true;

@@ -85,7 +85,7 @@ struct SettledLog {
   int reports = 0;
 };
 
-TEST_CASE("Damaged ranges merge, split, and survive their text form", "[journal]") {
+TEST_CASE("Damaged ranges can be merged, split, encoded as text and decoded again", "[journal]") {
   Ranges ranges;
   CHECK(AddRange({Offset(7), Offset(9)}, &ranges));
   CHECK(AddRange({Offset(2), Offset(3)}, &ranges));
@@ -276,7 +276,7 @@ TEST_CASE("Known damage survives a crash, and is cleared when its offsets are re
   CHECK_FALSE(log.machine.journal->Partitions()[0].damaged);
 }
 
-TEST_CASE("Damage outlives a crash that comes before the next catalog", "[journal]") {
+TEST_CASE("Known damage survives a crash even if the catalog couldn't be written", "[journal]") {
   SettledLog log;
   log.machine.files.SetHook([](const testing::FileCallInfo& call) {
     return absl::EndsWith(call.path, kTemporaryCatalogName) ? ErrnoError("open", call.path, ENOSPC) : absl::OkStatus();
@@ -298,7 +298,7 @@ TEST_CASE("Damage outlives a crash that comes before the next catalog", "[journa
   CHECK(log.Damaged() == (is_replaced ? Ranges() : OneRange(14, 15)));
 }
 
-TEST_CASE("While release 0.2 may read the directory, only catalogs record damage", "[journal]") {
+TEST_CASE("At quorate.version 2, damage is recorded in the catalog but not in the journal", "[journal]") {
   SettledLog log;
   const int16_t level = GENERATE(as<int16_t>(), 2, 3);
   log.machine.journal->SetQuorateVersion(level);
@@ -334,7 +334,7 @@ TEST_CASE("Compaction reports a corrupt base offset, and its next run cleans the
   CHECK(log.Damaged() == OneRange(9, 10));
 }
 
-TEST_CASE("The scrubber finds damage without a reader, and sees when it is gone", "[journal]") {
+TEST_CASE("The scrubber finds damage in unread batches, and clears the damage once the bytes are intact", "[journal]") {
   SettledLog log(1u << 20);
   log.Flip(3, 7);
   log.Flip(24, 100);
@@ -349,7 +349,7 @@ TEST_CASE("The scrubber finds damage without a reader, and sees when it is gone"
   CHECK(log.Refused().empty());
 }
 
-TEST_CASE("When a corrupt first batch is restored, the scrubber also clears the offsets before it", "[journal]") {
+TEST_CASE("A corrupt first batch marks all lower offsets as damaged too, until the batch is restored", "[journal]") {
   Machine machine;
   machine.options.tail_bytes = 0;
   REQUIRE(machine.Start() == absl::OkStatus());
@@ -400,7 +400,7 @@ TEST_CASE("The scrubber rebuilds an index that is damaged or gone", "[journal]")
   CHECK(log.reports == 0);
 }
 
-TEST_CASE("A segment keeps its indexes when retention or a crash cancels its settling", "[journal]") {
+TEST_CASE("A segment's indexes need no rebuild after retention or a crash interrupts the settler", "[journal]") {
   SettledLog log(1u << 20);
   const bool crashes = GENERATE(false, true);
   log.machine.journal->SetSegmentLimits(Key(0), {});
@@ -441,7 +441,7 @@ TEST_CASE("Deleted segments are closed", "[journal]") {
   CHECK(log.files.open() == before);
 }
 
-TEST_CASE("Truncated records are in no segment after a clean stop", "[journal]") {
+TEST_CASE("Settling removes truncated records from the segment files", "[journal]") {
   SettledLog log;
   REQUIRE(log.machine.Truncate(Key(0), 14).ok());
   log.machine.RunFor(absl::Seconds(GENERATE(0, 30)));

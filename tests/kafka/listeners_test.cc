@@ -32,7 +32,7 @@ MetadataImagePtr TwoBrokers() {
   return std::move(builder).Build({Offset(1), Epoch(1)}).image;
 }
 
-TEST_CASE("Each listener returns the addresses that are advertised under its name", "[kafka]") {
+TEST_CASE("A client gets the brokers' advertised addresses for the listener that the client uses", "[kafka]") {
   requests::FakeRequests requests;
   requests.image = TwoBrokers();
   ApiTable table;

@@ -36,8 +36,8 @@ def restart(nodes: Nodes, load: Load, node: int, gracefully: bool, is_last: bool
     (nodes.stop if gracefully else nodes.kill)(node)
     load.wait_for(RATE // 2)
     # A node of release 0.2 makes a transactional producer wait instead of refusing it. So the refusal can be checked
-    # only now, while the last old node is down. The check needs a real 0.2 program. A node that only has a capped
-    # quorate.version stops holding the feature level back as soon as it isn't the active controller.
+    # only now, while the last old node is down. The check needs a real 0.2 program. A simulated old node
+    # (quorate.version.max) keeps the feature level down only while that node is the active controller.
     if is_last and len(sys.argv) > 2:
         require_refusal(nodes)
     nodes.start(node)

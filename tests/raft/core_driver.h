@@ -5,9 +5,9 @@
 // disk work completes, what happens to a message, and where results go.
 //
 // In production, the Engine in lib/quorum does this work. These tests avoid the Engine, because its threads and files
-// would hide the effect of a single message or write. The simulator in lib/testing covers the Engine. Tests that play
-// the disk and the peers by hand use one_core.h. Benchmarks have their own drivers, because they measure a driver's
-// cost.
+// would hide the effect of a single message or write. The simulator in lib/testing covers the Engine. Tests that script
+// each disk result and peer message use one_core.h instead. Benchmarks have their own drivers, because they measure a
+// driver's cost.
 //
 // Single-threaded.
 #ifndef QUORATE_TESTS_RAFT_CORE_DRIVER_H_

@@ -33,7 +33,7 @@ TEST_CASE("R-05: a voter with an empty log votes only for candidates with empty 
   CHECK_FALSE(VotesFor(one, EndAt(3, 10)));
   CHECK(one.core->missing_records() != "");
 
-  SECTION("a restart doesn't make it vote for a candidate with records") {
+  SECTION("after a restart, the voter still refuses a candidate with records") {
     OneCore again({.election = one.stored});
     CHECK_FALSE(GrantsPreVote(again, EndAt(3, 10)));
     CHECK_FALSE(VotesFor(again, EndAt(3, 10)));
@@ -52,7 +52,7 @@ TEST_CASE("R-05: a voter with an empty log votes only for candidates with empty 
   }
 }
 
-TEST_CASE("R-05: a voter that voted while all logs were empty accepts logs that end in that epoch or later", "[raft]") {
+TEST_CASE("R-05: after its vote for an empty log, an empty voter supports logs from that vote's epoch on", "[raft]") {
   OneCore one;
   REQUIRE(VotesFor(one, EndAt(0, 0)));
   const int epoch = one.core->epoch().value();
@@ -63,8 +63,7 @@ TEST_CASE("R-05: a voter that voted while all logs were empty accepts logs that 
   }
 }
 
-TEST_CASE("R-05: a voter with an empty log that may have forgotten a vote supports only the most up-to-date log",
-          "[raft]") {
+TEST_CASE("R-05: an empty voter may have forgotten a vote, so it supports only the most up-to-date log", "[raft]") {
   const bool ran_before = GENERATE(true, false);
   OneCore::Setup setup;
   if (ran_before) setup.election = ElectionState{Epoch(2), {}, kNoNode};
@@ -75,7 +74,7 @@ TEST_CASE("R-05: a voter with an empty log that may have forgotten a vote suppor
   CHECK(VotesFor(one, EndAt(1, 4)) == ran_before);
 }
 
-TEST_CASE("R-05: a voter whose log lost its end votes for no candidate that lacks the lost records", "[raft]") {
+TEST_CASE("R-05: after losing its last records, a voter votes only for candidates that have those records", "[raft]") {
   OneCore one(
       {.log = OneCore::Log(0, 4, 2), .election = ElectionState{Epoch(2), {}, kNoNode}, .lost_end = EndAt(2, 5)});
   CHECK_FALSE(VotesFor(one, EndAt(2, 4)));
@@ -83,7 +82,7 @@ TEST_CASE("R-05: a voter whose log lost its end votes for no candidate that lack
   CHECK(VotesFor(one, EndAt(2, 5)));
 }
 
-TEST_CASE("R-05: a voter whose log lost its end becomes a candidate only when no other voter has more", "[raft]") {
+TEST_CASE("R-05: after losing its last records, a voter campaigns only if no other voter has those records", "[raft]") {
   OneCore one(
       {.log = OneCore::Log(0, 4, 2), .election = ElectionState{Epoch(2), {}, kNoNode}, .lost_end = EndAt(2, 5)});
   REQUIRE(one.WaitForRole(ReplicaRole::kProspective));
@@ -103,7 +102,7 @@ TEST_CASE("R-05: a voter whose log lost its end becomes a candidate only when no
   }
 }
 
-TEST_CASE("R-05: a sole voter whose log lost its end halts and reports the loss", "[raft]") {
+TEST_CASE("R-05: after losing its last records, a sole voter halts and reports the loss", "[raft]") {
   OneCore one({.voters = {1},
                .log = OneCore::Log(0, 4, 2),
                .election = ElectionState{Epoch(2), {}, kNoNode},

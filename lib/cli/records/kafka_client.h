@@ -51,8 +51,8 @@ struct KafkaArgs {
   std::vector<ClientProperty> flags;  // properties set by flags such as --batch-size; these override all others
 };
 
-// Adds --bootstrap-server, --command-config and --command-property. `role` is "producer" or "consumer", and forms the
-// flags' older names, such as --producer.config.
+// Adds --bootstrap-server, --command-config and --command-property. `role` is "producer" or "consumer". The flags'
+// older aliases, such as --producer.config, are built from `role`.
 void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role);
 
 // The user's properties from files and flags, lowest precedence first.
@@ -107,8 +107,8 @@ class KafkaClient {
   [[nodiscard]] rd_kafka_t* handle() const { return client_; }
   void* owner = nullptr;
 
-  // Describes the named topics, or all topics. Tries to reach the cluster for `timeout`, and reports the reason for a
-  // delay on the error stream.
+  // Describes the named topics, or all topics. Keeps trying to reach the cluster until `timeout` expires. If the
+  // cluster is slow to respond, prints the reason to the error stream.
   absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration timeout);
 
   // Why the cluster can't be reached, as far as that is known: "can't reach localhost:9092: Connection refused".

@@ -228,7 +228,9 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       break;
     }
   }
-  // A gap before the first segment counts as intact if that segment's first batch is intact.
+  // Clear the damage marks in `intact`. In a partition's first segment, `intact` may begin below the segment's base
+  // offset. A corrupt first batch marks those lower offsets too, so clear nothing unless `intact` reaches past the base
+  // offset.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
   if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;
