@@ -21,8 +21,8 @@ absl::Duration Millis(int64_t value) {
   return value < 0 || value == INT64_MAX ? absl::InfiniteDuration() : absl::Milliseconds(value);
 }
 
-// Returns the dynamic value of a duration config, set either for this broker or for all brokers. Returns nullopt if
-// there is no dynamic value. The broker then uses the static value in ReplicasOptions.
+// Returns the dynamic value of a config that holds a duration. The value may be set for this broker or for all brokers.
+// Returns nullopt if there is no dynamic value. The broker then uses the static value in ReplicasOptions.
 std::optional<absl::Duration> TimeSetSince(absl::string_view key, std::initializer_list<const config::Values*> layers) {
   for (const config::Values* values : layers) {
     const auto set = values->find(key);

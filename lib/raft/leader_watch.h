@@ -6,11 +6,11 @@
 //
 //   gone      Its connection broke, or the application or a message reports it dead. It may be back in a moment, as
 //             the same leader.
-//   deposed   The leader itself has said that it no longer leads. That is final for this epoch (M-02): a peer that
-//             still names it is out of date. Otherwise this replica would loop between stale hints and the old leader's
-//             denials.
-//   silent    This replica gave up on it after a silence. Until it speaks again, its vote isn't awaited, and it isn't
-//             reported to peers as the leader.
+//   deposed   The leader itself has said that it no longer leads. That is final for this epoch (M-02), so this replica
+//             ignores peers that still name that leader. If it believed them, it would return to the old leader and be
+//             refused, again and again.
+//   silent    The leader has timed out. Until that node speaks again, this replica neither waits for the node's vote
+//             nor reports the node to peers as the leader.
 //
 // If a leader that timed out speaks again in a later epoch, it had only paused, and the timeout grows.
 //
@@ -39,15 +39,16 @@ namespace quorate::raft {
 //
 // This class therefore estimates the delay as TCP estimates round trips (Jacobson 1988; the phi accrual detector of
 // Hayashibara et al., 2004, is similar). The timeout is two intervals, plus the mean delay, plus four mean deviations.
-// The operator's bounds limit it, so that a bad estimate neither deposes a healthy leader nor keeps a dead one.
+// The timeout stays within configured bounds, so that a bad estimate neither deposes a healthy leader nor keeps a dead
+// one.
 //
 // The mean covers only the last few seconds, and misses rare delays that recur. For example, a lost packet on an idle
 // connection may cost a quarter of a second every few minutes. So the timeout is also at least two intervals plus twice
 // the worst delay of the last five to ten minutes. If a pause of the same length recurs, it then causes no election.
 //
 // Details:
-//  - A sample is the longest gap within one interval. Under load, thousands of tiny gaps would otherwise lower the
-//    estimate just before the load ends.
+//  - A sample is the longest gap within one interval. If every gap were a sample, the thousands of tiny gaps under load
+//    would lower the estimate. The timeout would then be too short once the load ends.
 //  - The estimate rises quickly and falls slowly.
 //  - A sample is capped at the current timeout. Otherwise a one-second pause would slow down detection for minutes.
 //  - A gap isn't sampled if this replica's own process was paused during the gap.
@@ -124,15 +125,15 @@ class LeaderWatch {
   // ---- Whether it is alive and still leads. -----------------------------------------------------------
   // A message came from this incarnation of `peer`.
   void Spoke(Instant now, NodeId peer, const IncarnationId& life);
-  // Records a message that only the leader can send. It clears gone() only if `connected`, which means that this
-  // replica's own connection to the leader is up. The message alone proves nothing: it arrives on a connection that the
-  // leader opened, and may be read after the leader has died. If the leader is alive, this replica soon reconnects to
-  // it.
+  // Records a message that only the leader can send. `connected` says whether this replica's own connection to the
+  // leader is up. If it isn't, the leader counts as gone() despite the message. The message arrived on a different
+  // connection, which the leader opened, and the leader may have died since sending it. If the leader is alive, this
+  // replica soon reconnects to it.
   void Heard(Instant now, bool connected);
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }
   void IsDeposed() { deposed_ = true; }
-  // Gives up on a leader other than this replica because of its silence.
+  // Records that the leader has timed out. The leader must be another node.
   void IsSilent();
   [[nodiscard]] bool gone() const { return gone_; }
   [[nodiscard]] bool deposed() const { return deposed_; }

@@ -270,8 +270,8 @@ std::vector<Row> ConfigRows() {
   return rows;
 }
 
-// The node that receives one of these requests responds only after it has applied the change to its own metadata. The
-// new permissions then apply to the client's next request to that node.
+// A node responds to these requests only after it has applied the change to its own metadata. The new permissions then
+// apply to the client's next request to that node.
 std::vector<Row> SecurityRows() {
   using Create = controller::CreateAclsRequest;
   using Delete = controller::DeleteAclsRequest;
@@ -350,7 +350,7 @@ std::vector<Row> BrokerRows() {
                                                &Alone<Gone, &EncodeBrokerFenced>, &DecodeBrokerFenced},
                                               &Controller::BrokerGone))),
   };
-  rows.back().repeatable = [](const void*) { return false; };  // a late retry would report stale evidence
+  rows.back().repeatable = [](const void*) { return false; };  // the broker may be back by the time of a retry
   return rows;
 }
 

@@ -6,7 +6,7 @@
 // are committed.
 //
 //   Empty, Complete… → Ongoing     the first partition is added
-//   Ongoing → Prepare…             EndTxn, the timeout, or a new producer with the same id, decides the outcome
+//   Ongoing → Prepare…             EndTxn arrives, the transaction times out, or a new producer takes over the id
 //   Prepare… → Complete…           every partition has its marker
 //
 // A request that arrives while the markers are being written waits briefly for them. Kafka responds
@@ -57,8 +57,8 @@ struct Reply {
   uint64_t token = 0;
   Response response;
   // If set, the caller must confirm that this broker still leads the partition before it sends the response. A deposed
-  // coordinator must not report a commit or a fatal error from stale state. Responses that append a record need no
-  // check, because committing the record proves the leadership.
+  // coordinator must not report a commit or a fatal error from stale state. If the request appended a record, no check
+  // is needed, because committing the record proves the leadership.
   bool needs_leader_check = false;
 };
 
@@ -86,7 +86,7 @@ class Coordinator {
  public:
   explicit Coordinator(const Options& options) : options_(options) {}
 
-  // ---- Before Start: the log's records, in order. An error names a record that can't be decoded. ----
+  // ---- Before Start: call Replay for each record of the log, in order. It fails if it can't decode the record. ----
   absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value);
   // Requests the markers of decided transactions again, and restarts the timeouts of ongoing transactions.
   void Start(Now now, MetadataImagePtr image, Effects* out);
@@ -109,8 +109,8 @@ class Coordinator {
   };
   struct Entry {
     Transaction transaction;
-    // The entry's key in deadlines_. In state Ongoing it is the transaction's timeout; in a Prepare state, the time
-    // until which calls wait for the markers.
+    // The entry's key in deadlines_. In state Ongoing, the transaction times out at this time. In a Prepare state,
+    // calls stop waiting for the markers at this time.
     Instant deadline = Instant::Infinite();
     std::optional<int64_t> idle_since_ms;  // the entry's key in idle_, if it is idle
     std::vector<Call> waiting;             // calls that wait for the markers

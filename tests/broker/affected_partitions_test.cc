@@ -118,7 +118,7 @@ TEST_CASE("A broker's change affects only the partitions that this node leads") 
   CHECK(node.All(64).size() == 2);
 }
 
-TEST_CASE("A scan misses no partition when a broker is fenced during it, and returns new leaders first") {
+TEST_CASE("A scan returns partitions with a new leader first, and misses none if a broker is fenced midway") {
   Node node;
   node.Apply(TwoTopics());
   (void)node.All(100'000);
@@ -137,7 +137,7 @@ TEST_CASE("A scan misses no partition when a broker is fenced during it, and ret
   CHECK(node.All(100).count({Topic(1), 7}) == 1);
 }
 
-TEST_CASE("A node checks a partition that no client has used only if its ISR has to expand") {
+TEST_CASE("An unused partition counts as affected only if the partition's ISR has to expand") {
   Node node;
   node.Apply({metadata::FeatureLevelRecord{std::string(kQuorateVersionFeature), kDormancyLevel}});
   node.Apply(TwoTopics());

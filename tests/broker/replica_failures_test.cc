@@ -114,7 +114,7 @@ TEST_CASE("replicas that are all damaged in different places repair each other")
   REQUIRE(q.cluster.RunUntil(is_mended, absl::Minutes(2)));
 }
 
-TEST_CASE("two replicas whose damaged batches alternate repair each other, and never shorten their logs") {
+TEST_CASE("two replicas with damage at alternating offsets repair each other, and never shorten their logs") {
   QuietCluster q;
   const int first = q.Leader();
   const int second = first % 3 + 1;
@@ -133,8 +133,7 @@ TEST_CASE("two replicas whose damaged batches alternate repair each other, and n
   CHECK(q.IsWhole(second));
 }
 
-TEST_CASE(
-    "two replicas copy the same damaged batch from the third, and a batch that is damaged on all three is dropped") {
+TEST_CASE("a batch is restored if one of three replicas has an intact copy, and is dropped if none has") {
   QuietCluster q;
   const int intact = GENERATE(0, 1, 2, 3);
   for (int broker = 1; broker <= 3; ++broker) {
@@ -164,7 +163,7 @@ TEST_CASE("a sole replica serves the batches before and after a damaged batch, a
   CHECK(broker.SendNow("orders", Sent().Build()).base_offset == 3);
 }
 
-TEST_CASE("a fetch at an offset that compaction removed skips the damaged batch that follows, on a sole replica") {
+TEST_CASE("a fetch in a compaction gap of a sole replica skips the damaged batches after the gap") {
   OneBroker broker;
   broker.Stop();
   const journal::PartitionKey key{Uuid(7, 1), 0};

@@ -180,7 +180,7 @@ TEST_CASE("A stream reports why its connection closed", "[net]") {
     CHECK(end.Read(much.size() + 1) == much);
     CHECK(absl::IsAborted(closed(&end)));
   }
-  SECTION("closed after sending, without a reset for unread input") {
+  SECTION("closed after sending: unread input causes no connection reset") {
     End end(threads->Next(), options);
     end.recorder->one_by_one = true;
     end.Write(Framed("taken") + Framed("not taken"));
@@ -196,7 +196,7 @@ TEST_CASE("A stream reports why its connection closed", "[net]") {
   }
 }
 
-TEST_CASE("A stream reports its end if another thread closes it while it starts", "[net]") {
+TEST_CASE("A stream calls OnClosed even if Close on another thread races with Start", "[net]") {
   const auto threads = *IoThreads::Start(1);
   IoThread* const thread = threads->Next();
   int fds[2];
@@ -261,7 +261,8 @@ TEST_CASE("A stalled frame that fills the byte budget doesn't block small frames
   }
 }
 
-TEST_CASE("A peer that doesn't read keeps no deleted file open, and gets its bytes later", "[net]") {
+TEST_CASE("A stream releases a deleted file while the peer isn't reading, and still delivers the file's bytes",
+          "[net]") {
   const auto threads = *IoThreads::Start(1);
   FrameStreamOptions options;
   options.stall_timeout = absl::Milliseconds(10);

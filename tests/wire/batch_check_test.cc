@@ -152,8 +152,8 @@ TEST_CASE("keys and timestamps are validated for each record (K-L8, K-L9)", "[wi
   CHECK(early.error.records[0].index == 1);
   CHECK(CodeOf(MakeBatch({Simple(kNow - 11)}), {.timestamp_before_max_ms = 10}) == kInvalidTimestamp);
   CHECK(CodeOf(MakeBatch({Simple(kNow + 2 * kHour)}), {.log_append_time = true}) == kNone);
-  // The timestamp of a record without a key isn't checked. But if a second record has a bad timestamp, the batch fails
-  // with INVALID_TIMESTAMP instead of INVALID_RECORD.
+  // In a compacted topic, a record without a key causes INVALID_RECORD, whatever its timestamp. But if the batch also
+  // holds a record with a key and a bad timestamp, the error is INVALID_TIMESTAMP.
   CHECK(CodeOf(MakeBatch({Simple(kNow + 2 * kHour)}), compacted) == kInvalidRecord);
   keyed.timestamp = kNow + 2 * kHour;
   CHECK(CodeOf(MakeBatch({Simple(), keyed}), compacted) == kInvalidTimestamp);

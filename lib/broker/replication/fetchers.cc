@@ -34,11 +34,12 @@ using partition::Replica;
 // delay by eight.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
-// A superseded request's reads are lost, so replicas that catch up give the leader this long for each partition that it
-// may still be reading. Otherwise a returning broker would make it read the same backlog over and over.
+// A new request supersedes the previous one, and the leader discards the records that it has read for the old request.
+// So a follower that is catching up delays the new request by this time for each unanswered partition. Otherwise a
+// returning broker would make the leader read the same backlog over and over.
 constexpr absl::Duration kGatherPerUnanswered = absl::Microseconds(20);
-// The request after a failure lists every partition. The backoff is at least this long for each, so that retries to a
-// dead leader take only a small share of a thread.
+// The request after a failure lists every partition. So the backoff is at least this time multiplied by the number of
+// partitions. Retries to a dead leader then take only a small share of a thread.
 constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
@@ -132,9 +133,9 @@ std::vector<BufferSlice> FetchedBatches::First(size_t count) const {
   return out;
 }
 
-// Looks up the start and end offsets of a leader's logs, for replicas whose own log end is outside that range (K-R32).
-// One lookup serves all partitions that are out of range at the same moment. It requests the log end offsets first,
-// then the log start offsets. Then each replica gets its result, or backs off.
+// Looks up a leader's log start and log end offsets. A follower needs them when its fetch offset is out of range
+// (K-R32). One lookup serves all partitions that are out of range at the same moment. It requests the log end offsets
+// first, then the log start offsets. Then each replica gets its result, or backs off.
 //
 // Each object makes one lookup. The channel's callbacks keep it alive.
 class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup> {
@@ -286,7 +287,8 @@ void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Repli
   }
   if (is_lost) RequestOffsets(leader);
   SendDue(leader);
-  // The next request to the former leader may have waited for this replica's write.
+  // The next request to a leader waits while a local replica is writing that leader's records. This replica has left
+  // `former_leader`, so a request to `former_leader` may be due now.
   if (former_leader != leader && former_leader != kNoNode) SendDue(former_leader);
 }
 
@@ -567,8 +569,9 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      // Count every non-empty response that leaves the fetch offset unchanged. If the replica rejects records or
-      // refuses to truncate, the leader sends the same response again. So these cases need the same backoff as errors.
+      // `errors` counts consecutive non-empty responses for the same fetch offset, even those without an error code. If
+      // the replica rejects records or refuses to truncate, the leader sends the same response again. So these cases
+      // need the same backoff as errors.
       const bool is_quiet =
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;

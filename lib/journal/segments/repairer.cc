@@ -91,7 +91,7 @@ class Repairer::Rewrite {
     return false;
   }
 
-  // Adds `batches`, which replace the damaged offsets up to `end`, an offset in this segment.
+  // Adds `batches` in place of the damaged offsets up to `end`. `end` must lie within this segment.
   absl::Status Patch(Offset end, const std::vector<BufferSlice>& batches) {
     for (const BufferSlice& slice : batches) {
       for (absl::string_view rest = slice.memory; const auto batch = wire::TakeBatch(&rest);) {
@@ -142,8 +142,8 @@ class Repairer::Rewrite {
     if (!placeholder_.has_value()) placeholder_ = range.begin;
   }
 
-  // Remaining damage must not look like a gap left by compaction. So an empty batch with a wrong checksum marks the
-  // damage. That batch's length is valid, so a scanner finds the batch after it.
+  // Writes a placeholder for offsets that are still damaged, so that they don't look like a gap left by compaction. The
+  // placeholder is an empty batch with a wrong checksum. Its length is valid, so a scanner still finds the next batch.
   absl::Status AddPlaceholderBelow(Offset limit) {
     const std::optional<Offset> wanted = std::exchange(placeholder_, std::nullopt);
     if (!wanted.has_value()) return absl::OkStatus();
@@ -274,11 +274,11 @@ absl::Status Repairer::Begin(const Call& call) {
     status = MakeError(Reason::kDiskFull, Outcome::kNotApplied,
                        absl::StrCat("no space to repair a segment: that takes ", bytes, " bytes for a while"));
   }
-  // The directory may be gone, or be another topic's.
+  // The partition's directory may be missing, or may belong to another topic.
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
-  // Step completes the failed call. Leave kBefore, so that Finish doesn't complete the call as well.
+  // Step() completes the failed call. In phase kBefore, Finish() would complete that call too, so change the phase.
   phase_ = Phase::kPatch;
   Finish(status);
   return status;
