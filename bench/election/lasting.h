@@ -1,6 +1,7 @@
-// Measures a quorum under four lasting faults. They are a voter that leads only as a last resort, slow disks on all
-// nodes, a leader that pauses repeatedly, and an outage during which reads pile up. The first three run in simulated
-// time. The last uses real threads, because the waiting reads cost CPU time, which simulated time doesn't show.
+// Measures a quorum under four lasting faults. In the first, one voter leads only as a last resort. In the second, all
+// disks are slow. In the third, the leader pauses repeatedly. In the last, reads pile up during an outage. The first
+// three run in simulated time. The last uses real threads, because the waiting reads cost CPU time, which simulated
+// time doesn't show.
 #ifndef QUORATE_BENCH_ELECTION_LASTING_H_
 #define QUORATE_BENCH_ELECTION_LASTING_H_
 

@@ -43,8 +43,8 @@ class BufferBudget {
   [[nodiscard]] bool Fits(size_t bytes) const { return used_.load() + bytes <= max_; }
   void Charge(size_t bytes) { used_.fetch_add(bytes); }
   void Release(size_t bytes);
-  // Returns after `timeout`, or earlier once `bytes` fit and an eighth of the buffer is free. Without the second
-  // condition, every released record would wake the caller and cost a context switch.
+  // Waits up to `timeout` until `bytes` fit and an eighth of the buffer is free. Waiting for that eighth avoids a
+  // wake-up and a context switch for every released record.
   void AwaitSpace(size_t bytes, absl::Duration timeout);
 
  private:

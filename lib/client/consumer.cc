@@ -324,7 +324,7 @@ absl::Status ConsumerCore::OnRevoked(const SubscriptionPtr& subscription, bool l
 }
 
 void ConsumerCore::Close(const absl::Status& cause) {
-  SubscriptionPtr subscription;  // outlives the lock, so that the application's callbacks are destroyed unlocked
+  SubscriptionPtr subscription;  // holds the application's callbacks, so that they are destroyed after unlocking
   {
     const MutexLock lock(mutex_);
     closed_.Update(cause);

@@ -48,8 +48,8 @@ bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& imag
 void PublishMinIsr(const ControllerConfig& config, Draft& draft);
 
 // Empties the ELRs that depend on a min.insync.replicas value that is about to change. Call this function before adding
-// the ConfigRecord. Pass an empty `topic` if the cluster-wide value changes. A partition whose ELR `draft` has already
-// cleared gets a second, redundant record.
+// the ConfigRecord. Pass an empty `topic` if the cluster-wide value changes. If `draft` already clears a partition's
+// ELR, this function still adds a redundant record for that partition.
 void ClearElrs(absl::string_view topic, Draft& draft);
 
 }  // namespace quorate::controller

@@ -59,8 +59,8 @@ class FreeSpace {
   uint64_t free_ QUORATE_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t unsettled_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t taken_ QUORATE_GUARDED_BY(mutex_) = 0;  // record bytes accepted since the last check
-  // Record bytes accepted between the last two checks. The last check may have come before they were written, so they
-  // are still subtracted from its result.
+  // Record bytes accepted between the last two checks. These bytes may not have been on disk at the last check, so they
+  // are still subtracted from `free_`.
   uint64_t taken_before_ QUORATE_GUARDED_BY(mutex_) = 0;
   State state_ QUORATE_GUARDED_BY(mutex_) = State::kEnough;
 

@@ -39,7 +39,7 @@ struct UnavailableDirectory {
 
 struct RoutingOptions {
   std::string placement_path = {};  // the placement file's directory; empty if there is no such file
-  // The id of the one directory that must be available. If unset, Open requires all directories to be available.
+  // If set, only the directory with this id must be available. Otherwise Open requires all directories.
   std::optional<DirectoryId> required = {};
   std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already failed to use
 };
@@ -142,7 +142,7 @@ class RoutingJournal final : public Journal {
   [[nodiscard]] std::optional<size_t> RouteOf(const PartitionKey& key) const;
   // The partition's journal. For an unknown partition, returns any online journal, which then refuses the call.
   [[nodiscard]] DiskJournal* Of(const PartitionKey& key) const;
-  [[nodiscard]] size_t CountPlaces() const;  // the number of journals, from the first, that take new partitions
+  [[nodiscard]] size_t CountPlaces() const;  // only the first CountPlaces() journals take new partitions
   void ForgetIfRemoved(const PartitionKey& key);
   // Calls SweepStrays on one directory at a time, so that `is_due` never runs concurrently.
   void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);

@@ -68,8 +68,8 @@ struct ServerOptions {
   absl::Duration failed_login_delay = absl::Milliseconds(100);
   size_t login_frame_bytes_max = 512u << 10;
   // Returns whether a connection's listener and principal could belong to another node. If null, every connection
-  // could. A connection that passes this test counts against the cluster's reserve if it has a broker's client id or
-  // uses a controller listener. If such a connection has a broker's client id, its fetches are also pipelined.
+  // could. A true result has two effects. With a broker's client id or on a controller listener, the connection counts
+  // against the cluster's reserve. With a broker's client id, the connection's fetches are pipelined.
   std::function<bool(const CallContext&)> may_be_node = {};
   // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
   // connection.
@@ -87,7 +87,7 @@ class Server {
   virtual std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) = 0;
 
   // Listen makes the broker ports accept connections, and Open starts serving them (see `waits_for_open`). Both are
-  // idempotent. Listen fails if another process took a port after this node bound the port.
+  // idempotent. Listen fails if another process has started to listen on a port since this node bound that port.
   virtual absl::Status Listen() = 0;
   virtual void Open() = 0;
 

@@ -38,8 +38,8 @@ namespace quorate::node {
 // repeated within moments, because the dead broker may have been the active controller itself.
 //
 // After all brokers lose power, no registered broker is left to report the dead brokers. Yet a restarted broker can't
-// register while the controller considers its previous process alive (F-B06). So a broker whose registration is refused
-// for this reason still checks the other brokers. Its reports carry the broker epoch of its previous process.
+// register while the controller considers its previous process alive (F-B06). So a restarted broker checks the other
+// brokers even while its registration is refused. Its reports carry the broker epoch of its previous process.
 //
 // Thread-safe.
 
@@ -81,7 +81,8 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
 // (docs/internals/failure-detection.md). A probe is a ListOffsets request without partitions: it needs no disk and no
 // partition, and works over any channel.
 //
-// A broker whose own disk hangs neither responds to probes in time nor sends any, so the others report it as silent.
+// If a broker's disk hangs, that broker stops sending probes and doesn't respond to probes in time. The other brokers
+// then report it as silent.
 //
 // Each broker probes only the few active brokers whose ids follow its own. A broker's probing cost is therefore
 // independent of the number of brokers and partitions. At most one probe and one report are in flight per probed

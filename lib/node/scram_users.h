@@ -39,7 +39,8 @@ class ScramUsers final : public MetadataPublisher {
   // `image` must be the node's newest metadata image.
   [[nodiscard]] std::optional<ScramCredential> Find(const MetadataImage& image, ScramMechanism mechanism,
                                                     absl::string_view name) const;
-  // The users that the directory was formatted with. Empty if an earlier run has rewritten the file from the log.
+  // The users that `storage format --add-scram` wrote to the file. Empty if an earlier run has rewritten the file from
+  // the log.
   [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
 
   // Call it on the quorum's strand (its serial executor) for each new image. If it returns true, the caller must

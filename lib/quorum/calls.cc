@@ -144,10 +144,10 @@ absl::Status Calls::Refusal() const {
                                         leader.id.value(), " does, in epoch ", context_.core->epoch().value()));
 }
 
-// Checks that all members can read the records of client sessions. The check is skipped once a session exists, because
-// from then on a member that is too old is refused when it connects. So a voter that is down blocks only the first
-// session. A follower checks only its leader, so that it never forwards a session's proposal to a leader that runs an
-// older release.
+// Checks that all members can read the records of client sessions. Only the first session needs this check, because the
+// quorum then refuses connections from older releases. So an unreachable voter blocks only the first session. A
+// follower checks only its leader's release. That keeps the follower from forwarding a session's proposal to an older
+// leader.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;
@@ -254,7 +254,7 @@ bool Calls::MayAppend() const {
 bool Calls::AppendProposals() {
   if (!proposals_.has_queued() || !MayAppend()) return false;
   // A new leader's first proposals don't wait for the sync of its LeaderChange record. The followers are still opening
-  // their sessions, so they get both batches in one push, and sync once.
+  // their fetch sessions. They therefore get that record and the proposals in one push, and sync once.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
   const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
   if (must_wait && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;

@@ -117,9 +117,10 @@ class Service final : public Requests {
   void AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply);
   // Serves the request from this node's image.
   void Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
-  // Runs the row's `decide` on the node that leads.
+  // Runs Row::decide for the call. The forwarder calls this method if this node appears to lead.
   void Decide(ControllerCall call, ControllerReply reply);
-  // Counts the call against controller_mutation_rate, and makes `done` refund the items that fail.
+  // Charges the call to the client's controller_mutation_rate quota. Wraps `done`, so that the charge for each failed
+  // item is refunded.
   absl::Status ChargeMutations(const Row& row, const ControllerCall& call, Done<AnyResponse>* done);
   [[nodiscard]] ImageView View(const requests::FreshImage& now, const security::Access& access) const;
   void ReadFresh(absl::Duration timeout, Done<requests::FreshImage> done);

@@ -114,7 +114,7 @@ Operations Access::OperationsOn(Resource resource) const {
 }
 
 bool Access::AllowsOnSome(AclOperation operation, AclResourceType type) const {
-  // Only a wildcard ACL covers the empty name, so that name stands for all resources without an ACL of their own.
+  // The empty name represents all resources without an ACL of their own, because only a wildcard ACL matches it.
   if (Allows(operation, {type, ""})) return true;
   return acls_->is_ready && acls_->index().AllowsOnSome(principal_, host_, operation, type);
 }

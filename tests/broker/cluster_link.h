@@ -1,5 +1,5 @@
 // Connects one broker of a simulated cluster (ReplicasCluster) to the other brokers and to the controller. Every
-// message is delayed. Connections break at random, which loses the message.
+// message is delayed. Connections break at random, and a broken connection loses the message in flight.
 #ifndef QUORATE_TESTS_BROKER_CLUSTER_LINK_H_
 #define QUORATE_TESTS_BROKER_CLUSTER_LINK_H_
 

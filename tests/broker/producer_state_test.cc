@@ -77,7 +77,7 @@ TEST_CASE("a producer's sequence is still checked exactly after its records are 
   CHECK(broker.SendNow("orders", BatchOfProducer(7, 15)).base_offset == 15);
 }
 
-TEST_CASE("a producer can continue after retention has deleted the batches that follow the snapshot",
+TEST_CASE("a producer can continue after retention deletes batches newer than the producer snapshot",
           "[producer_state]") {
   OneBroker broker;
   EnlargeJournal(broker);
@@ -93,7 +93,7 @@ TEST_CASE("a producer can continue after retention has deleted the batches that 
   CHECK(broker.SendNow("orders", BatchOfProducer(7, 17)).error_code == wire::kOutOfOrderSequenceNumber);
 }
 
-TEST_CASE("a producer goes on in a topic that was created anew, and loses no batch", "[producer_state]") {
+TEST_CASE("a producer loses no batch when its topic is deleted and created again", "[producer_state]") {
   OneBroker broker;
   const TopicId old = broker.CreateTopic("orders");
   REQUIRE(broker.SendNow("orders", BatchOfProducer(7, 0)).error_code == 0);

@@ -134,7 +134,7 @@ struct TransactionalBroker {
   int16_t epoch = -1;
 };
 
-TEST_CASE("A transaction is hidden while it is open, and listed once it is aborted", "[transactions]") {
+TEST_CASE("A read_committed fetch hides open transactions and lists aborted transactions", "[transactions]") {
   TransactionalBroker broker;
   REQUIRE(broker.Write("committed") == wire::kNone);
   REQUIRE(broker.Write("committed", 0, kNewProduce, 1) == wire::kNone);
@@ -207,7 +207,8 @@ TEST_CASE("A transaction ends although one of its topics was deleted", "[transac
   CHECK(broker.Write("next") == wire::kNone);
 }
 
-TEST_CASE("The last stable offset and the aborted transactions follow DeleteRecords", "[transactions]") {
+TEST_CASE("The last stable offset and the list of aborted transactions stay correct after DeleteRecords",
+          "[transactions]") {
   TransactionalBroker broker;
   for (int32_t sequence = 0; sequence < 3; ++sequence) REQUIRE(broker.Write("aborted", sequence) == wire::kNone);
   broker.one.Delete("out", 2);
@@ -219,7 +220,8 @@ TEST_CASE("The last stable offset and the aborted transactions follow DeleteReco
   CHECK(broker.Aborted(2).size() == 1);
 }
 
-TEST_CASE("A transaction that compaction has removed with its marker isn't reported as aborted", "[transactions]") {
+TEST_CASE("A fetch doesn't list an aborted transaction after compaction removes its records and marker",
+          "[transactions]") {
   partition::Settings settings;
   settings.compact = true;
   settings.delete_old = false;
@@ -240,7 +242,7 @@ TEST_CASE("A transaction that compaction has removed with its marker isn't repor
   CHECK(part.aborted_transactions.value().empty());
 }
 
-TEST_CASE("A transaction that is open in an old producer snapshot ends when retention deletes its records",
+TEST_CASE("An old producer snapshot doesn't keep a transaction open after retention deletes its records",
           "[transactions]") {
   partition::Settings settings;
   settings.retention = absl::Minutes(1);

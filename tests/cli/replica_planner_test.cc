@@ -82,7 +82,7 @@ TEST_CASE("a rebalance prefers rack diversity to equal replica counts, and skips
   CHECK(ReplicaCounts(layout) == std::vector{3, 3, 3, 9, 0});
 }
 
-TEST_CASE("rebalancing a random layout is even and idempotent, and copies the minimum when there are no racks") {
+TEST_CASE("a rebalance evens out a random layout, is idempotent, and without racks copies the fewest replicas") {
   std::mt19937 random(GENERATE(range(1U, 21U)));
   const bool has_racks = random() % 2 == 0;
   Layout before = WithRacks(has_racks ? "abcabc" : "aaaaaa");

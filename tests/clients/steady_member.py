@@ -55,7 +55,7 @@ class Member:
         offsets = [TopicPartition(self.topic, partition, offset) for partition, offset in self.processed.items()]
         try:
             answers = self.consumer.commit(offsets=offsets, asynchronous=False)
-        except KafkaException as error:  # a later commit covers these offsets, by this member or the next owner
+        except KafkaException as error:  # this member or the next owner commits these offsets later
             say("refused", error, time.monotonic())
             return
         now = time.monotonic()

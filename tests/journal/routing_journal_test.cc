@@ -232,7 +232,8 @@ TEST_CASE("A directory with a hanging write reports the hang, and gets no new pa
   CHECK(machine.journal->Directories().front().status == absl::OkStatus());
 }
 
-TEST_CASE("The oldest broker epoch of all directories counts, and a duplicate partition fails startup", "[journal]") {
+TEST_CASE("The journal reports its directories' oldest broker epoch, and a duplicate partition fails startup",
+          "[journal]") {
   TwoDirectories two;
   REQUIRE(two.Start({kPath}) == absl::OkStatus());
   two.Register(7);

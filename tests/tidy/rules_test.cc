@@ -32,8 +32,8 @@ bool IsQuoted(const std::string& path) {
          path.rfind("tests/simulator/seeds/", 0) == 0;
 }
 
-// The id that has its first '-' at `dash`; empty if there is none. A regular expression over the whole tree would take
-// longer than all other rules together.
+// Returns the rule id whose '-' is at index `dash`, or an empty string. The regex runs only near dashes, because
+// running it over the whole tree would take longer than all other tidy tests together.
 std::string IdAround(const std::string& text, size_t dash) {
   if (dash == 0 || std::string_view("FMRICK").find(text[dash - 1]) == std::string_view::npos) return "";
   const std::string around = text.substr(dash < 2 ? 0 : dash - 2, 7);
@@ -76,7 +76,7 @@ std::vector<Rule> RulesOf(const std::string& page) {
   return rules;
 }
 
-TEST_CASE("Each rule that is named by an id has its line in docs/internals/rules.md", "[tidy]") {
+TEST_CASE("Each rule id in use has a line in docs/internals/rules.md", "[tidy]") {
   const fs::path root(QUORATE_SOURCE_DIR);
   const std::map<std::string, std::string> uses = FirstUses({"lib", "proto", "tests", "examples", "bench", "docs"});
   REQUIRE(uses.size() > 200);

@@ -45,7 +45,7 @@ struct PendingFrame {
   std::string body;    // the frame's body, unless it holds batches
   std::string damage;  // set if a batch in the frame has a wrong checksum
   std::vector<OffsetRange> damaged;
-  std::string corrected;         // the frame as it was written, if one byte was corrected and all else is intact
+  std::string corrected;         // the repaired frame; set if correcting one byte made the frame intact
   bool has_wrong_heads = false;  // a batch is damaged in its first bytes, which its own CRC doesn't cover
   bool is_torn_extent = false;   // the extent's batches aren't in their segment, and may never have been durable
   std::string extent_damage;     // set if the extent's batches were durable but aren't in their segment
@@ -206,8 +206,8 @@ absl::Status Recovery::LoadCatalog() {
   return absl::OkStatus();
 }
 
-// Shrinks the journal's size limit on a small volume. The volume's size is taken to be the space that this directory
-// could fill: the free bytes, its partitions, and the journal's own files.
+// Shrinks the journal's size limit on a small volume. The volume's size counts only the space that this directory could
+// fill: the free bytes, plus the bytes in partitions and journal files.
 void Recovery::FitToVolume(uint64_t file_bytes) {
   const absl::StatusOr<uint64_t> free =
       options_.journal_bytes > options_.journal_bytes_min ? files_->FreeBytes(options_.path) : UINT64_MAX;
@@ -270,7 +270,8 @@ absl::Status Recovery::ReplayAll() {
         Reason::kCorruption, Outcome::kNotApplied,
         absl::StrCat(options_.path, " has lost the quorate-journal file with position ", replay_from_, kRemedy));
   }
-  // A segment is valid only up to the `cancels_from` of the later segments that have a header.
+  // A segment's header cancels the frames of earlier segments from position `cancels_from` on. So each segment is valid
+  // only up to the lowest `cancels_from` among the later segments.
   std::vector<uint64_t> limits(old_.size());
   uint64_t limit = UINT64_MAX;
   for (size_t i = old_.size(); i-- > 0;) {
@@ -312,7 +313,7 @@ absl::Status Recovery::ReplaySegment(const OldSegment& segment, uint64_t limit) 
     if (absl::Status status = Take(**frame, segment); !status.ok()) return status;
   }
   if (is_last) {
-    // A segment without a header was never begun, unless its frames show otherwise.
+    // A segment without a header counts as unused. ScanRest still checks it for frames, in case the header was lost.
     if (segment.header.has_value()) last_ = &segment;
     const absl::StatusOr<FrameScanner::Rest> rest = scanner.ScanRest();
     if (!rest.ok()) return rest.status();
@@ -457,9 +458,9 @@ absl::Status Recovery::VerifyExtents() {
   return verifier.Sync();
 }
 
-// Drops the pending frames from the first torn one on. A torn group may have valid frames before and after a damaged
-// body. Without a sync marker, a group that was acknowledged and later damaged looks the same as a torn one. Returns
-// whether acknowledged records may be lost.
+// Drops the first torn frame and all pending frames after it. A crash can tear a group (the frames of one write) in the
+// middle, so valid frames may follow a torn frame. Without a sync marker, recovery can't tell a torn group from an
+// acknowledged group that was damaged later. Returns whether acknowledged records may be lost.
 bool Recovery::DropTorn() {
   const auto torn = std::find_if(pending_.begin(), pending_.end(), [&](const PendingFrame& frame) {
     if (frame.is_torn_extent) return true;
@@ -473,8 +474,8 @@ bool Recovery::DropTorn() {
   return drops || has_remains_ || synced_end_ > end || !unknown_ends_.empty() || IsCutShort(end);
 }
 
-// Whether the last journal file has lost its end. The writer always extends a file beyond its last synced group, unless
-// the file is full.
+// Returns true if the last journal file was truncated. Unless a file is full, the writer always extends it beyond the
+// last synced group. A file with no block beyond `end` has therefore lost bytes.
 bool Recovery::IsCutShort(uint64_t end) const {
   if (last_ == nullptr || !last_->header.has_value() || !last_->header->has_trailing_block) return false;
   const JournalSegment& file = last_->file;
@@ -493,8 +494,8 @@ bool Recovery::HasBrokerEpoch() const {
 }
 
 // Called when acknowledged records may have been lost. Once the pending frames are copied, a later recovery can no
-// longer detect that loss. This adds a frame that erases the broker epoch, because a missing epoch means that the
-// directory may be incomplete.
+// longer detect that loss. So this function records the loss in a frame that erases the broker epoch. A missing epoch
+// means that the directory may be incomplete.
 void Recovery::RevokeBrokerEpoch() {
   options_.log_sink->Write(LogLevel::kWarning, "journal",
                            absl::StrCat("event=last_write_dropped path=", options_.path,

@@ -43,7 +43,7 @@ struct Replica {
   int node = 0;
   ShadowLog log;
   Offset durable;   // the durable end of `log`, as its store reported
-  Offset on_disk;   // the end on disk; a requested truncation lowers it only once it is carried out
+  Offset on_disk;   // the log end on disk; a truncation lowers it only when the truncation completes
   Offset reset_to;  // a snapshot replaced the log up to here, so a crash may lose earlier records
   std::optional<ElectionState> persisted;
   std::map<Epoch, ReplicaKey> votes;  // the votes that it granted and sent, by epoch
@@ -68,7 +68,7 @@ struct Replica {
   Instant leads_since;
   std::map<ReplicaKey, Instant> heard;             // when each replica's latest fetch arrived
   std::optional<Instant> overdue_since;            // set while a majority's fetches are overdue
-  std::map<ReplicaKey, Offset> lost_acknowledged;  // offsets that rolled-back disks had acknowledged to this leader
+  std::map<ReplicaKey, Offset> lost_acknowledged;  // offsets acknowledged to this leader before a disk rollback
 
   [[nodiscard]] const raft::VoterSet& voters() const {
     return voter_records.empty() ? initial_voters : voter_records.back().second;
@@ -171,8 +171,9 @@ class CommitChecks {
   void CheckHighWatermark(Replica* replica, const raft::Core& core);
   // Whether `replica` durably holds everything that was committed, as far as the checker knows.
   [[nodiscard]] bool HoldsCommitted(const Replica& replica) const;
-  // Whether a majority of the voters holds everything that was committed, not counting the replicas `without`. This
-  // must hold for the current voter set of every other replica that has all committed records.
+  // Whether a majority of the voters would still hold all committed records if the replicas in `without` were lost.
+  // Replicas may disagree on the voter set. The check uses the voter set of each remaining replica that has all
+  // committed records.
   [[nodiscard]] bool CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const;
 
  private:

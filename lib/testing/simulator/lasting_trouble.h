@@ -28,7 +28,7 @@ class LastingTrouble {
   LastingTrouble(Cluster* cluster, const SimulationPlan& plan)
       : cluster_(cluster), plan_(plan), random_(plan.seed * 31 + 6) {}
 
-  // While faults are still being injected, removes some machines for good.
+  // Removes a minority of the machines permanently. Call it while faults are still being injected.
   void BuryAMinority();
   // Call when all other faults have been repaired.
   void Begin();
