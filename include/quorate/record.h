@@ -2,8 +2,8 @@
 //
 // Types shared by the in-process producer and consumer (producer.h, consumer.h).
 //
-// These types only hold data. A RecordHeader doesn't own its bytes, and each API that uses it documents how long they
-// stay valid.
+// These types only hold data. A RecordHeader doesn't own its bytes. Each API that uses RecordHeader documents how long
+// the bytes stay valid.
 #ifndef QUORATE_RECORD_H_
 #define QUORATE_RECORD_H_
 

@@ -66,7 +66,7 @@ class LocalNode {
   virtual std::optional<NodeView> View() = 0;
   virtual std::optional<Instant> Now() = 0;
   // clock() and image() (the current metadata) are cheaper than View, so they can be called for every record. The node
-  // may be destroyed once Client::Close returns. Close must therefore wait until no thread uses these two functions.
+  // may be destroyed once Client::Close returns. Close must therefore wait until no thread uses clock() or image().
   virtual Clock& clock() = 0;
   virtual MetadataImagePtr image() = 0;
 

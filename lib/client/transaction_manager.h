@@ -1,7 +1,7 @@
 // File: client/transaction_manager.h
 //
-// Runs the transactions of one Producer, under transaction.version 2 (KIP-890). A partition joins the transaction with
-// its first batch, and each transaction has its own producer epoch.
+// Runs the transactions of one Producer, under transaction.version 2 (KIP-890). The first batch sent to a partition
+// adds that partition to the transaction. Each transaction has its own producer epoch.
 //
 //   idle → beginning → open → ending: waits for the records, commits the offsets, sends EndTxn → idle
 //

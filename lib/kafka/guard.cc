@@ -83,7 +83,7 @@ bool Guard::Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, vo
   if (produce != nullptr && writable->Covers(version, call.context.principal, *produce)) return true;
   const security::Access access = parts_.authorizer->AccessOf(call.context, call.header.api->name);
   if (!access.is_unrestricted() && !rule(parts_, access, exchange, request)) return false;
-  if (produce != nullptr) writable->Add(version, call.context.principal, *produce);  // only allowed topics remain
+  if (produce != nullptr) writable->Add(version, call.context.principal, *produce);  // `rule` removed denied topics
   return true;
 }
 

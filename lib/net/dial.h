@@ -28,8 +28,8 @@ struct Dialled {
   Connection connection;  // valid only if `status` is OK; the callback owns the descriptor
   bool refused = false;   // every address refused the connection: the listening process is gone
   // The server responded, but TLS failed for a reason that a retry can't fix, such as a bad certificate. With TLS 1.3,
-  // a server that rejects the client's certificate does so after the dial has succeeded. The stream then closes with
-  // Unauthenticated.
+  // the server checks the client's certificate only after the dial has succeeded. A rejection therefore doesn't set
+  // this flag, and instead closes the stream with Unauthenticated.
   bool tls_failed = false;
 };
 

@@ -41,8 +41,8 @@ class KafkaTransactionFiles {
   std::map<std::string, std::string> Encode(const journal::CopiedLog& log, ExportedPartition* result) const {
     std::map<std::string, std::string> files;
     for (const partition::Producers::Aborted& aborted : producers_.AbortedIn(log.start, log.end)) {
-      // An unknown last stable offset is written as 0. That is safe: Kafka stops searching the index only at an entry
-      // whose last stable offset is beyond the fetch.
+      // An unknown last stable offset is written as 0. Kafka uses this field only to end its search of the index early,
+      // so a 0 just makes the search longer.
       const auto stable = last_stable_.find(aborted.last);
       wire::Writer entry;
       entry.Int(int16_t{0});  // the version

@@ -56,7 +56,7 @@ struct DescribeConfigsResponse {
 DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, const MetadataImage& image, NodeId self,
                                         const config::Values& file);
 
-// Returns the configs that topics inherit on this node, except those that come from built-in defaults. The keys are
+// Returns the configs that topics inherit on this node. Built-in defaults are left out. The keys are
 // topic-level names, such as retention.ms.
 config::Values SharedTopicConfigs(const MetadataImage& image, NodeId self, const config::Values& file);
 

@@ -27,8 +27,8 @@ PeerTransportParts PartsOf(HubOptions options, TcpListener* listener);
 // whose own port has TLS never dials in plaintext.
 std::shared_ptr<net::TlsContext> OutgoingTls(const std::optional<TlsOptions>& tls, TcpListener* listener,
                                              std::shared_ptr<LogSink> log_sink);
-// Returns a function that gives every endpoint the context from OutgoingTls. If the TLS options don't load, the
-// transport built from `parts` fails to start.
+// Returns a function that selects the same TLS context, from OutgoingTls, for every endpoint. If the TLS options don't
+// load, the transport built from `parts` fails to start.
 SecurityOf DialWith(const std::optional<TlsOptions>& tls, TcpListener* listener, PeerTransportParts* parts);
 
 }  // namespace quorate::transport

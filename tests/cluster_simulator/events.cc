@@ -148,8 +148,8 @@ void Events::ApplyToPartition(EventKind kind, PartitionHistory* partition, Rando
       return admin_.Configure(topic, {{"unclean.leader.election.enable", "true"}});
     case EventKind::kDeleteRecords:
       if (partition->by_offset.empty()) return;
-      // Sometimes delete all records. That is the only way to test a producer that the partition still knows, although
-      // none of its batches is in the log.
+      // Sometimes delete all records. The partition then still knows each producer but holds none of the producer's
+      // batches. No other event tests that state.
       if (random.Below(3) == 0) {
         admin_.DeleteRecords(partition, partition->by_offset.rbegin()->first + 1);
         return;
@@ -181,8 +181,8 @@ void Events::ApplyToReassignments(EventKind kind, Random& random) {
     }
     return;
   }
-  // One event reassigns up to three times. A partition that is on all three brokers must lose a replica before it can
-  // gain one.
+  // One event reassigns up to three times, so that replicas are added too. A partition that is on all three brokers
+  // must lose a replica before it can gain one.
   const PartitionHistory& partition = *partitions[random.Below(partitions.size())];
   for (uint64_t steps = 1 + random.Below(3); steps > 0; --steps) {
     std::vector<int32_t> target;

@@ -80,7 +80,7 @@ struct Plan {
   absl::Duration latency;
   std::vector<Event> events;
   Event lasting_fault;  // One broker keeps this fault while the simulator checks that the cluster still makes progress.
-  // If true, the cluster idles before lasting_fault, so that its adaptive failure-detection timeouts reach their
+  // If true, the cluster idles before lasting_fault begins, so that the adaptive failure-detection timeouts reach their
   // minimum.
   bool calms_down = false;
   bool transactions = false;

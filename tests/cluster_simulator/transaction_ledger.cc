@@ -73,8 +73,8 @@ void TransactionLedger::Poll(size_t output) {
       });
 }
 
-// Filters batches as Kafka's consumer does. From the first offset of an aborted transaction, it skips that producer's
-// batches until the producer's abort marker.
+// Filters batches as Kafka's consumer does. For each aborted transaction, the reader skips the producer's batches from
+// the transaction's first offset up to the abort marker.
 void TransactionLedger::OnFetched(size_t output, const wire::FetchResponse::PartitionData& data) {
   if (data.error_code != wire::kNone) return;
   Reader& reader = readers_[output];

@@ -25,7 +25,7 @@ def prose(page: Path) -> str:
 
 
 def rows(page: Path, *header: str) -> list[list[str]]:
-    """Returns the body rows of every table in `page` whose first column titles equal `header`."""
+    """Returns the body rows of every table in `page` whose column titles begin with the titles in `header`."""
     found = []
     for table in re.findall(r"(?:^\|.*\n)+", prose(page), re.MULTILINE):
         head, _, *body = [[cell.strip() for cell in line[1:-1].split("|")] for line in table.splitlines()]

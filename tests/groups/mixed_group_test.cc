@@ -84,7 +84,7 @@ Options AtOnce() {
   return options;
 }
 
-TEST_CASE("a classic consumer joins a group of KIP-848") {
+TEST_CASE("a classic consumer joins a group on the consumer protocol (KIP-848)") {
   Desk desk;
   NewMember a(&desk, "A");
   Member x(&desk);
@@ -182,7 +182,7 @@ TEST_CASE("a cooperative classic consumer keeps its partitions while it rejoins"
   CHECK(a.Beat() == "reads 2 3");
 }
 
-TEST_CASE("members that wait in a classic group are told to rejoin when the group is converted") {
+TEST_CASE("converting a classic group during a rebalance makes its members rejoin") {
   Desk desk(AtOnce());
   Member x(&desk);
   x.Settle();
@@ -217,7 +217,7 @@ TEST_CASE("a static consumer changes its protocol") {
   CHECK(a.Beat() == "error 82");
 }
 
-TEST_CASE("a commit with an older member epoch is accepted for partitions that the member has owned since that epoch") {
+TEST_CASE("a member may commit with an older epoch if it has owned the partition since that epoch") {
   Desk desk;
   NewMember a(&desk, "A");
   NewMember b(&desk, "B");

@@ -99,8 +99,8 @@ case ${1:-} in
     echo "127.0.0.1 localhost" >>"$root/etc/hosts"  # Docker and Debian's installer add this line too
     mkdir "$root/check"
     cp -r "$packages"/*.deb "$top/cmake/packaging/Dockerfile" "$top/examples" "${BASH_SOURCE[0]}" "$root/check/"
-    # inside [UNSHARE_FLAG] STEP: runs one step of this script in the chroot. Any processes and mounts that the step
-    # creates end when the step does.
+    # inside [UNSHARE_FLAG] STEP: runs one step of this script in the chroot. The step's processes and mounts disappear
+    # when the step ends.
     inside() {
       # shellcheck disable=SC2016  # the inner shell expands them
       unshare --mount --pid --fork "${@:1:$#-1}" sh -c 'mount --bind "$0" "$0" && mount -t proc proc "$0/proc" &&

@@ -65,7 +65,7 @@ TEST_CASE("A file range that a reader holds keeps its bytes after a truncation",
   machine.Stop();
 }
 
-TEST_CASE("A first read returns a file range if it has many bytes in large batches", "[journal]") {
+TEST_CASE("Even the first read returns a file range if both the batches and their total are large", "[journal]") {
   Machine machine;
   SendableFiles sendable(&machine.files);
   machine.options.files = &sendable;
@@ -90,7 +90,7 @@ TEST_CASE("A first read returns a file range if it has many bytes in large batch
   machine.Stop();
 }
 
-TEST_CASE("A truncation to a log start offset inside a batch drops that batch from the tail cache", "[journal]") {
+TEST_CASE("If the log starts mid-batch, truncating to the start drops the batch from the tail cache", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());
   REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
@@ -170,7 +170,7 @@ TEST_CASE("A re-created topic has none of the old topic's records, and the old f
         absl::StrCat("version: 0\ntopic_id: ", anew.topic.ToString()));
 }
 
-TEST_CASE("A producer snapshot near the high watermark is kept for a truncation to that offset", "[journal]") {
+TEST_CASE("A truncation to the high watermark still leaves a recent producer snapshot", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start().ok());
   REQUIRE(machine.Create(Key(0)).ok());

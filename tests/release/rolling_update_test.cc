@@ -153,8 +153,8 @@ TEST_CASE("A cluster is updated node by node: nothing is lost, no node halts, an
   REQUIRE(cluster.WaitUntilInService(kAll));
   const bool has_clients = HaveKafkaClients();
   CreateFirstTopics(cluster);
-  // CheckRefusal needs a node that speaks Kafka's protocol, and the real last release doesn't. With that release, the
-  // loop below makes the check after it has updated two nodes.
+  // CheckRefusal needs a node that speaks Kafka's protocol, and the real last release doesn't. If the real release is
+  // used, the loop below calls CheckRefusal once two nodes are updated.
   if (has_clients && !last_release.is_real()) CheckRefusal(cluster);
   Load load(cluster);
   for (int id : kAll) {

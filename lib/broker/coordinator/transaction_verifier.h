@@ -25,7 +25,7 @@
 
 namespace quorate::broker {
 
-// The transaction that a producer claims its batch belongs to.
+// A producer's claim that a batch belongs to a transaction.
 struct TransactionClaim {
   std::string transactional_id;
   int64_t producer_id = -1;

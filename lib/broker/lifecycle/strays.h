@@ -1,7 +1,7 @@
 // File: broker/lifecycle/strays.h
 //
-// A stray is a partition that this broker stores but that the metadata don't assign to it. The broker never saw the
-// partition being deleted. Its topic may have been deleted during a long absence, or the metadata log may have been
+// A stray is a stored partition that the metadata don't assign to this broker. The broker never saw the partition being
+// deleted. The topic may have been deleted while the broker was down for a long time, or the metadata log may have been
 // formatted anew. The broker can't tell these cases apart. So it moves the records to a separate directory, logs a
 // warning, and deletes them only after a delay.
 //
@@ -56,8 +56,8 @@ class Strays : public std::enable_shared_from_this<Strays> {
 // Deletes the logs of replicas that a reassignment has removed from this broker. The controller may have completed the
 // reassignment without knowing that one of the remaining replicas had just lost its disk. So the removed replica's log
 // is kept for kDelay, which exceeds the default broker session timeout. After that delay, the log is deleted only when
-// current metadata show all of the partition's replicas in sync. After an election that may have lost records, the log
-// may be the last copy of those records. Such a log is kept, and the broker's next startup sets it aside as a stray.
+// current metadata show all of the partition's replicas in sync. One exception: if an election may have lost records,
+// this log may hold their last copy. The log is then kept, and the broker's next startup sets it aside as a stray.
 //
 // All methods run on the context's executor.
 

@@ -79,7 +79,7 @@ class ReplicaChannel {
   }
   // A partition's leader sends this request, in version 4 or above, to verify a transaction. The coordinator may hold
   // the request until the previous transaction's markers are written. So an implementation must not queue
-  // WriteTxnMarkers behind this request, or each would wait for the other.
+  // WriteTxnMarkers behind this request, or the two requests would deadlock.
   virtual void AddPartitionsToTxn(NodeId /*coordinator*/,
                                   std::shared_ptr<const wire::AddPartitionsToTxnRequest> /*request*/,
                                   absl::Duration /*timeout*/, Done<wire::AddPartitionsToTxnResponse> done) {

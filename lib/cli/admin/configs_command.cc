@@ -1,4 +1,5 @@
-// quorate configs: kafka-configs.sh. Shows and changes the settings of topics, brokers and clients.
+// `quorate configs`, the counterpart of kafka-configs.sh, shows and changes the settings of topics, brokers and
+// clients.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>

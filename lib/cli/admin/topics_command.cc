@@ -252,8 +252,8 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
 }
 
 // Lists the reassignments in progress. A reassignment lasts only while some replica is outside the ISR, so the request
-// is skipped if all ISRs are full. The request is also skipped if the node runs an earlier release. Such a node omits
-// the ELR (eligible leader replicas) field.
+// is skipped if all ISRs are full. The request is also skipped if the node runs an earlier release. A missing `elr`
+// (eligible leader replicas) field reveals such a node.
 OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topics, AdminClient& admin) {
   const bool may_move = std::ranges::any_of(topics, [](const TopicDescription& topic) {
     return !topic.stale && std::ranges::any_of(topic.partitions, [](const PartitionDescription& partition) {

@@ -1,7 +1,7 @@
 // File: journal/catalog/partition_log.h
 //
 // The durable state of one partition: offsets, epochs, segments, and the batches that are still in the journal. Every
-// change is a method here, so that recovery, which replays the journal, reaches the same state as before the restart.
+// change is a method here. Recovery replays the journal through the same methods, and so reaches the same state.
 //
 // The journal is the write-ahead log that all partitions share. A background writer, the settler, copies batches from
 // the journal to the segments. A batch that has been copied has "settled". A "sweep" cleans the partition's directory
@@ -74,15 +74,15 @@ struct PartitionLog {
 
   // ---- In memory only ----
   uint64_t generation = 0;      // changes when segments or runs are removed, which invalidates a copy in progress
-  bool settled_before = false;  // has settled since startup, so the last segment has no leftover bytes from a crash
+  bool settled_before = false;  // batches have settled since startup, so the last segment has no crash leftovers
   bool roll = false;            // the next batch that settles starts a new segment
-  bool truncate_later = false;  // a segment file has yet to be truncated; a reader may still be using the excess
-  bool truncating = false;      // a truncation in flight refers to where the batches are now, so they must not settle
+  bool truncate_later = false;  // a segment file is too long, but a reader may still use its excess bytes
+  bool truncating = false;      // no batch may settle: a truncation in flight relies on the batches' positions
   bool queued = false;          // the partition is in the settler's queue
   bool unusable = false;        // the settler's last attempt to use the directory failed (UnusableDirectories)
   uint64_t pass = 0;            // identifies the running compaction or repair; a truncation resets it to 0
   bool wants_direct = false;    // the DirectWriter waits for the settler to hand over the active segment
-  bool direct = false;          // the DirectWriter, not the settler, manages the runs and the active and later segments
+  bool direct = false;          // the DirectWriter, not the settler, owns `runs`, the active segment and new segments
 
   // ---- Changes ----
   void Append(const BatchesSummary& batches, uint64_t position, Offset watermark);

@@ -82,8 +82,8 @@ class CompactionSurvey {
   // Returns the first offset of the oldest transaction that has no marker in the surveyed range, or `end` if there is
   // none.
   [[nodiscard]] Offset FirstUnknown(Offset end) const;
-  // Returns true if the producer has written since `since_ms` and this batch holds its state (K-L44). The state is in
-  // the producer's last data batch or, if it has no data batch, in its last marker.
+  // Returns true if the producer has written since `since_ms` and `batch` holds the producer's state (K-L44). The state
+  // is in the producer's last data batch. A producer without data batches has its state in its last marker.
   [[nodiscard]] bool IsLastOfProducer(const wire::BatchHeader& batch, int64_t since_ms) const;
 
  private:
@@ -192,7 +192,7 @@ class CompactionPass {
 
   size_t group_begin_ = 0;
   std::unique_ptr<LogWriter> writer_;
-  bool is_out_of_space_ = false;  // if set, the group's rest is only read, and the pass fails if it has changes
+  bool is_out_of_space_ = false;  // if set, nothing more is written; the pass fails if the group needs changes
   bool differs_ = false;          // something in the group was changed or dropped
   absl::flat_hash_set<int64_t> open_data_;  // producers whose current transaction has retained records
   Change change_;

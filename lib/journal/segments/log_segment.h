@@ -31,8 +31,8 @@ struct LogSegment {
 
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry; UINT64_MAX: unknown
-  // The number of catalog files that had been written when the segment was closed, or UINT64_MAX while it is active.
-  // The two newest catalog files are kept, so after two more writes both of them list the complete segment.
+  // How many catalog files had been written when the segment was closed; UINT64_MAX while the segment is active. Only
+  // the two newest catalog files are kept. Once two more are written, every kept file lists the complete segment.
   uint64_t complete_at = UINT64_MAX;
 };
 
@@ -45,7 +45,8 @@ absl::StatusOr<std::unique_ptr<File>> OpenSegmentFile(FileSystem* files, const s
                                                       std::string* path);
 
 // Each segment has Kafka's .index and .timeindex files, whose entries are big endian. An index is only a hint. The
-// reader checks the batch that an entry names, and starts at the beginning of the segment if it doesn't match.
+// reader checks the batch that an entry names, and starts at the beginning of the segment if that batch doesn't match
+// the entry.
 inline constexpr size_t kIndexEntryBytes = 8;          // i32 offset relative to the base, i32 position
 inline constexpr size_t kTimeIndexEntryBytes = 12;     // i64 timestamp, i32 relative offset
 inline constexpr uint64_t kIndexBytesMax = 10u << 20;  // segment.index.bytes
@@ -60,8 +61,8 @@ struct IndexEntry {
 void AppendIndexEntry(IndexEntry entry, std::string* out);
 void AppendTimeIndexEntry(int64_t timestamp, int32_t relative_offset, std::string* out);
 
-// Returns the length of an index without any trailing entries that point beyond the segment, which ends at offset
-// `end`. Such entries remain after a truncation, or after an abandoned write to the segment.
+// Returns the length of the valid part of `index`. The segment ends at offset `end`, and trailing entries that point
+// beyond the segment are invalid. A truncation or an abandoned write to the segment leaves such entries.
 size_t IndexBytesWithin(absl::string_view index, absl::string_view suffix, const LogSegment& segment, Offset end);
 
 // The last entry at or below `offset`; nullopt if there is none.

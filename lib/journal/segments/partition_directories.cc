@@ -89,7 +89,8 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
 }
 
 // Moves aside a directory that this journal didn't create. The directory may hold the last copy of some partition, so
-// only the operator may delete it. The new name therefore spells the topic id in a form that SweepStrays ignores.
+// only the operator may delete it. The new name has the topic id in base64, and SweepStrays deletes only directories
+// whose names have the id in hexadecimal.
 absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
   constexpr size_t kNameBytesMax = 255;
   for (int copy = 0;; ++copy) {
@@ -170,8 +171,8 @@ absl::Status PartitionDirectories::TruncateSegment(const std::string& directory,
   const absl::StatusOr<uint64_t> size = (*log)->Size();
   if (!size.ok()) return size.status();
   if (*size <= segment.bytes) return absl::OkStatus();
-  // Truncate the indexes first. If a crash follows, the log file still has its excess bytes, so the next sweep repeats
-  // this step.
+  // Truncate the indexes first. If a crash follows, the log file still has its excess bytes, so the next Sweep
+  // truncates the indexes again.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
     const absl::StatusOr<std::unique_ptr<File>> index =
         files_->Open(JoinPath(directory, OffsetFileName(segment.base, suffix)), OpenMode::kReadWrite);
