@@ -237,14 +237,16 @@ void StreamImpl::CheckOutput() {
   const Instant now = MonotonicNow();
   output_timer_ = thread_->PostAt(now + options_.stall_timeout / 2, [self = Self()] { self->CheckOutput(); });
   ResponseBudget* const budget = charge_.budget().get();
-  if (budget != nullptr && now - last_progress() >= options_.stall_timeout && budget->IsUnderPressure()) return Evict();
-  {
-    const MutexLock lock(mutex_);
-    if (budget != nullptr) output_.Detach();
-    output_.ReleaseDeletedFiles();
-    charge_.Set(output_.memory_bytes());
+  const bool is_stalled = now - last_progress() >= options_.stall_timeout;
+  if (is_stalled && budget != nullptr && budget->IsUnderPressure()) return Evict();
+  const MutexLock lock(mutex_);
+  if (is_stalled && output_.HoldsDeletedFile()) {
+    closing_ = true;
+    return PostLocked([self = Self()] {
+      self->Finish(absl::ResourceExhaustedError("the client doesn't read a response that holds a deleted segment"));
+    });
   }
-  if (budget != nullptr) budget->Enforce(this);
+  if (budget != nullptr) output_.Detach();
 }
 
 void StreamImpl::StopWatchingOutput() {

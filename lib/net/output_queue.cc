@@ -93,18 +93,9 @@ bool OutputQueue::Detach() {
   return detached_;
 }
 
-void OutputQueue::ReleaseDeletedFiles() {
-  for (BufferSlice& slice : slices_) {
-    if (slice.file == nullptr || !IsDeleted(*slice.file)) continue;
-    try {
-      const auto copy = std::make_shared<std::string>(slice.length, '\0');
-      if (!ReadStartOf(slice, copy->size(), copy->data()).ok()) continue;  // the error recurs when the slice is sent
-      memory_bytes_ += copy->size();
-      slice = BufferSlice{copy, *copy};
-    } catch (const std::bad_alloc&) {
-      return;
-    }
-  }
+bool OutputQueue::HoldsDeletedFile() const {
+  return std::any_of(slices_.begin(), slices_.end(),
+                     [](const BufferSlice& slice) { return slice.file != nullptr && IsDeleted(*slice.file); });
 }
 
 void OutputQueue::Clear() {

@@ -40,8 +40,8 @@ class OutputQueue {
   // Replaces the in-memory slices with copies. Otherwise a small slice would keep alive the whole buffer that it points
   // into. Afterwards the queue holds no more than memory_bytes(). Returns false if there was no memory for the copies.
   bool Detach();
-  // Reads the slices of deleted files into memory. A deleted file occupies disk space until the file is closed.
-  void ReleaseDeletedFiles();
+  // Whether a slice keeps a deleted file open. The disk space of such a file isn't freed until the slice is dropped.
+  [[nodiscard]] bool HoldsDeletedFile() const;
   void Clear();
 
  private:

@@ -261,8 +261,7 @@ TEST_CASE("A stalled frame that fills the byte budget doesn't block small frames
   }
 }
 
-TEST_CASE("A stream releases a deleted file while the peer isn't reading, and still delivers the file's bytes",
-          "[net]") {
+TEST_CASE("A stalled peer is disconnected if its output keeps a deleted file open", "[net]") {
   const auto threads = *IoThreads::Start(1);
   FrameStreamOptions options;
   options.stall_timeout = absl::Milliseconds(10);
@@ -281,7 +280,7 @@ TEST_CASE("A stream releases a deleted file while the peer isn't reading, and st
   file.reset();
   REQUIRE(PosixFileSystem()->Remove(directory / "segment").ok());
   CHECK(WaitUntil([&] { return watched.expired(); }, absl::Seconds(10)));
-  CHECK((end.Read(body.size()) == body));
+  CHECK(WaitUntil([&] { return end.recorder->is_closed(); }, absl::Seconds(10)));
 }
 
 TEST_CASE("Timers of an I/O thread run in time, unless they are cancelled", "[net]") {
