@@ -408,6 +408,20 @@ TEST_CASE("The settler bypasses the page cache for large writes, unless a segmen
   CHECK(log.HasAllFrom(0));
 }
 
+TEST_CASE("Many expired bytes leave the disk without waiting for the settler's usual delay", "[journal]") {
+  BusyLog log;
+  log.Start();
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 50'000});
+  log.BecomeBusy();
+  while (log.From(0).size() < log.machine.options.journal_bytes / 4 + 100'000) log.Append(20'000);
+  REQUIRE(log.machine.files.Exists(BusyLog::PathOf(0)).value());
+  log.machine.journal->AdvanceLogStart(Key(0), Offset(log.end() - 1),
+                                       [](const absl::Status& status) { CHECK(status == absl::OkStatus()); });
+  log.machine.RunFor(absl::Milliseconds(500));
+  CHECK_FALSE(log.machine.files.Exists(BusyLog::PathOf(0)).value());
+  CHECK(log.HasAllFrom(log.end() - 1));
+}
+
 TEST_CASE("The settler loses nothing when its direct I/O fails", "[journal]") {
   JournaledLog log;
   log.Start();

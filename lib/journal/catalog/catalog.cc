@@ -92,9 +92,12 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
     case Change::Type::kStartEpoch:
       log->StartEpoch(change.epoch, change.offset);
       break;
-    case Change::Type::kAdvanceLogStart:
+    case Change::Type::kAdvanceLogStart: {
+      const uint64_t segment_bytes = log->TotalBytes() - bytes_before;
       log->AdvanceLogStart(change.offset);
+      expired_bytes += segment_bytes - std::min(segment_bytes, log->TotalBytes() - log->RunBytes());
       break;
+    }
     case Change::Type::kTruncate:
       log->Truncate(change);
       break;

@@ -78,6 +78,8 @@ class Catalog {
   uint64_t applied = 0;          // all frames below this journal position have been applied
   uint64_t appends = 0;          // number of batch frames and extent frames applied since startup
   uint64_t unsettled_bytes = 0;  // size of the batches that are in the journal but in no segment yet
+  // The bytes of segments that fell below a log start offset, since the settler last reset this count.
+  uint64_t expired_bytes = 0;
 
  private:
   PartitionLog* FindFor(const FrameHeader& frame);

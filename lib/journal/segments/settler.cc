@@ -192,7 +192,7 @@ Settler::Settler(const JournalOptions& options, JournalSegments* segments, Share
 void Settler::Wake() {
   if (stopping_) return;
   // If the journal is filling, don't wait for the next periodic step, because a busy journal can fill up before then.
-  if (awake_.exchange(true) && !(waits_for_tick_ && IsFilling() && waits_for_tick_.exchange(false))) return;
+  if (awake_.exchange(true) && !(waits_for_tick_ && IsUrgent() && waits_for_tick_.exchange(false))) return;
   catalog_->With([this](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
     if (!stopping_) executor_->Post([this] { Step(); });
   });
@@ -262,6 +262,11 @@ void Settler::Step() {
   step_bytes_ = rests_after_ = 0;
   if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
   TakeTick();
+  catalog_->With([this](Catalog& catalog) {
+    if (!HasMuchExpired(catalog)) return;
+    catalog.expired_bytes = 0;
+    due_below_ = catalog.applied;
+  });
   // A partition pins journal segments while its directory is unusable. Once the partition has settled, new catalog
   // files release those segments.
   if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
@@ -425,8 +430,12 @@ bool Settler::IsFilling(const Catalog& catalog) const {
   return catalog.unsettled_bytes > options_.journal_bytes / 4 || segments_->used_bytes() > options_.journal_bytes / 2;
 }
 
-bool Settler::IsFilling() const {
-  return catalog_->With([this](const Catalog& catalog) { return IsFilling(catalog); });
+bool Settler::IsUrgent() const {
+  return catalog_->With([this](const Catalog& catalog) { return IsFilling(catalog) || HasMuchExpired(catalog); });
+}
+
+bool Settler::HasMuchExpired(const Catalog& catalog) const {
+  return catalog.expired_bytes > options_.journal_bytes / 4;
 }
 
 // Adds the previous step to the measured rate, if this step continues the same round. Pacing delays don't count.

@@ -136,7 +136,9 @@ class Settler {
   void MeasureRate(Instant now);
   // Whether the journal is so full that batches settle whatever their age.
   [[nodiscard]] bool IsFilling(const Catalog& catalog) const;
-  [[nodiscard]] bool IsFilling() const;
+  [[nodiscard]] bool IsUrgent() const;  // whether IsFilling or HasMuchExpired holds
+  // Whether expired segments take so much disk space that their files must be deleted without the usual wait.
+  [[nodiscard]] bool HasMuchExpired(const Catalog& catalog) const;
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
   [[nodiscard]] absl::Duration PacingDelay(Instant begun) const;
   // Whether many partitions are queued, and nothing but their age makes them due.
