@@ -5,8 +5,7 @@
 // may add fields. Release 0.1, however, refuses them there too, so a response that is sent to release 0.1 must not
 // contain new fields (docs/internals/contributing.md).
 //
-// Include this header only from .cc files, because it depends on protobuf. The functions keep no state, so any thread
-// may call them.
+// Only for .cc files, because this header includes protobuf. The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_STRICT_PARSE_H_
 #define QUORATE_REQUESTS_STRICT_PARSE_H_
 
