@@ -19,6 +19,9 @@ namespace quorate::client {
 namespace {
 
 constexpr absl::Duration kConnectTimeoutMax = absl::Seconds(4);
+// With several bootstrap servers, each gets this long to respond before the next one is tried. The limit doubles after
+// each round in which none responded. A slow connection loses nothing, because its setup continues meanwhile.
+constexpr absl::Duration kFirstProbeMax = absl::Seconds(1);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
 constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // retry.backoff.ms
 constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps the backoff that a server suggests
@@ -68,7 +71,8 @@ absl::Status ExplainRefusal(const Endpoint& server, const absl::Status& error) {
 absl::Status GiveUp(const std::vector<absl::Status>& errors, const Deadline& deadline, bool retried) {
   std::vector<absl::Status> heard;
   for (const absl::Status& error : errors) {
-    if (!error.ok()) heard.push_back(error);
+    const auto is_same = [&](const absl::Status& other) { return other.message() == error.message(); };
+    if (!error.ok() && std::ranges::none_of(heard, is_same)) heard.push_back(error);
   }
   const std::string timeout = ShownDuration(deadline.timeout);
   if (heard.empty()) {
@@ -150,20 +154,39 @@ ClusterClient::ClusterClient(AdminClientOptions options)
 
 // ---- Retries -------------------------------------------------------------------------------------------
 
+absl::StatusOr<Server> ClusterClient::Probe(const Endpoint& endpoint, const Route& route, const Deadline& deadline,
+                                            absl::Duration patience) {
+  const Instant now = SystemClock()->Now();
+  const Instant until = patience < deadline.at - now ? now + patience : deadline.at;
+  absl::StatusOr<Server> server = connections_.Probe(endpoint, until, route.accepts_rpc);
+  if (server.ok()) server->deadline = deadline.at;
+  if (ReasonOf(server.status()) != Reason::kDeadlineExceeded) return server;
+  return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
+                   absl::StrCat(endpoint.Address(), ": ", server.status().message()));
+}
+
 absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadline& deadline,
                                   absl::FunctionRef<absl::Status(const Server&)> attempt) {
-  const std::vector<Endpoint>& endpoints = route.servers.empty() ? servers_ : route.servers;
+  const bool bootstraps = route.servers.empty();
+  const std::vector<Endpoint>& endpoints = bootstraps ? servers_ : route.servers;
+  const size_t first = bootstraps ? first_server_.load() : 0;
   std::vector<absl::Status> errors(endpoints.size());  // each server's last error
+  absl::Duration patience = endpoints.size() == 1
+                                ? absl::InfiniteDuration()
+                                : std::min(kFirstProbeMax, deadline.timeout / (std::ssize(endpoints) + 1));
   Backoff backoff(kRetryBackoffMin, kRetryBackoffMax);
   for (bool failed_before = false;;) {
     absl::Duration delay = backoff.Next();
     size_t unsuitable = 0;
-    for (size_t i = 0; i < endpoints.size(); ++i) {
+    bool any_responded = false, any_cut_short = false;
+    for (size_t turn = 0; turn < endpoints.size(); ++turn) {
+      const size_t i = (first + turn) % endpoints.size();
       const absl::Duration left = deadline.at - SystemClock()->Now();
       if (left <= absl::ZeroDuration() || (failed_before && left < std::min(deadline.timeout / 4, kLastAttemptMin))) {
         return GiveUp(errors, deadline, true);
       }
-      absl::StatusOr<Server> server = connections_.Probe(endpoints[i], deadline.at, route.accepts_rpc);
+      absl::StatusOr<Server> server = Probe(endpoints[i], route, deadline, patience);
+      any_cut_short |= !server.ok() && left - (deadline.at - SystemClock()->Now()) >= patience;
       if (server.ok() && NeedsBroker(route) && !server->is_broker) {
         errors[i] = Explain(endpoints[i], MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                                                     "this is a controller's port, and the request needs a broker"));
@@ -176,10 +199,12 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
         ++unsuitable;
         continue;
       }
+      any_responded |= server.ok();
       if (server.ok()) server = Resolve(route, *server);
       const absl::Status status = server.ok() ? attempt(*server) : WithOutcome(server.status(), Outcome::kNotApplied);
-      if (status.ok()) return status;
       const bool timed_out = ReasonOf(status) == Reason::kDeadlineExceeded;
+      if (bootstraps) first_server_ = timed_out || WasNotReached(status) ? (i + 1) % endpoints.size() : i;
+      if (status.ok()) return status;
       if (!MayRepeat(status, effect) || (timed_out && SystemClock()->Now() >= deadline.at)) {
         return timed_out ? Explain(endpoints[i], status) : status;
       }
@@ -189,7 +214,9 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
       errors[i] = Explain(endpoints[i], status);
       failed_before = true;
     }
-    if (!route.retries || unsuitable == endpoints.size()) return GiveUp(errors, deadline, false);
+    const bool all_had_their_try = any_responded || !any_cut_short;
+    if ((!route.retries && all_had_their_try) || unsuitable == endpoints.size()) return GiveUp(errors, deadline, false);
+    if (!all_had_their_try) patience *= 2;
     // Every server has failed, so back off before the next round.
     WaitUntil(std::min(SystemClock()->Now() + delay, deadline.at));
   }

@@ -5,13 +5,14 @@
 //
 //   auto response = cluster->Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), Effect::kIdempotent);
 //
-// Each attempt asks the next bootstrap server where the request should go. No metadata is cached, so a retry always
-// finds a leader that has moved.
+// Each attempt asks the next bootstrap server where the request should go, starting with the server that responded
+// last. No metadata is cached, so a retry always finds a leader that has moved.
 //
 // Thread-safe. Calls block.
 #ifndef QUORATE_CLIENT_CLUSTER_CLIENT_H_
 #define QUORATE_CLIENT_CLUSTER_CLIENT_H_
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -139,6 +140,9 @@ class ClusterClient {
   template <typename Key>
   using Locations = std::map<Key, absl::StatusOr<Server>>;
 
+  // Fails with kUnreachable if the server hasn't responded within `patience`, or by the deadline.
+  absl::StatusOr<Server> Probe(const Endpoint& endpoint, const Route& route, const Deadline& deadline,
+                               absl::Duration patience);
   absl::StatusOr<Server> Resolve(const Route& route, const Server& bootstrap);
   absl::StatusOr<Server> FindActiveController(const Server& controller);
   absl::StatusOr<Locations<TopicPartition>> FindLeaders(const Server& server,
@@ -152,6 +156,7 @@ class ClusterClient {
   const std::vector<Endpoint> servers_;
   const absl::Duration timeout_;
   ServerConnections connections_;
+  std::atomic<size_t> first_server_ = 0;  // the index in `servers_` at which the next call starts
 };
 
 }  // namespace quorate::client

@@ -1,5 +1,9 @@
 // Tests AdminClient against a scripted server that isn't quorate. The server offers only Kafka's own APIs, and responds
 // with paginated results and transient errors.
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <memory>
 #include <string>
@@ -30,6 +34,7 @@ class ScriptedBroker {
                                               kafka::Reply<Response> reply) { std::move(reply)(respond(request)); });
   }
   kafka::ApiTable& table() { return table_; }
+  [[nodiscard]] Endpoint endpoint() const { return {"", "127.0.0.1", port_->port()}; }
 
   std::unique_ptr<AdminClient> Start(absl::Duration timeout = absl::Seconds(60),
                                      kafka::Listeners kind = kafka::kBrokerListeners) {
@@ -140,6 +145,39 @@ TEST_CASE("A call that needs a broker fails at once at a controller's port", "[c
   ScriptedBroker broker;
   const absl::Status status = broker.Start(absl::Hours(1), kafka::kControllerListeners)->ListGroups().status();
   CHECK(absl::StrContains(status.message(), "this is a controller's port"));
+}
+
+// A port whose process is frozen: the kernel accepts connections, and nothing reads from them.
+class SilentPort {
+ public:
+  SilentPort() {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof(address);
+    REQUIRE(::bind(fd_, reinterpret_cast<sockaddr*>(&address), size) == 0);
+    REQUIRE(::listen(fd_, 16) == 0);
+    REQUIRE(::getsockname(fd_, reinterpret_cast<sockaddr*>(&address), &size) == 0);
+    endpoint = {"", "127.0.0.1", ntohs(address.sin_port)};
+  }
+  SilentPort(const SilentPort&) = delete;
+  SilentPort& operator=(const SilentPort&) = delete;
+  ~SilentPort() { ::close(fd_); }
+
+  Endpoint endpoint;
+
+ private:
+  const int fd_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+};
+
+TEST_CASE("Frozen bootstrap servers don't use up a call's time", "[client]") {
+  const SilentPort one, two;
+  ScriptedBroker broker;
+  broker.Start();
+  // Kafka's and gRPC's handshakes together would wait six seconds for each frozen server.
+  const auto admin =
+      *AdminClient::Create({.servers = {one.endpoint, two.endpoint, broker.endpoint()}, .timeout = absl::Seconds(12)});
+  CHECK(admin->ListTopics().status() == absl::OkStatus());
 }
 
 }  // namespace

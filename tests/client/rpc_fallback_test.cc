@@ -232,5 +232,20 @@ TEST_CASE("While an addition lasts, the caller is told what the leader works on"
   CHECK(seen.front() == *quorum.voter_change);
 }
 
+TEST_CASE("A call starts at the server that responded last") {
+  ScriptedRpc* rpc = nullptr;
+  uint16_t dead_port = 1;
+  auto owned = std::make_unique<ScriptedRpc>([&](const std::string&, int) -> Answer {
+    return rpc->last_port() == dead_port ? Answer(Refusal(Reason::kUnreachable, Outcome::kNotApplied, 0)) : Answer("");
+  });
+  rpc = owned.get();
+  const auto admin = *AdminClient::Create({.servers = {{"", "host", 1}, {"", "host", 2}}, .rpc = std::move(owned)});
+  for (int i = 0; i < 3; ++i) CHECK(admin->AddController(kVoter, {}).ok());
+  CHECK(rpc->Calls(requests::kAddController) == 4);
+  dead_port = 2;
+  for (int i = 0; i < 3; ++i) CHECK(admin->AddController(kVoter, {}).ok());
+  CHECK(rpc->Calls(requests::kAddController) == 8);
+}
+
 }  // namespace
 }  // namespace quorate::client::rpc_fallback

@@ -118,7 +118,11 @@ absl::StatusOr<ClusterDescription> DescribeKafkaCluster(ClusterClient& cluster, 
     to.rack = broker.rack.value_or("");
     to.endpoints.push_back({"", broker.host, static_cast<uint16_t>(broker.port)});
   }
-  const absl::StatusOr<QuorumDescription> quorum = DescribeKafkaQuorum(cluster, server);
+  // Without a quorum the broker holds DescribeQuorum until it times out. The description is useful all the same.
+  constexpr absl::Duration kQuorumWaitMax = absl::Seconds(2);
+  Server briefly = server;
+  briefly.deadline = std::min(server.deadline, Deadline::After(kQuorumWaitMax).at);
+  const absl::StatusOr<QuorumDescription> quorum = DescribeKafkaQuorum(cluster, briefly);
   if (quorum.ok()) description.controller = quorum->leader;
   return description;
 }
