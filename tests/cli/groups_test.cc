@@ -171,5 +171,54 @@ TEST_CASE("consumer-groups --list fails while some groups have no coordinator", 
   CHECK(Run(&cluster, args).exit_code == 0);
 }
 
+// Partition t-1 is offline. The groups a and b have an offset in it, and c has one only in t-0.
+FakeCluster ClusterWithGroups() {
+  FakeCluster cluster;
+  cluster.topics["t"].partitions.resize(2);
+  cluster.topics["t"].partitions[0].leader = NodeId(1);
+  cluster.groups = {{"a", "Empty"}, {"b", "Empty"}, {"c", "Empty"}};
+  cluster.committed["a"] = cluster.committed["b"] = {{{"t", 0}, 3}, {{"t", 1}, 4}};
+  cluster.committed["c"] = {{{"t", 0}, 7}};
+  return cluster;
+}
+
+CommandResult RunGroupsTool(FakeCluster* cluster, std::vector<std::string> args) {
+  args.insert(args.begin(), {"kafka-consumer-groups.sh", "--bootstrap-server", "h:1"});
+  return Run(cluster, std::move(args));
+}
+
+TEST_CASE("consumer-groups waits only once for an offline partition that many groups read", "[cli]") {
+  FakeCluster cluster = ClusterWithGroups();
+  const CommandResult described = RunGroupsTool(&cluster, {"--describe", "--all-groups"});
+  CHECK(described.exit_code == 0);
+  CHECK_THAT(described.out,
+             Catch::Matches(R"([\s\S]*b +t +0 +3 +10 +7 .*\nb +t +1 +4 +- +- [\s\S]*c +t +0 +7 +10 +3 .*\n)"));
+  CHECK(cluster.offline_lookups == 1);
+
+  const CommandResult reset = RunGroupsTool(
+      &cluster, {"--reset-offsets", "--all-groups", "--all-topics", "--by-duration", "PT1H", "--execute"});
+  CHECK(reset.exit_code == 1);
+  CHECK_THAT(reset.err, Contains("t-1: the partition has no leader"));
+  CHECK(cluster.committed["a"].at({"t", 0}) == 3);
+  CHECK(cluster.committed["c"].at({"t", 0}) == 5);
+  CHECK(cluster.offline_lookups == 2);
+}
+
+TEST_CASE("Each target of --reset-offsets gives its offset, within the log's range", "[cli]") {
+  FakeCluster cluster = ClusterWithGroups();
+  const auto plan = [&](const char* group, const char* target) {
+    return RunGroupsTool(&cluster, {"--reset-offsets", "--group", group, "--topic", "t:0", "--export", target}).out;
+  };
+  CHECK(plan("c", "--to-earliest") == "t,0,2\n");
+  CHECK(plan("c", "--to-latest") == "t,0,10\n");
+  CHECK(plan("c", "--to-current") == "t,0,7\n");
+  CHECK(plan("new", "--to-current") == "t,0,10\n");
+  CHECK(plan("c", "--to-offset=0") == "t,0,2\n");
+  CHECK(plan("c", "--shift-by=-1") == "t,0,6\n");
+  CHECK(plan("c", "--shift-by=9223372036854775807") == "t,0,10\n");
+  CHECK(plan("new", "--shift-by=1").empty());
+  CHECK(plan("c", "--to-datetime=2026-01-01T00:00") == "t,0,5\n");
+}
+
 }  // namespace
 }  // namespace quorate::cli

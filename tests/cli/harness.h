@@ -37,6 +37,8 @@ struct FakeCluster {
   std::map<std::pair<ConfigResource::Type, std::string>, std::map<std::string, std::string>> configs;
   std::string dead_broker;
   std::vector<GroupListing> groups;
+  std::map<std::string, std::map<TopicPartition, int64_t>> committed;  // by group
+  int offline_lookups = 0;  // the ListOffsets calls that had to wait for a partition without a leader
   std::vector<TransactionDescription> transactions;
   std::vector<ProducerDescription> producers;  // of every partition
 };
@@ -152,6 +154,49 @@ class FakeAdmin final : public AdminClient {
   }
 
   absl::StatusOr<std::vector<GroupListing>> ListGroups() override { return cluster_->groups; }
+  absl::StatusOr<std::vector<GroupDescription>> DescribeGroups(const std::vector<std::string>& names) override {
+    std::vector<GroupDescription> results;
+    for (const std::string& name : names) {
+      const auto found = std::ranges::find(cluster_->groups, name, &GroupListing::group);
+      results.push_back({.group = name, .state = found == cluster_->groups.end() ? "Dead" : found->state});
+    }
+    return results;
+  }
+  absl::StatusOr<std::vector<PartitionOffset>> ListGroupOffsets(const std::string& group) override {
+    std::vector<PartitionOffset> results;
+    for (const auto& [partition, offset] : cluster_->committed[group]) results.push_back({partition, offset});
+    return results;
+  }
+  absl::StatusOr<std::vector<PartitionOffset>> AlterGroupOffsets(const std::string& group,
+                                                                 const std::vector<PartitionOffset>& offsets) override {
+    for (const PartitionOffset& one : offsets) cluster_->committed[group][one.partition] = one.offset;
+    return offsets;
+  }
+  absl::StatusOr<std::vector<PartitionOffset>> DeleteGroupOffsets(const std::string& group,
+                                                                  const std::vector<TopicPartition>& asked) override {
+    std::vector<PartitionOffset> results;
+    for (const TopicPartition& partition : asked) {
+      cluster_->committed[group].erase(partition);
+      results.push_back({partition});
+    }
+    return results;
+  }
+  // Every log has the offsets from 2 to 10, and its record at offset 5 is the first at any time.
+  absl::StatusOr<std::vector<PartitionOffset>> ListOffsets(const std::vector<TopicPartition>& asked,
+                                                           int64_t time) override {
+    std::vector<PartitionOffset> results;
+    bool waits = false;
+    for (const TopicPartition& partition : asked) {
+      results.push_back({partition, time == PartitionOffset::kEarliest ? 2
+                                    : time == PartitionOffset::kLatest ? 10
+                                                                       : 5});
+      if (cluster_->topics.at(partition.topic).partitions.at(partition.partition).leader != kNoNode) continue;
+      results.back().status = MakeKafkaError(5, "the partition has no leader");
+      waits = true;
+    }
+    cluster_->offline_lookups += waits;
+    return results;
+  }
 
   absl::StatusOr<std::vector<TransactionListing>> ListTransactions(const TransactionFilter&) override {
     std::vector<TransactionListing> listings;

@@ -101,8 +101,11 @@ int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   return kExitFailure;
 }
 
-// Returns the group's position in each partition that is assigned to a member or has a committed offset.
-absl::StatusOr<std::vector<GroupPosition>> PositionsOf(const GroupDescription& group, AdminClient& admin) {
+using Positions = absl::StatusOr<std::vector<GroupPosition>>;
+
+// Returns the group's position in each partition that is assigned to a member or has a committed offset. The log end
+// offsets are left unset.
+Positions PositionsOf(const GroupDescription& group, AdminClient& admin) {
   const absl::StatusOr<std::vector<PartitionOffset>> committed = admin.ListGroupOffsets(group.group);
   if (!committed.ok()) return OfRead(committed.status());
   std::map<TopicPartition, GroupPosition> positions;
@@ -114,34 +117,44 @@ absl::StatusOr<std::vector<GroupPosition>> PositionsOf(const GroupDescription& g
   for (const GroupMemberDescription& member : group.members) {
     for (const TopicPartition& partition : member.assignment) positions[partition].member = &member;
   }
-  std::vector<TopicPartition> partitions;
+  std::vector<GroupPosition> list;
   for (auto& [partition, position] : positions) {
     position.partition = partition;
-    partitions.push_back(partition);
+    list.push_back(std::move(position));
   }
-  const auto ends = admin.ListOffsets(partitions, PartitionOffset::kLatest);
-  if (!ends.ok()) return OfRead(ends.status());
-  for (const PartitionOffset& end : *ends) {
-    // The lookup fails if the topic was deleted or the partition has no leader.
-    if (end.status.ok()) positions[end.partition].end = end.offset;
-  }
-  std::vector<GroupPosition> list;
-  for (auto& [partition, position] : positions) list.push_back(std::move(position));
   return list;
 }
 
-int DescribeOne(const GroupsArgs& args, const Context& context, AdminClient& admin, const GroupDescription& group,
-                Json* list) {
+// Fills in the log end offsets. One lookup serves all groups, because each lookup waits for offline partitions.
+absl::Status AddLogEnds(AdminClient& admin, std::vector<Positions>* groups) {
+  std::map<TopicPartition, std::vector<GroupPosition*>> readers;
+  for (Positions& positions : *groups) {
+    if (!positions.ok()) continue;
+    for (GroupPosition& position : *positions) readers[position.partition].push_back(&position);
+  }
+  if (readers.empty()) return absl::OkStatus();
+  std::vector<TopicPartition> partitions;
+  for (const auto& [partition, positions] : readers) partitions.push_back(partition);
+  const auto ends = admin.ListOffsets(partitions, PartitionOffset::kLatest);
+  if (!ends.ok()) return OfRead(ends.status());
+  for (const PartitionOffset& end : *ends) {
+    if (!end.status.ok()) continue;  // the topic was deleted, or the partition has no leader
+    for (GroupPosition* position : readers[end.partition]) position->end = end.offset;
+  }
+  return absl::OkStatus();
+}
+
+bool ShowsOffsets(const GroupsArgs& args) { return !args.members && !args.state; }
+
+int DescribeOne(const GroupsArgs& args, const Context& context, const GroupDescription& group,
+                const Positions& positions, Json* list) {
   if (KafkaErrorOf(group.status) == kafka_errors::kGroupIdNotFound) {
     return Fail(context, absl::StrCat("Consumer group '", group.group, "' does not exist."));
   }
   if (!group.status.ok()) return Fail(context, absl::StrCat("group '", group.group, "': ", group.status.message()));
-  const bool offsets = !args.members && !args.state;
-  absl::StatusOr<std::vector<GroupPosition>> positions{std::vector<GroupPosition>()};
-  if (offsets) positions = PositionsOf(group, admin);
   if (!positions.ok()) return Fail(context, positions.status());
   if (args.format == OutputFormat::kJson) {
-    list->push_back(Json::parse(GroupAsJson(group, offsets ? &*positions : nullptr)));
+    list->push_back(Json::parse(GroupAsJson(group, ShowsOffsets(args) ? &*positions : nullptr)));
     return kExitOk;
   }
   context.out->flush();
@@ -161,11 +174,17 @@ int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin)
   const absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, admin);
   if (!groups.ok()) return Fail(context, groups.status());
   absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(*groups);
-  if (!descriptions.ok()) return Fail(context, descriptions.status());
+  if (!descriptions.ok()) return Fail(context, OfRead(descriptions.status()));
+  std::vector<Positions> positions;
+  for (const GroupDescription& group : *descriptions) {
+    positions.push_back(ShowsOffsets(args) && group.status.ok() ? PositionsOf(group, admin)
+                                                                : std::vector<GroupPosition>());
+  }
+  if (absl::Status failed = AddLogEnds(admin, &positions); !failed.ok()) return Fail(context, failed);
   Json list = Json::array();
   int exit_code = kExitOk;
-  for (const GroupDescription& group : *descriptions) {
-    if (DescribeOne(args, context, admin, group, &list) != kExitOk) exit_code = kExitFailure;
+  for (size_t i = 0; i < positions.size(); ++i) {
+    if (DescribeOne(args, context, (*descriptions)[i], positions[i], &list) != kExitOk) exit_code = kExitFailure;
   }
   if (args.format == OutputFormat::kJson) *context.out << Json{{"groups", std::move(list)}}.dump(2) << '\n';
   return exit_code;

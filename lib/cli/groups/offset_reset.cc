@@ -170,43 +170,44 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// Converts `found` to a map, or returns its first error. The optional map `otherwise` supplies a fallback for each
-// partition that has no offset.
-absl::StatusOr<Offsets> Known(const absl::StatusOr<std::vector<PartitionOffset>>& found, const Offsets* otherwise) {
-  if (!found.ok()) return OfRead(found.status());
-  Offsets offsets;
-  for (const auto& [partition, offset, epoch, status] : *found) {
+// The partitions of one group that a reset covers, and the group's committed offsets.
+struct ResetScope {
+  std::vector<TopicPartition> partitions = {};
+  Offsets committed = {};
+};
+using ResetScopes = std::map<std::string, ResetScope>;
+
+struct LogOffsets {
+  absl::Status status = {};
+  int64_t earliest = -1;
+  int64_t latest = -1;
+  int64_t at_time = -1;  // for --to-datetime and --by-duration; -1 if no record is that new
+};
+using LogOffsetsByPartition = std::map<TopicPartition, LogOffsets>;
+
+// `named` has the partitions of --topic.
+absl::StatusOr<ResetScope> ScopeOf(const GroupsArgs& args, AdminClient& admin, const std::string& group,
+                                   const GroupOffsets& file, const std::vector<TopicPartition>& named) {
+  const absl::StatusOr<std::vector<PartitionOffset>> committed = admin.ListGroupOffsets(group);
+  if (!committed.ok()) return OfRead(committed.status());
+  ResetScope scope;
+  for (const auto& [partition, offset, epoch, status] : *committed) {
     if (!status.ok()) return Bad(absl::StrCat(ToText(partition), ": ", status.message()));
-    offsets[partition] = offset < 0 && otherwise != nullptr ? otherwise->at(partition) : offset;
+    scope.committed[partition] = offset;
   }
-  return offsets;
+  if (args.from_file.empty() && !args.all_topics) {
+    scope.partitions = named;
+    return scope;
+  }
+  for (const auto& [partition, offset] : args.from_file.empty() ? scope.committed : file.at(group)) {
+    scope.partitions.push_back(partition);
+  }
+  return scope;
 }
 
-// Returns the offsets that the user requested for one group's `partitions`. The caller clamps them to the log's range.
-absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, AdminClient& admin,
-                               const std::vector<TopicPartition>& partitions, const Offsets& committed,
-                               const Offsets& earliest, const Offsets& latest) {
-  if (args.to_earliest) return earliest;
-  if (args.to_latest) return latest;
-  Offsets wanted;
-  if (args.to_offset) {
-    for (const TopicPartition& partition : partitions) wanted[partition] = *args.to_offset;
-    return wanted;
-  }
-  if (args.to_current || args.shift_by) {
-    for (const TopicPartition& partition : partitions) {
-      const auto current = committed.find(partition);
-      if (current == committed.end() && args.shift_by) {
-        return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                         absl::StrCat("Cannot shift offset for partition ", ToText(partition),
-                                      " since there is no current committed offset"));
-      }
-      const int64_t from = current == committed.end() ? latest.at(partition) : current->second;
-      const int64_t by = args.shift_by.value_or(0);
-      wanted[partition] = by > 0 && from > INT64_MAX - by ? INT64_MAX : from + by;
-    }
-    return wanted;
-  }
+// Returns the timestamp of --to-datetime or --by-duration, or nullopt if the reset has another target.
+absl::StatusOr<std::optional<int64_t>> TargetTimestamp(const GroupsArgs& args, const Context& context) {
+  if (args.to_datetime.empty() && args.by_duration.empty()) return std::optional<int64_t>();
   absl::StatusOr<absl::Time> time = context.clock->WallNow();
   if (!args.to_datetime.empty()) {
     time = ParseDateTime(args.to_datetime, "--to-datetime");
@@ -216,38 +217,78 @@ absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const Context& context, A
     *time -= *ago;
   }
   if (!time.ok()) return time.status();
-  const int64_t millis = std::max<int64_t>(0, absl::ToUnixMillis(*time));
-  // A time after the newest record has no offset, and maps to the log end offset.
-  return Known(admin.ListOffsets(partitions, millis), &latest);
+  return std::optional(std::max<int64_t>(0, absl::ToUnixMillis(*time)));
+}
+
+// Looks up the partitions of all groups together. A lookup waits for offline partitions, so a partition that has failed
+// is left out of the following lookups.
+absl::StatusOr<LogOffsetsByPartition> LookUpLogOffsets(AdminClient& admin, const ResetScopes& scopes,
+                                                       std::optional<int64_t> timestamp) {
+  LogOffsetsByPartition logs;
+  for (const auto& [group, scope] : scopes) {
+    for (const TopicPartition& partition : scope.partitions) logs.try_emplace(partition);
+  }
+  std::vector<std::pair<int64_t, int64_t LogOffsets::*>> lookups = {{PartitionOffset::kEarliest, &LogOffsets::earliest},
+                                                                    {PartitionOffset::kLatest, &LogOffsets::latest}};
+  if (timestamp.has_value()) lookups.emplace_back(*timestamp, &LogOffsets::at_time);
+  for (const auto& [time, field] : lookups) {
+    std::vector<TopicPartition> partitions;
+    for (const auto& [partition, log] : logs) {
+      if (log.status.ok()) partitions.push_back(partition);
+    }
+    if (partitions.empty()) break;
+    const absl::StatusOr<std::vector<PartitionOffset>> found = admin.ListOffsets(partitions, time);
+    if (!found.ok()) return OfRead(found.status());
+    for (const PartitionOffset& result : *found) {
+      LogOffsets& log = logs[result.partition];
+      log.status = result.status;
+      log.*field = result.offset;
+    }
+  }
+  return logs;
+}
+
+// Returns the offsets that the flags request for one group. The caller clamps them to the log's range.
+absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const ResetScope& scope, const LogOffsetsByPartition& logs) {
+  Offsets wanted;
+  for (const TopicPartition& partition : scope.partitions) {
+    const LogOffsets& log = logs.at(partition);
+    const auto current = scope.committed.find(partition);
+    const bool has_current = current != scope.committed.end();
+    if (args.shift_by && !has_current) {
+      return Bad(absl::StrCat("Cannot shift offset for partition ", ToText(partition),
+                              " since there is no current committed offset"));
+    }
+    // The log end is also the target for a time after the newest record, and for --to-current without a commit.
+    int64_t offset = log.latest;
+    if (args.to_earliest) {
+      offset = log.earliest;
+    } else if (args.to_offset) {
+      offset = *args.to_offset;
+    } else if ((args.to_current || args.shift_by) && has_current) {
+      const int64_t by = args.shift_by.value_or(0);
+      offset = by > 0 && current->second > INT64_MAX - by ? INT64_MAX : current->second + by;
+    } else if (log.at_time >= 0) {
+      offset = log.at_time;
+    }
+    wanted[partition] = offset;
+  }
+  return wanted;
 }
 
 // Returns the offsets to commit for the group. As in Kafka's tool, each is clamped between the partition's earliest and
 // latest offsets.
-absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, AdminClient& admin,
-                             const std::string& group, const GroupOffsets& file) {
-  const absl::StatusOr<Offsets> committed = Known(admin.ListGroupOffsets(group), nullptr);
-  if (!committed.ok()) return committed.status();
-  std::vector<TopicPartition> partitions;
-  if (!args.from_file.empty()) {
-    for (const auto& [partition, offset] : file.at(group)) partitions.push_back(partition);
-  } else if (args.all_topics) {
-    for (const auto& [partition, offset] : *committed) partitions.push_back(partition);
-  } else {
-    absl::StatusOr<std::vector<TopicPartition>> selected = SelectPartitions(args.topics, admin);
-    if (!selected.ok()) return selected.status();
-    partitions = *std::move(selected);
+absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, const std::string& group,
+                             const ResetScope& scope, const GroupOffsets& file, const LogOffsetsByPartition& logs) {
+  for (const TopicPartition& partition : scope.partitions) {
+    const absl::Status& status = logs.at(partition).status;
+    if (!status.ok()) return Bad(absl::StrCat(ToText(partition), ": ", status.message()));
   }
-  if (partitions.empty()) return Offsets();
-  const auto earliest = Known(admin.ListOffsets(partitions, PartitionOffset::kEarliest), nullptr);
-  if (!earliest.ok()) return earliest.status();
-  const auto latest = Known(admin.ListOffsets(partitions, PartitionOffset::kLatest), nullptr);
-  if (!latest.ok()) return latest.status();
-  absl::StatusOr<Offsets> wanted = args.from_file.empty()
-                                       ? Wanted(args, context, admin, partitions, *committed, *earliest, *latest)
-                                       : absl::StatusOr<Offsets>(file.at(group));
+  absl::StatusOr<Offsets> wanted =
+      args.from_file.empty() ? Wanted(args, scope, logs) : absl::StatusOr<Offsets>(file.at(group));
   if (!wanted.ok()) return wanted.status();
   for (auto& [partition, offset] : *wanted) {
-    const int64_t low = earliest->at(partition), high = latest->at(partition);
+    const int64_t low = logs.at(partition).earliest, high = logs.at(partition).latest;
     if (offset >= low && offset <= high) continue;
     const bool above = offset > high;
     Warn(context, absl::StrCat("New offset (", offset, ") is ", above ? "higher than latest" : "lower than earliest",
@@ -288,6 +329,8 @@ void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& p
 }  // namespace
 
 int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin) {
+  const absl::StatusOr<std::optional<int64_t>> timestamp = TargetTimestamp(args, context);
+  if (!timestamp.ok()) return Fail(context, timestamp.status());
   GroupOffsets file;
   if (!args.from_file.empty()) {
     const absl::StatusOr<std::string> text = ReadFile(context.files, args.from_file);
@@ -306,11 +349,14 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
         groups->end());
   }
   const absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(*groups);
-  if (!descriptions.ok()) return Fail(context, descriptions.status());
+  if (!descriptions.ok()) return Fail(context, OfRead(descriptions.status()));
+  const bool uses_topics = args.from_file.empty() && !args.all_topics;
+  const auto named = uses_topics ? SelectPartitions(args.topics, admin) : std::vector<TopicPartition>();
+  if (!named.ok()) return Fail(context, named.status());
   if (!args.execute && !args.dry_run && !args.export_csv) {
     Warn(context, "nothing is changed without --execute; use --dry-run to silence this warning");
   }
-  GroupOffsets plans;
+  ResetScopes scopes;
   int exit_code = kExitOk;
   for (const GroupDescription& group : *descriptions) {
     if (!group.status.ok() && KafkaErrorOf(group.status) != kafka_errors::kGroupIdNotFound) {
@@ -323,7 +369,18 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
                                              "' is inactive, but the current state is ", group.state, "."));
       continue;
     }
-    absl::StatusOr<Offsets> plan = Plan(args, context, admin, group.group, file);
+    absl::StatusOr<ResetScope> scope = ScopeOf(args, admin, group.group, file, *named);
+    if (scope.ok()) {
+      scopes[group.group] = *std::move(scope);
+    } else {
+      exit_code = Fail(context, scope.status());
+    }
+  }
+  const absl::StatusOr<LogOffsetsByPartition> logs = LookUpLogOffsets(admin, scopes, *timestamp);
+  if (!logs.ok()) return Fail(context, logs.status());
+  GroupOffsets plans;
+  for (const auto& [group, scope] : scopes) {
+    absl::StatusOr<Offsets> plan = Plan(args, context, group, scope, file, *logs);
     if (!plan.ok()) {
       exit_code = Fail(context, plan.status());
       continue;
@@ -331,7 +388,7 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
     if (args.execute && !plan->empty()) {
       std::vector<PartitionOffset> offsets;
       for (const auto& [partition, offset] : *plan) offsets.push_back({partition, offset});
-      const absl::StatusOr<std::vector<PartitionOffset>> results = admin.AlterGroupOffsets(group.group, offsets);
+      const absl::StatusOr<std::vector<PartitionOffset>> results = admin.AlterGroupOffsets(group, offsets);
       if (!results.ok()) {
         exit_code = Fail(context, results.status());
         continue;
@@ -342,7 +399,7 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
         plan->erase(partition);
       }
     }
-    plans[group.group] = *std::move(plan);
+    plans[group] = *std::move(plan);
   }
   Print(args, context, plans);
   return exit_code;
