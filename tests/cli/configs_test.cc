@@ -47,6 +47,7 @@ TEST_CASE("configs sets, shows and removes a topic's settings", "[cli]") {
 
 TEST_CASE("configs addresses a single broker, the defaults of all brokers, and every broker in turn", "[cli]") {
   FakeCluster cluster;
+  cluster.brokers_run = true;
   CHECK(Configs(&cluster, {"--alter", "--broker-defaults", "--add-config", "log.retention.ms=5"}).out ==
         "Completed updating default config for brokers in the cluster.\n");
   CHECK(Configs(&cluster, {"--alter", "--entity-type", "brokers", "--entity-name", "2", "--add-config", "a=b"}).out ==
@@ -62,8 +63,9 @@ TEST_CASE("configs addresses a single broker, the defaults of all brokers, and e
              Contains("  ssl.key.password=null sensitive=true synonyms={}\n"));
 }
 
-TEST_CASE("With one broker down, configs still shows the others and exits with an error", "[cli]") {
+TEST_CASE("configs skips a fenced broker, and fails only for one that should have responded", "[cli]") {
   FakeCluster cluster;
+  cluster.brokers_run = true;
   cluster.dead_broker = "2";
   const CommandResult result = Configs(&cluster, {"--describe", "--entity-type", "brokers"});
   CHECK(result.exit_code == 1);
@@ -71,6 +73,12 @@ TEST_CASE("With one broker down, configs still shows the others and exits with a
         "Dynamic configs for broker 1 are:\nDynamic configs for broker 3 are:\n"
         "Default configs for brokers in the cluster are:\n");
   CHECK_THAT(result.err, Contains("Error while executing config command : broker 2 is out of service."));
+
+  cluster.fenced_broker = "2";
+  const CommandResult fenced = Configs(&cluster, {"--describe", "--entity-type", "brokers"});
+  CHECK(fenced.exit_code == 0);
+  CHECK(fenced.out == result.out);
+  CHECK(fenced.err == "warning: broker 2 is left out, because it isn't running.\n");
 }
 
 TEST_CASE("configs refuses invalid arguments, and says what is wrong", "[cli]") {

@@ -36,6 +36,8 @@ struct FakeCluster {
   // Settings that were made, by resource. For topics `log.retention.hours=1` is in the brokers' file.
   std::map<std::pair<ConfigResource::Type, std::string>, std::map<std::string, std::string>> configs;
   std::string dead_broker;
+  std::string fenced_broker;  // as in Apache Kafka, its settings can't be changed
+  int broker_descriptions = 0;
   std::vector<GroupListing> groups;
   std::map<std::string, std::map<TopicPartition, int64_t>> committed;  // by group
   int offline_lookups = 0;  // the ListOffsets calls that had to wait for a partition without a leader
@@ -94,7 +96,9 @@ class FakeAdmin final : public AdminClient {
   absl::StatusOr<ClusterDescription> DescribeCluster() override {
     ClusterDescription description;
     for (int id = 1; id <= cluster_->brokers; ++id) description.brokers.emplace_back().id = NodeId(id);
-    for (BrokerDescription& broker : description.brokers) broker.fenced = !cluster_->brokers_run;
+    for (BrokerDescription& broker : description.brokers) {
+      broker.fenced = !cluster_->brokers_run || std::to_string(broker.id.value()) == cluster_->fenced_broker;
+    }
     return description;
   }
 
@@ -127,7 +131,10 @@ class FakeAdmin final : public AdminClient {
   absl::StatusOr<std::vector<ResourceDescription>> DescribeConfigs(std::vector<ConfigResource> resources) override {
     if (absl::Status down = Enter(); !down.ok()) return down;
     std::vector<ResourceDescription> results;
-    for (const ConfigResource& resource : resources) results.push_back(DescribeOne(resource));
+    for (const ConfigResource& resource : resources) {
+      cluster_->broker_descriptions += resource.type == ConfigResource::Type::kBroker;
+      results.push_back(DescribeOne(resource));
+    }
     return results;
   }
 
@@ -138,6 +145,9 @@ class FakeAdmin final : public AdminClient {
       ResourceResult& result = results.emplace_back();
       result.resource = resource.resource;
       result.status = DescribeOne(resource.resource).status;
+      if (!cluster_->fenced_broker.empty() && resource.resource.name == cluster_->fenced_broker) {
+        result.status = MakeKafkaError(8, "the broker isn't running");
+      }
       if (!result.status.ok()) continue;
       auto& configs = cluster_->configs[{resource.resource.type, resource.resource.name}];
       for (const ConfigChange& change : resource.changes) {
@@ -151,6 +161,17 @@ class FakeAdmin final : public AdminClient {
       }
     }
     return results;
+  }
+
+  absl::StatusOr<std::vector<ReassignmentDescription>> ListReassignments() override {
+    return std::vector<ReassignmentDescription>();
+  }
+  absl::StatusOr<std::vector<ReassignmentResult>> AlterReassignments(const std::vector<NewReassignment>& moves,
+                                                                     bool) override {
+    for (const auto& [name, replicas] : moves) {
+      cluster_->topics.at(name.topic).partitions.at(name.partition).replicas = replicas.value_or(std::vector<NodeId>());
+    }
+    return std::vector<ReassignmentResult>();
   }
 
   absl::StatusOr<std::vector<GroupListing>> ListGroups() override { return cluster_->groups; }

@@ -135,5 +135,34 @@ TEST_CASE("decommission --cancel clears the throttles of the cancelled reassignm
   CHECK(of_broker.empty());
 }
 
+TEST_CASE("reassign-partitions sets and clears throttles while a broker is down", "[cli]") {
+  FakeCluster cluster;
+  cluster.brokers_run = true;
+  cluster.fenced_broker = "3";
+  cluster.topics["t"].name = "t";
+  cluster.topics["t"].partitions = {{0, NodeId(1), 0, 0, {NodeId(1)}, {NodeId(1)}}};
+  const TempDir dir;
+  const std::string path =
+      dir.Write("plan.json", R"({"partitions": [{"topic": "t", "partition": 0, "replicas": [3]}]})");
+  const auto run = [&](std::vector<std::string> args) {
+    args.insert(args.begin(),
+                {"kafka-reassign-partitions.sh", "--bootstrap-server", "h:1", "--reassignment-json-file", path});
+    CommandResult result = Run(&cluster, args);
+    INFO(result.err);
+    CHECK(result.exit_code == 0);
+    return result;
+  };
+  const auto& of_broker = cluster.configs[{ConfigResource::Type::kBroker, "1"}];
+  CHECK_THAT(run({"--execute", "--throttle", "1000"}).err, Catch::Contains("moves to it can't complete"));
+  CHECK(of_broker.size() == 2);
+  for (const char* action : {"--verify", "--cancel"}) {
+    const CommandResult result = run({action});
+    CHECK_THAT(result.out, Catch::Contains("Clearing broker-level throttles on brokers 1,2\n"));
+    CHECK(result.err == "warning: broker 3 isn't running, so its throttles are unchanged.\n");
+  }
+  CHECK(of_broker.empty());
+  CHECK(cluster.broker_descriptions == 0);
+}
+
 }  // namespace
 }  // namespace quorate::cli

@@ -180,5 +180,23 @@ TEST_CASE("Frozen bootstrap servers don't use up a call's time", "[client]") {
   CHECK(admin->ListTopics().status() == absl::OkStatus());
 }
 
+TEST_CASE("At Apache Kafka, a change to a stopped broker fails alone, and isn't sent to another broker", "[client]") {
+  std::atomic<int> requests = 0;
+  ScriptedBroker broker;
+  broker.Serve<wire::IncrementalAlterConfigsRequest, wire::IncrementalAlterConfigsResponse>(
+      [&](const wire::IncrementalAlterConfigsRequest&) {
+        ++requests;
+        wire::IncrementalAlterConfigsResponse response;
+        response.responses.push_back({wire::kNone, std::nullopt, 4, "1"});
+        return response;
+      });
+  const auto results = broker.Start()->AlterConfigs(
+      {{{ConfigResource::Type::kBroker, "3"}, {{"a"}}}, {{ConfigResource::Type::kBroker, "1"}, {{"a"}}}}, false);
+  REQUIRE(results.status() == absl::OkStatus());
+  CHECK(KafkaErrorOf(results->at(0).status) == wire::kBrokerNotAvailable);
+  CHECK(results->at(1).status == absl::OkStatus());
+  CHECK(requests == 1);
+}
+
 }  // namespace
 }  // namespace quorate::client::admin_protocol

@@ -121,7 +121,8 @@ std::optional<ConfigResource> ResourceOf(const ConfigsArgs& args) {
   return std::nullopt;
 }
 
-absl::StatusOr<std::vector<ConfigResource>> AllOf(ConfigResource::Type type, AdminClient& admin) {
+absl::StatusOr<std::vector<ConfigResource>> AllOf(ConfigResource::Type type, AdminClient& admin,
+                                                  const Context& context) {
   std::vector<ConfigResource> resources;
   if (type == ConfigResource::Type::kTopic) {
     const absl::StatusOr<TopicList> topics = admin.ListTopics();
@@ -132,7 +133,11 @@ absl::StatusOr<std::vector<ConfigResource>> AllOf(ConfigResource::Type type, Adm
   const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
   if (!cluster.ok()) return cluster.status();
   for (const BrokerDescription& broker : cluster->brokers) {
-    resources.push_back({type, absl::StrCat(broker.id.value())});
+    if (broker.fenced) {
+      Warn(context, absl::StrCat("broker ", broker.id.value(), " is left out, because it isn't running"));
+    } else {
+      resources.push_back({type, absl::StrCat(broker.id.value())});
+    }
   }
   resources.push_back({type, ""});
   return resources;
@@ -143,7 +148,7 @@ int Describe(const ConfigsArgs& args, AdminClient& admin, const Context& context
   if (const std::optional<ConfigResource> one = ResourceOf(args)) {
     resources.push_back(*one);
   } else {
-    absl::StatusOr<std::vector<ConfigResource>> all = AllOf(*args.type, admin);
+    absl::StatusOr<std::vector<ConfigResource>> all = AllOf(*args.type, admin, context);
     if (!all.ok()) return FailConfigs(context, OfRead(all.status()));
     resources = *std::move(all);
   }

@@ -145,10 +145,26 @@ absl::Status ApplyBrokerList(const ReassignArgs& args, Layout* layout) {
   return absl::OkStatus();
 }
 
+// The cluster accepts a reassignment to a broker that is down, but can't complete it.
+void WarnOfStoppedTargets(const ReplicaAssignments& targets, const ClusterPlacement& placement,
+                          const Context& context) {
+  std::set<NodeId> stopped;
+  for (const auto& [name, replicas] : targets) {
+    for (const NodeId id : replicas) {
+      const bool is_added = std::ranges::count(placement.present.at(name), id) == 0;
+      if (is_added && !placement.running.contains(id)) stopped.insert(id);
+    }
+  }
+  for (const NodeId id : stopped) {
+    Warn(context,
+         absl::StrCat("broker ", id.value(), " isn't running, so moves to it can't complete until it returns"));
+  }
+}
+
 absl::Status GenerateReassignments(const ReassignArgs& args, AdminClient& admin, const Context& context) {
   const absl::StatusOr<Json> entries = ReadEntries(context, args.topics_file, "topics");
   if (!entries.ok()) return entries.status();
-  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin);
+  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin, Cordons::kSkip);
   if (!placement.ok()) return placement.status();
   std::set<std::string> topics;
   for (const Json& entry : *entries) {
@@ -175,6 +191,7 @@ absl::Status GenerateReassignments(const ReassignArgs& args, AdminClient& admin,
   PlanRebalance(&layout);
   ReplicaAssignments proposed;
   for (const Layout::Partition& partition : layout.partitions) proposed.emplace(partition.name, partition.replicas);
+  WarnOfStoppedTargets(proposed, *placement, context);
   *context.out << "Current partition replica assignment\n"
                << ToReassignmentFile(current) << "\n\nProposed partition reassignment configuration\n"
                << ToReassignmentFile(proposed) << '\n';
@@ -182,7 +199,8 @@ absl::Status GenerateReassignments(const ReassignArgs& args, AdminClient& admin,
 }
 
 absl::Status ExecuteReassignments(const ReassignArgs& args, const ReplicaAssignments& targets,
-                                  const ClusterPlacement& placement, AdminClient& admin, std::ostream& out) {
+                                  const ClusterPlacement& placement, AdminClient& admin, const Context& context) {
+  std::ostream& out = *context.out;
   if (!args.additional && !placement.ongoing.empty()) {
     return Bad(
         "Cannot execute because there is an existing partition assignment. Use --additional to override this and "
@@ -203,10 +221,12 @@ absl::Status ExecuteReassignments(const ReassignArgs& args, const ReplicaAssignm
     current.insert(*present);
     names.push_back(name);
   }
+  WarnOfStoppedTargets(targets, placement, context);
   out << "Current partition replica assignment\n\n"
       << ToReassignmentFile(current) << "\n\nSave this to use as the --reassignment-json-file option during rollback\n";
   if (args.throttle >= 0) {
-    if (absl::Status failed = SetThrottles(admin, placement, targets, args.throttle); !failed.ok()) return failed;
+    if (absl::Status failed = SetThrottles(admin, context, placement, targets, args.throttle); !failed.ok())
+      return failed;
     out << "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is "
            "removed.\nThe inter-broker throttle limit was set to "
         << args.throttle << " B/s\n";
@@ -218,21 +238,22 @@ absl::Status ExecuteReassignments(const ReassignArgs& args, const ReplicaAssignm
 }
 
 absl::Status ClearThrottlesOf(const ReplicaAssignments& targets, const ClusterPlacement& placement, AdminClient& admin,
-                              std::ostream& out) {
-  std::vector<NodeId> brokers;
-  for (const Layout::Broker& broker : placement.layout.brokers) brokers.push_back(broker.id);
+                              const Context& context) {
   std::set<std::string> topics;
   for (const auto& [name, replicas] : targets) {
     if (placement.present.contains(name)) topics.insert(name.topic);
   }
-  out << "Clearing broker-level throttles on broker" << PluralOf(brokers.size()) << ' ' << JoinIds(brokers)
-      << "\nClearing topic-level throttles on topic" << PluralOf(topics.size()) << ' ' << absl::StrJoin(topics, ",")
-      << '\n';
-  return ClearThrottles(admin, placement, topics);
+  const absl::StatusOr<std::vector<NodeId>> brokers = ClearThrottles(admin, context, placement, topics);
+  if (!brokers.ok()) return brokers.status();
+  *context.out << "Clearing broker-level throttles on broker" << PluralOf(brokers->size()) << ' ' << JoinIds(*brokers)
+               << "\nClearing topic-level throttles on topic" << PluralOf(topics.size()) << ' '
+               << absl::StrJoin(topics, ",") << '\n';
+  return absl::OkStatus();
 }
 
 absl::Status VerifyReassignments(const ReassignArgs& args, const ReplicaAssignments& targets,
-                                 const ClusterPlacement& placement, AdminClient& admin, std::ostream& out) {
+                                 const ClusterPlacement& placement, AdminClient& admin, const Context& context) {
+  std::ostream& out = *context.out;
   out << "Status of partition reassignment:\n";
   for (const auto& [name, target] : targets) {
     const auto found = placement.present.find(name);
@@ -248,11 +269,12 @@ absl::Status VerifyReassignments(const ReassignArgs& args, const ReplicaAssignme
   }
   out << '\n';
   if (args.preserve_throttles || !placement.ongoing.empty()) return absl::OkStatus();
-  return ClearThrottlesOf(targets, placement, admin, out);
+  return ClearThrottlesOf(targets, placement, admin, context);
 }
 
 absl::Status CancelListed(const ReassignArgs& args, const ReplicaAssignments& targets,
-                          const ClusterPlacement& placement, AdminClient& admin, std::ostream& out) {
+                          const ClusterPlacement& placement, AdminClient& admin, const Context& context) {
+  std::ostream& out = *context.out;
   std::vector<PartitionName> active;
   for (const auto& [name, target] : targets) {
     if (placement.ongoing.contains(name)) active.push_back(name);
@@ -264,7 +286,7 @@ absl::Status CancelListed(const ReassignArgs& args, const ReplicaAssignments& ta
     out << "Successfully cancelled partition reassignment" << PluralOf(active.size())
         << " for: " << JoinPartitions(active) << '\n';
   }
-  return args.preserve_throttles ? absl::OkStatus() : ClearThrottlesOf(targets, placement, admin, out);
+  return args.preserve_throttles ? absl::OkStatus() : ClearThrottlesOf(targets, placement, admin, context);
 }
 
 absl::Status CheckReassignArgs(const ReassignArgs& args) {
@@ -291,11 +313,11 @@ absl::Status RunReassign(const ReassignArgs& args, const Context& context) {
   if (args.generate) return GenerateReassignments(args, **admin, context);
   const absl::StatusOr<ReplicaAssignments> targets = ReadReassignmentFile(context, args.reassignment_file);
   if (!targets.ok()) return targets.status();
-  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(**admin);
+  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(**admin, Cordons::kSkip);
   if (!placement.ok()) return placement.status();
-  if (args.execute) return ExecuteReassignments(args, *targets, *placement, **admin, *context.out);
-  if (args.verify) return VerifyReassignments(args, *targets, *placement, **admin, *context.out);
-  return CancelListed(args, *targets, *placement, **admin, *context.out);
+  if (args.execute) return ExecuteReassignments(args, *targets, *placement, **admin, context);
+  if (args.verify) return VerifyReassignments(args, *targets, *placement, **admin, context);
+  return CancelListed(args, *targets, *placement, **admin, context);
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ ConfigResource ResourceOfBroker(NodeId broker) { return {ConfigResource::Type::k
 // A broker accepts no new replicas if it is cordoned, or if its configuration couldn't be read.
 bool AcceptsReplicas(const ResourceDescription& broker) { return broker.status.ok() && !HasCordon(broker); }
 
-absl::Status ReadBrokers(AdminClient& admin, ClusterPlacement* placement) {
+absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* placement) {
   absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
   if (!cluster.ok()) return cluster.status();
   if (cluster->stale) {
@@ -51,7 +51,7 @@ absl::Status ReadBrokers(AdminClient& admin, ClusterPlacement* placement) {
     placement->running.insert(broker.id);
     resources.push_back(ResourceOfBroker(broker.id));
   }
-  if (resources.empty()) return absl::OkStatus();
+  if (resources.empty() || cordons == Cordons::kSkip) return absl::OkStatus();
   const absl::StatusOr<std::vector<ResourceDescription>> configs = admin.DescribeConfigs(std::move(resources));
   if (!configs.ok()) return configs.status();
   for (Layout::Broker& broker : placement->layout.brokers) {
@@ -61,17 +61,24 @@ absl::Status ReadBrokers(AdminClient& admin, ClusterPlacement* placement) {
   return absl::OkStatus();
 }
 
-// Applies the config changes. Ignores errors for topics that have been deleted in the meantime.
-absl::Status ChangeThrottles(AdminClient& admin, const std::vector<ResourceChange>& changes) {
+// Applies the config changes, and returns the brokers that were skipped because they are down. Ignores errors for
+// topics that have been deleted in the meantime.
+absl::StatusOr<std::vector<ConfigResource>> ChangeThrottles(AdminClient& admin, const Context& context,
+                                                            const std::vector<ResourceChange>& changes) {
+  std::vector<ConfigResource> skipped;
   for (size_t begin = 0; begin < changes.size(); begin += kItemsPerRequest) {
     const absl::StatusOr<std::vector<ResourceResult>> results = admin.AlterConfigs(RequestFrom(changes, begin), false);
     if (!results.ok()) return results.status();
-    for (const ResourceResult& result : *results) {
-      if (!result.status.ok() && KafkaErrorOf(result.status) != kafka_errors::kUnknownTopicOrPartition)
-        return result.status;
+    for (const auto& [resource, status] : *results) {
+      if (KafkaErrorOf(status) == kafka_errors::kBrokerNotAvailable) {
+        Warn(context, absl::StrCat("broker ", resource.name, " isn't running, so its throttles are unchanged"));
+        skipped.push_back(resource);
+      } else if (!status.ok() && KafkaErrorOf(status) != kafka_errors::kUnknownTopicOrPartition) {
+        return status;
+      }
     }
   }
-  return absl::OkStatus();
+  return skipped;
 }
 
 // Returns the change that throttles `replicas`. If the list is too long for a config value, "*" throttles all replicas
@@ -105,9 +112,9 @@ bool HasCordon(const ResourceDescription& broker) {
   });
 }
 
-absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin) {
+absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordons) {
   ClusterPlacement placement;
-  if (absl::Status read = ReadBrokers(admin, &placement); !read.ok()) return OfRead(read);
+  if (absl::Status read = ReadBrokers(admin, cordons, &placement); !read.ok()) return OfRead(read);
   // Read the reassignments before the topics. If a reassignment completes between the two calls, the topic's new
   // replicas match the target that was already read.
   absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
@@ -129,8 +136,8 @@ absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin) {
   return placement;
 }
 
-absl::Status SetThrottles(AdminClient& admin, const ClusterPlacement& placement, const ReplicaAssignments& targets,
-                          int64_t rate) {
+absl::Status SetThrottles(AdminClient& admin, const Context& context, const ClusterPlacement& placement,
+                          const ReplicaAssignments& targets, int64_t rate) {
   ReplicaAssignments all = targets;
   for (const auto& [name, one] : placement.ongoing) all.emplace(name, one.replicas);
   // Maps each topic to its throttled replicas on the leader side and on the follower side.
@@ -159,11 +166,12 @@ absl::Status SetThrottles(AdminClient& admin, const ClusterPlacement& placement,
                        {ThrottledReplicas(kLeaderReplicasKey, replicas.first),
                         ThrottledReplicas(kFollowerReplicasKey, replicas.second)}});
   }
-  return ChangeThrottles(admin, changes);
+  return ChangeThrottles(admin, context, changes).status();
 }
 
-absl::Status ClearThrottles(AdminClient& admin, const ClusterPlacement& placement,
-                            const std::set<std::string>& topics) {
+absl::StatusOr<std::vector<NodeId>> ClearThrottles(AdminClient& admin, const Context& context,
+                                                   const ClusterPlacement& placement,
+                                                   const std::set<std::string>& topics) {
   const auto deletion = [](const char* first, const char* second) {
     return std::vector<ConfigChange>{{first, ConfigChange::Operation::kDelete},
                                      {second, ConfigChange::Operation::kDelete}};
@@ -175,7 +183,13 @@ absl::Status ClearThrottles(AdminClient& admin, const ClusterPlacement& placemen
   for (const std::string& topic : topics) {
     changes.push_back({{ConfigResource::Type::kTopic, topic}, deletion(kLeaderReplicasKey, kFollowerReplicasKey)});
   }
-  return ChangeThrottles(admin, changes);
+  const absl::StatusOr<std::vector<ConfigResource>> skipped = ChangeThrottles(admin, context, changes);
+  if (!skipped.ok()) return skipped.status();
+  std::vector<NodeId> cleared;
+  for (const Layout::Broker& broker : placement.layout.brokers) {
+    if (std::ranges::count(*skipped, ResourceOfBroker(broker.id)) == 0) cleared.push_back(broker.id);
+  }
+  return cleared;
 }
 
 absl::Status StartReassignments(AdminClient& admin, const ReplicaAssignments& targets, bool allow_factor_change) {

@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "cli/admin/replica_planner.h"
+#include "cli/common/context.h"
 #include "quorate/admin_client.h"
 
 namespace quorate::cli {
@@ -26,16 +27,23 @@ struct ClusterPlacement {
   std::map<PartitionName, ReassignmentDescription> ongoing;
 };
 
-absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin);
+// Cordons take a request to each running broker, and only planners need them. Without them, no broker `accepts`.
+enum class Cordons : uint8_t { kRead, kSkip };
+
+absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordons);
 // Whether the broker is cordoned, which means that it gets no new replicas.
 bool HasCordon(const ResourceDescription& broker);
 
 // Limits replication to `rate` bytes per second on each broker. The limit covers the reassignments in `targets` and
-// those already in progress.
-absl::Status SetThrottles(AdminClient& admin, const ClusterPlacement& placement, const ReplicaAssignments& targets,
-                          int64_t rate);
-// Deletes the throttle rates from all brokers, and the lists of throttled replicas from `topics`.
-absl::Status ClearThrottles(AdminClient& admin, const ClusterPlacement& placement, const std::set<std::string>& topics);
+// those already in progress. Apache Kafka can't configure a broker that is down, so both functions skip such a broker
+// with a warning.
+absl::Status SetThrottles(AdminClient& admin, const Context& context, const ClusterPlacement& placement,
+                          const ReplicaAssignments& targets, int64_t rate);
+// Deletes the throttle rates from all brokers, and the lists of throttled replicas from `topics`. Returns the brokers
+// that it didn't skip.
+absl::StatusOr<std::vector<NodeId>> ClearThrottles(AdminClient& admin, const Context& context,
+                                                   const ClusterPlacement& placement,
+                                                   const std::set<std::string>& topics);
 
 // If the cluster refuses some partitions, the error names them. The change is still applied to all other partitions.
 absl::Status StartReassignments(AdminClient& admin, const ReplicaAssignments& targets, bool allow_factor_change);

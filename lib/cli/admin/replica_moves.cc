@@ -83,7 +83,7 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
     if (topic.configs.contains("leader.replication.throttled.replicas")) throttled.insert(topic.name);
   }
   for (const auto& [name, target] : targets) throttled.insert(name.topic);
-  return ClearThrottles(admin, placement, throttled);
+  return ClearThrottles(admin, context, placement, throttled).status();
 }
 
 // Plans the replica moves of one command, starts them, and waits for them to finish.
@@ -95,7 +95,7 @@ class ReplicaMover {
 
   // Computes the moves, without changing anything in the cluster.
   absl::Status Plan() {
-    absl::StatusOr<ClusterPlacement> read = ReadPlacement(admin_);
+    absl::StatusOr<ClusterPlacement> read = ReadPlacement(admin_, Cordons::kRead);
     if (!read.ok()) return read.status();
     placement_ = *std::move(read);
     Layout planned = placement_.layout;
@@ -119,7 +119,8 @@ class ReplicaMover {
     PrintPlan();
     if (options_.dry_run) return kExitOk;
     absl::Status status;
-    if (options_.throttle.has_value()) status = SetThrottles(admin_, placement_, targets_, *options_.throttle);
+    if (options_.throttle.has_value())
+      status = SetThrottles(admin_, context_, placement_, targets_, *options_.throttle);
     if (status.ok()) status = StartReassignments(admin_, new_targets_, true);
     if (status.ok() && !targets_.empty()) {
       if (status = Wait(); absl::IsAborted(status)) return Fail(context_, status.message());
@@ -252,7 +253,9 @@ absl::Status SetCordon(AdminClient& admin, NodeId broker, bool is_cordoned) {
       admin.AlterConfigs({{{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}, {change}}}, false);
   if (!results.ok()) return results.status();
   const absl::Status status = results->empty() ? absl::OkStatus() : results->front().status;
-  return KafkaErrorOf(status) == kafka_errors::kBrokerIdNotRegistered ? absl::OkStatus() : status;
+  // A broker that is gone or down gets no new replicas anyway.
+  const bool is_down = is_cordoned && KafkaErrorOf(status) == kafka_errors::kBrokerNotAvailable;
+  return is_down || KafkaErrorOf(status) == kafka_errors::kBrokerIdNotRegistered ? absl::OkStatus() : status;
 }
 
 bool RemovesBroker(const ReassignmentDescription& reassignment, NodeId broker) {
@@ -278,7 +281,7 @@ int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& 
     *context.out << "Cancelled " << moves.size() << " move(s). Broker " << args.broker << " accepts replicas again.\n";
   }
   if (moves.empty()) return kExitOk;
-  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin);
+  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin, Cordons::kSkip);
   status = placement.ok() ? EndThrottles(targets, *placement, admin, context) : placement.status();
   if (status.ok()) return kExitOk;
   return Fail(context, absl::StrCat("the throttles weren't cleared: ", status.message()),

@@ -67,8 +67,8 @@ Results<ResourceDescription> DescribeAtKafka(ClusterClient& cluster, const Serve
 
 // Describes the resources at `indexes` in `all`, and stores the results there. The resources are split over several
 // requests, so that no response becomes too large.
-absl::Status DescribeSome(ClusterClient& cluster, const Route& route, const std::vector<size_t>& indexes,
-                          std::vector<ResourceDescription>* all) {
+absl::Status DescribeSome(ClusterClient& cluster, const Route& route, absl::Duration timeout,
+                          const std::vector<size_t>& indexes, std::vector<ResourceDescription>* all) {
   for (size_t begin = 0; begin < indexes.size(); begin += requests::kResourcesPerDescription) {
     const size_t end = std::min(begin + requests::kResourcesPerDescription, indexes.size());
     std::vector<ConfigResource> resources;
@@ -82,7 +82,7 @@ absl::Status DescribeSome(ClusterClient& cluster, const Route& route, const std:
       return requests::ToResults(*response);
     };
     auto described =
-        cluster.Run<std::vector<ResourceDescription>>(route, Effect::kNone, cluster.NewDeadline(), attempt);
+        cluster.Run<std::vector<ResourceDescription>>(route, Effect::kNone, Deadline::After(timeout), attempt);
     if (!described.ok()) return described.status();
     if (described->size() != resources.size()) return MismatchedResponse();
     for (size_t i = begin; i < end; ++i) (*all)[indexes[i]] = std::move((*described)[i - begin]);
@@ -142,7 +142,16 @@ Results<ResourceResult> AlterEachAtKafka(ClusterClient& cluster, const Server& b
   std::vector<ResourceResult> results;
   for (const ResourceChange& change : changes) {
     int32_t id = -1;
-    const bool is_known = absl::SimpleAtoi(BrokerOf(change.resource), &id) && brokers->contains(NodeId(id));
+    const bool names_id = absl::SimpleAtoi(BrokerOf(change.resource), &id);
+    const bool is_known = names_id && brokers->contains(NodeId(id));
+    if (names_id && !is_known && !bootstrap.is_quorate) {
+      results.push_back({change.resource,
+                         MakeKafkaError(wire::kBrokerNotAvailable,
+                                        absl::StrCat("broker ", id,
+                                                     " isn't running, and in Apache Kafka only that "
+                                                     "broker or a controller accepts changes to its configuration"))});
+      continue;
+    }
     const Results<ResourceResult> one =
         AlterAt(cluster, is_known ? brokers->at(NodeId(id)) : bootstrap, {change}, validate_only);
     results.push_back({change.resource, one.ok() ? one->front().status : one.status()});
@@ -159,16 +168,19 @@ Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::
     all[i].resource = resources[i];
     by_broker[BrokerOf(resources[i])].push_back(i);
   }
+  const absl::Duration timeout = cluster.NewDeadline().timeout;
   if (const auto anywhere = by_broker.extract("")) {
-    const absl::Status described = DescribeSome(cluster, Route::AnyNode().OrRpc(), anywhere.mapped(), &all);
+    const absl::Status described = DescribeSome(cluster, Route::AnyNode().OrRpc(), timeout, anywhere.mapped(), &all);
     if (!described.ok()) return described;
   }
   if (by_broker.empty()) return all;
   const absl::StatusOr<ClusterDescription> description = DescribeCluster(cluster);
   if (!description.ok()) return description.status();
+  // Each of several brokers gets a third of the timeout, so that a hung one doesn't hold up the others' results.
+  const absl::Duration share = by_broker.size() > 1 ? timeout / 3 : timeout;
   for (const auto& [broker, indexes] : by_broker) {
     const absl::StatusOr<Route> route = RouteToBroker(broker, *description);
-    const absl::Status described = route.ok() ? DescribeSome(cluster, *route, indexes, &all) : route.status();
+    const absl::Status described = route.ok() ? DescribeSome(cluster, *route, share, indexes, &all) : route.status();
     if (described.ok()) continue;
     for (const size_t index : indexes) all[index].status = described;  // the other brokers' results are still returned
   }
