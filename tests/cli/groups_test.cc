@@ -220,5 +220,25 @@ TEST_CASE("Each target of --reset-offsets gives its offset, within the log's ran
   CHECK(plan("c", "--to-datetime=2026-01-01T00:00") == "t,0,5\n");
 }
 
+TEST_CASE("--export names the groups if several were asked for, even if only one can be reset", "[cli]") {
+  FakeCluster cluster = ClusterWithGroups();
+  cluster.groups[0].state = "Stable";
+  const CommandResult result = RunGroupsTool(
+      &cluster, {"--reset-offsets", "--group", "a", "--group", "c", "--topic", "t:0", "--to-earliest", "--export"});
+  CHECK(result.exit_code == 1);
+  CHECK(result.out == "c,t,0,2\n");
+  CHECK(RunGroupsTool(&cluster, {"--reset-offsets", "--group", "b", "--all-topics", "--to-latest"}).out.empty());
+}
+
+TEST_CASE("--delete-offsets reports an unknown topic, and deletes the other topics' offsets", "[cli]") {
+  FakeCluster cluster = ClusterWithGroups();
+  const CommandResult result =
+      RunGroupsTool(&cluster, {"--delete-offsets", "--group", "a", "--topic", "nosuch", "--topic", "t:1"});
+  CHECK(result.exit_code == 1);
+  CHECK_THAT(result.out, Contains("Error: Encountered some partition-level error") &&
+                             Contains("-          Error: Topic 'nosuch' does not exist") && Contains("Successful"));
+  CHECK(cluster.committed["a"] == Offsets{{{"t", 0}, 3}});
+}
+
 }  // namespace
 }  // namespace quorate::cli

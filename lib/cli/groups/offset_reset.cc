@@ -304,7 +304,7 @@ void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& p
     // Escape group names only on a terminal. A file needs the exact names, so that --from-file finds the groups.
     GroupOffsets shown;
     for (const auto& [group, offsets] : plans) shown[context.terminal ? ShownText(group) : group] = offsets;
-    *context.out << OffsetsAsCsv(shown, plans.size() > 1 || args.all_groups);
+    *context.out << OffsetsAsCsv(shown, args.groups.size() != 1);
     return;
   }
   Json groups = Json::array();
@@ -401,20 +401,35 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
     }
     plans[group] = *std::move(plan);
   }
-  Print(args, context, plans);
+  const bool all_failed = plans.empty() && !scopes.empty();
+  if (!all_failed || args.format == OutputFormat::kJson) Print(args, context, plans);
   return exit_code;
 }
 
 int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   const std::string& group = args.groups.front();
-  const absl::StatusOr<std::vector<TopicPartition>> partitions = SelectPartitions(args.topics, admin);
-  if (!partitions.ok()) return Fail(context, partitions.status());
-  const absl::StatusOr<std::vector<PartitionOffset>> results = admin.DeleteGroupOffsets(group, *partitions);
-  if (!results.ok()) return Fail(context, results.status());
-  const bool good =
-      std::all_of(results->begin(), results->end(), [](const auto& result) { return result.status.ok(); });
   Json list = Json::array();
   std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITION", "STATUS"}};
+  std::set<TopicPartition> partitions;
+  for (const std::string& text : args.topics) {
+    const absl::StatusOr<std::vector<TopicPartition>> selected = SelectPartitions({text}, admin);
+    if (selected.ok()) {
+      partitions.insert(selected->begin(), selected->end());
+      continue;
+    }
+    if (ReasonOf(selected.status()) != Reason::kInvalidArgument) return Fail(context, selected.status());
+    // As in Kafka's tool, an unknown topic or partition gets a row, and the other topics' offsets are deleted.
+    const std::pair<std::string, std::string> parts = absl::StrSplit(text, absl::MaxSplits(':', 1));
+    const std::string error(selected.status().message());
+    rows.push_back({parts.first, parts.second.empty() ? "-" : parts.second, "Error: " + error});
+    list.push_back(Json{{"topic", parts.first}, {"partition", nullptr}, {"deleted", false}, {"error", error}});
+  }
+  const absl::StatusOr<std::vector<PartitionOffset>> results =
+      partitions.empty() ? std::vector<PartitionOffset>()
+                         : admin.DeleteGroupOffsets(group, {partitions.begin(), partitions.end()});
+  if (!results.ok()) return Fail(context, results.status());
+  const bool good =
+      list.empty() && std::ranges::all_of(*results, [](const auto& result) { return result.status.ok(); });
   for (const auto& [partition, offset, epoch, status] : *results) {
     rows.push_back({partition.topic, absl::StrCat(partition.partition),
                     status.ok() ? "Successful" : absl::StrCat("Error: ", status.message())});
@@ -425,9 +440,11 @@ int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& a
   if (args.format == OutputFormat::kJson) {
     *context.out << Json{{"partitions", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
   } else {
-    *context.out << (good ? "Request succeeded for deleting offsets from group "
-                          : "Encountered some partition level error, see the follow-up details: ")
-                 << ShownText(group) << ".\n\n";
+    if (good) {
+      *context.out << "Request succeeded for deleting offsets from group " << ShownText(group) << ".\n\n";
+    } else {
+      *context.out << "\nError: Encountered some partition-level error, see the follow-up details.\n\n";
+    }
     PrintColumns(*context.out, rows);
   }
   return good ? kExitOk : kExitFailure;
