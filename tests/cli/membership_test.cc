@@ -1,5 +1,6 @@
 // quorate metadata-quorum add-controller, remove-controller, transfer-leadership: what is asked of the cluster, what is
 // printed while it lasts and at its end, and what each refusal advises.
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -275,6 +276,22 @@ TEST_CASE("describe --status tells of a disk and a state machine that have been 
   CHECK(json["leaderDiskAgeMs"] == 450);
   CHECK(json["leaderApplyAgeMs"] == 12000);
   CHECK(json["leaderApplyStalled"] == true);
+}
+
+TEST_CASE("add-controller reads the directory of a controller of Apache Kafka", "[cli]") {
+  const TempDir dir;
+  const std::vector<std::string> args = {"--command-config", Properties(dir, "controller"), "add-controller"};
+  std::filesystem::create_directories(dir / "data/__cluster_metadata-0");
+  const auto add = [&](const std::string& meta) {
+    (void)dir.Write("data/meta.properties", "#\n#Sun Dec 27\nversion=1\n" + meta);
+    FakeCluster cluster;
+    const CommandResult result = Quorum(&cluster, args);
+    return cluster.added.has_value() ? cluster.added->key.ToString() : result.err;
+  };
+  const std::string directory = kDirectory;
+  CHECK(add("node.id=1\ndirectory.id=" + directory) == "1:" + directory);
+  CHECK_THAT(add("node.id=2\ndirectory.id=" + directory), Contains("belongs to node 2"));
+  CHECK_THAT(add("node.id=1\n"), Contains("lacks a valid node.id or directory.id"));
 }
 
 }  // namespace

@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "cli/common/client_properties.h"
 #include "cli/common/context.h"
 #include "cli/storage/storage_format.h"
 #include "quorate/limits.h"
@@ -25,6 +28,39 @@ absl::StatusOr<std::string> HostName() {
     return Bad("this machine has no host name; set advertised.listeners");
   }
   return std::string(name.data());
+}
+
+// Reads the node id and the directory id from the meta.properties that Apache Kafka wrote into `directory`.
+absl::StatusOr<ReplicaKey> ReadKafkaReplicaKey(FileSystem* files, const std::string& directory) {
+  const std::string path = absl::StrCat(directory, "/meta.properties");
+  const absl::StatusOr<std::vector<ClientProperty>> properties = ReadClientProperties(files, path);
+  if (!properties.ok()) return properties.status();
+  std::map<std::string, std::string> values;
+  for (const ClientProperty& property : *properties) values[property.key] = property.value;
+  int32_t id = -1;
+  const absl::StatusOr<DirectoryId> directory_id = DirectoryId::Parse(values["directory.id"]);
+  if (!absl::SimpleAtoi(values["node.id"], &id) || !directory_id.ok()) {
+    return Bad(absl::StrCat(path, " lacks a valid node.id or directory.id"));
+  }
+  return ReplicaKey{NodeId(id), *directory_id};
+}
+
+// Reads the key from the node's metadata directory, and stores that directory's path in `options`.
+absl::StatusOr<ReplicaKey> ReadReplicaKey(FileSystem* files, const std::string& config, NodeOptions* options) {
+  const absl::StatusOr<std::string> found = FindMetadataDirectory(*options, files);
+  // The search gives this reason only for a directory of Apache Kafka.
+  if (ReasonOf(found.status()) == Reason::kNotFormatted) return ReadKafkaReplicaKey(files, options->metadata_dir());
+  if (!found.ok()) return found.status();
+  options->metadata_log_dir = *found;
+  const absl::StatusOr<std::optional<DirectoryIdentity>> identity = ReadDirectoryIdentity(files, *found);
+  if (!identity.ok()) return identity.status();
+  if (!identity->has_value()) {
+    return MakeError(Reason::kNotFormatted, Outcome::kNotApplied,
+                     absl::StrCat("the metadata directory ", *found, " of ", config,
+                                  " isn't formatted, so that it has no directory id; format it with "
+                                  "--no-initial-controllers and start the node first"));
+  }
+  return ReplicaKey{(*identity)->node_id, (*identity)->directory_id};
 }
 
 }  // namespace
@@ -62,28 +98,17 @@ absl::StatusOr<Voter> ReadController(const Context& context, const std::string& 
   if (!options->is_controller) {
     return Bad(absl::StrCat(config, " describes no controller: process.roles must name controller"));
   }
-  const absl::StatusOr<std::string> found = FindMetadataDirectory(*options, context.files);
-  if (!found.ok()) return found.status();
-  options->metadata_log_dir = *found;
-  absl::StatusOr<std::optional<DirectoryIdentity>> identity =
-      ReadDirectoryIdentity(context.files, options->metadata_dir());
-  if (!identity.ok()) return identity.status();
-  if (!identity->has_value()) {
-    return MakeError(Reason::kNotFormatted, Outcome::kNotApplied,
-                     absl::StrCat("the metadata directory ", options->metadata_dir(), " of ", config,
-                                  " isn't formatted, so that it has no directory id; format it with "
-                                  "--no-initial-controllers and start the node first"));
-  }
-  if ((*identity)->node_id != options->id) {
-    return MakeError(
-        Reason::kWrongReplica, Outcome::kNotApplied,
-        absl::StrCat("the metadata directory ", options->metadata_dir(), " belongs to node ",
-                     (*identity)->node_id.value(), ", and node.id in ", config, " is ", options->id.value()));
+  const absl::StatusOr<ReplicaKey> key = ReadReplicaKey(context.files, config, &*options);
+  if (!key.ok()) return key.status();
+  if (key->id != options->id) {
+    return MakeError(Reason::kWrongReplica, Outcome::kNotApplied,
+                     absl::StrCat("the metadata directory ", options->metadata_dir(), " belongs to node ",
+                                  key->id.value(), ", and node.id in ", config, " is ", options->id.value()));
   }
   absl::StatusOr<std::vector<Endpoint>> endpoints = ControllerEndpoints(*options);
   if (!endpoints.ok()) return endpoints.status();
   Voter voter;
-  voter.key = {options->id, (*identity)->directory_id};
+  voter.key = *key;
   voter.endpoints = *std::move(endpoints);
   return voter;
 }
