@@ -127,5 +127,16 @@ TEST_CASE("A node that reads a long log again says how far it is", "[cli]") {
   CHECK_THAT(WhyNoLeader(quorum), Contains("no leader is known yet"));
 }
 
+TEST_CASE("list-endpoints lists the controllers when it asks a controller", "[cli]") {
+  FakeCluster cluster;
+  for (const int id : {2, 1}) {
+    ReplicaStatus& voter = cluster.quorum.voters.emplace_back();
+    voter.key.id = NodeId(id);
+    voter.endpoints = {{"CONTROLLER", "host", static_cast<uint16_t>(9090 + id)}};
+  }
+  CHECK(Run(&cluster, {"kafka-cluster.sh", "list-endpoints", "--bootstrap-controller", "host:9091"}).out ==
+        "ID\tHOST\tPORT\tRACK\tENDPOINT_TYPE\n1 \thost\t9091\tnull\tcontroller\n2 \thost\t9092\tnull\tcontroller\n");
+}
+
 }  // namespace
 }  // namespace quorate::cli

@@ -198,5 +198,30 @@ TEST_CASE("At Apache Kafka, a change to a stopped broker fails alone, and isn't 
   CHECK(requests == 1);
 }
 
+TEST_CASE("At Apache Kafka's controller port, a node's configuration comes from that controller", "[client]") {
+  std::atomic<int32_t> port = 0;
+  ScriptedBroker controller;
+  controller.Serve<wire::DescribeClusterRequest, wire::DescribeClusterResponse>(
+      [&](const wire::DescribeClusterRequest&) {
+        wire::DescribeClusterResponse response;
+        response.cluster_id = "p8fFEbKGQ22B6M_Da_vCBw";
+        response.brokers.push_back({2, "127.0.0.1", port, std::nullopt, false});
+        return response;
+      });
+  controller.Serve<wire::DescribeConfigsRequest, wire::DescribeConfigsResponse>(
+      [](const wire::DescribeConfigsRequest&) {
+        wire::DescribeConfigsResponse response;
+        response.results.push_back({wire::kNone, std::nullopt, 4, "2", {}});
+        return response;
+      });
+  const auto admin = controller.Start(absl::Seconds(60), kafka::kControllerListeners);
+  port = controller.endpoint().port;
+  const auto results =
+      admin->DescribeConfigs({{ConfigResource::Type::kBroker, "2"}, {ConfigResource::Type::kBroker, "7"}});
+  REQUIRE(results.status() == absl::OkStatus());
+  CHECK(results->at(0).status == absl::OkStatus());
+  CHECK(results->at(1).status.message() == "there is no broker '7'");
+}
+
 }  // namespace
 }  // namespace quorate::client::admin_protocol

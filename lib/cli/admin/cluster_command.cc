@@ -1,4 +1,4 @@
-// quorate cluster: kafka-cluster.sh. Shows the cluster id and the brokers' endpoints, and unregisters brokers.
+// quorate cluster: kafka-cluster.sh. Shows the cluster id and the nodes' endpoints, and unregisters brokers.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
@@ -52,7 +52,40 @@ int PrintId(const ClusterArgs& args, const Context& context) {
   return kExitOk;
 }
 
+void PrintEndpoints(const ClusterArgs& args, const Context& context, const std::vector<std::vector<std::string>>& rows,
+                    Json list) {
+  if (args.format == OutputFormat::kJson) {
+    *context.out << Json{{"endpoints", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
+  } else {
+    PrintTable(*context.out, rows);
+  }
+}
+
+int ListControllerEndpoints(const ClusterArgs& args, const Context& context) {
+  const auto admin = Connect(context, args.connection);
+  if (!admin.ok()) return Fail(context, admin.status());
+  absl::StatusOr<QuorumDescription> quorum = (*admin)->DescribeQuorum();
+  if (!quorum.ok()) return Fail(context, OfRead(quorum.status()));
+  std::ranges::sort(quorum->voters, {}, [](const ReplicaStatus& voter) { return voter.key.id; });
+  std::vector<std::vector<std::string>> rows = {{"ID", "HOST", "PORT", "RACK", "ENDPOINT_TYPE"}};
+  Json list = Json::array();
+  for (const ReplicaStatus& voter : quorum->voters) {
+    for (const Endpoint& endpoint : voter.endpoints) {
+      rows.push_back(
+          {absl::StrCat(voter.key.id.value()), endpoint.host, absl::StrCat(endpoint.port), "null", "controller"});
+      list.push_back(Json{{"id", voter.key.id.value()},
+                          {"listener", endpoint.listener},
+                          {"host", endpoint.host},
+                          {"port", endpoint.port},
+                          {"rack", nullptr}});
+    }
+  }
+  PrintEndpoints(args, context, rows, std::move(list));
+  return kExitOk;
+}
+
 int ListEndpoints(const ClusterArgs& args, const Context& context) {
+  if (!args.connection.bootstrap_controller.empty() && !args.fenced) return ListControllerEndpoints(args, context);
   absl::StatusOr<ClusterDescription> cluster = Describe(args, context);
   if (!cluster.ok()) return Fail(context, cluster.status());
   std::sort(cluster->brokers.begin(), cluster->brokers.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
@@ -72,11 +105,7 @@ int ListEndpoints(const ClusterArgs& args, const Context& context) {
                           {"state", state}});
     }
   }
-  if (args.format == OutputFormat::kJson) {
-    *context.out << Json{{"endpoints", std::move(list)}}.dump(2, ' ', false, Json::error_handler_t::replace) << '\n';
-  } else {
-    PrintTable(*context.out, rows);
-  }
+  PrintEndpoints(args, context, rows, std::move(list));
   return kExitOk;
 }
 
@@ -112,7 +141,7 @@ void AddClusterCommand(CLI::App* app, Context* context) {
     return command;
   };
   add("cluster-id", "Print the cluster's id", &PrintId);
-  add("list-endpoints", "List the brokers' endpoints", &ListEndpoints)
+  add("list-endpoints", "List the brokers' endpoints; with --bootstrap-controller, the controllers'", &ListEndpoints)
       ->add_flag("--include-fenced-brokers", args->fenced, "Also list fenced brokers");
   AddRebalanceCommand(cluster, context);
   add("unregister", "Unregister a broker that won't come back", &Unregister)

@@ -101,6 +101,23 @@ absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDesc
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("there is no broker '", broker, "'"));
 }
 
+// Returns the route to a controller of Apache Kafka, which describes its own settings as those of a broker. Returns
+// `otherwise` if the bootstrap server isn't such a controller, or doesn't know the id.
+absl::StatusOr<Route> RouteToKafkaController(ClusterClient& cluster, const std::string& id,
+                                             const absl::Status& otherwise) {
+  const auto attempt = [&](const Server& server) -> absl::StatusOr<Route> {
+    if (server.is_quorate || server.is_broker) return otherwise;
+    const absl::StatusOr<wire::DescribeClusterResponse> response = DescribeEndpoints(cluster, server);
+    if (!response.ok()) return response.status();
+    for (const auto& node : response->brokers) {
+      if (absl::StrCat(node.broker_id) == id)
+        return Route{.servers = {{"", node.host, static_cast<uint16_t>(node.port)}}};
+    }
+    return otherwise;
+  };
+  return cluster.Run<Route>(Route::AnyNode().OrRpc(), Effect::kNone, cluster.NewDeadline(), attempt);
+}
+
 Results<ResourceResult> AlterAt(ClusterClient& cluster, const Server& server,
                                 const std::vector<ResourceChange>& changes, bool validate_only) {
   wire::IncrementalAlterConfigsRequest request;
@@ -179,7 +196,8 @@ Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::
   // Each of several brokers gets a third of the timeout, so that a hung one doesn't hold up the others' results.
   const absl::Duration share = by_broker.size() > 1 ? timeout / 3 : timeout;
   for (const auto& [broker, indexes] : by_broker) {
-    const absl::StatusOr<Route> route = RouteToBroker(broker, *description);
+    absl::StatusOr<Route> route = RouteToBroker(broker, *description);
+    if (description->brokers.empty()) route = RouteToKafkaController(cluster, broker, route.status());
     const absl::Status described = route.ok() ? DescribeSome(cluster, *route, share, indexes, &all) : route.status();
     if (described.ok()) continue;
     for (const size_t index : indexes) all[index].status = described;  // the other brokers' results are still returned
