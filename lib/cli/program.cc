@@ -24,10 +24,10 @@ struct MissingOptions {
 // The options and tools of Kafka 4.4 that quorate lacks. A user who types one is told so, instead of getting a usage
 // error.
 constexpr MissingOptions kMissingOptions[] = {
-    {"quorate topics", "--delete-config --partition-size-limit-per-response --topic-id"},
+    {"quorate topics", "--delete-config --topic-id"},
     {"quorate configs", "--broker-logger --client-metrics --group"},
     {"quorate consumer-groups", "--type --validate-regex"},
-    {"quorate transactions find-hanging", "--broker-id"},
+    {"quorate transactions describe-producers", "--broker-id"},
     {"quorate console-consumer", "--enable-systest-events"},
     {"quorate reassign-partitions", "--replica-alter-log-dirs-throttle"},
 };
@@ -114,6 +114,8 @@ int FailUsage(const Context& context, const CLI::App& app, const CLI::ParseError
                                              Named(below));
   } else if (!unknown.empty()) {
     message = absl::StrCat("'", unknown.front(), "' is one word too many for ", path);
+  } else if (const size_t end = message.find(": At Most 1 required"); end != std::string::npos) {
+    message = absl::StrCat(message.substr(0, end), " may be given only once");
   }
   return Fail(context, message, absl::StrCat("See ", path, " --help"));
 }

@@ -143,5 +143,24 @@ TEST_CASE("configs escapes control characters in the values that it prints", "[c
   CHECK_THAT(Configs(&cluster, {"--alter", "--topic", "t", "--add-config", "\x1b=burn"}).err, Contains("\\x1b"));
 }
 
+TEST_CASE("configs takes Java's properties, a trailing comma, and repeated keys and deletions", "[cli]") {
+  FakeCluster cluster;
+  cluster.topics["t"].name = "t";
+  const auto alter = [&](std::vector<std::string> args) {
+    args.insert(args.begin(), {"--alter", "--topic", "t"});
+    return Configs(&cluster, args).err;
+  };
+  using Values = std::map<std::string, std::string>;
+  const Values& values = cluster.configs[{ConfigResource::Type::kTopic, "t"}];
+  const TempDir dir;
+  const std::string path = dir.Write("f", "\xEF\xBB\xBFx : 1\r\ny burn\r\ny 2\r\nz=compact,\\\r\n  delete\r\n");
+  CHECK(alter({"--add-config-file", path}).empty());
+  CHECK(values == Values{{"x", "1"}, {"y", "2"}, {"z", "compact,delete"}});
+  CHECK(alter({"--add-config", "w=burn,w=4,", "--delete-config", "x", "--delete-config", "y,z"}).empty());
+  CHECK(values == Values{{"w", "4"}});
+  CHECK_THAT(alter({"--add-config", ","}), Contains("isn't KEY=VALUE"));
+  CHECK_THAT(alter({"--add-config", "a=1", "--add-config", "b=2"}), Contains("--add-config may be given only once."));
+}
+
 }  // namespace
 }  // namespace quorate::cli

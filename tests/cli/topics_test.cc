@@ -347,5 +347,15 @@ TEST_CASE("A creation that meets its own first try has succeeded", "[cli]") {
   CHECK_THAT(unknown.err, Contains("the leader stepped down"));
 }
 
+TEST_CASE("topics takes what scripts pass to Kafka's tool", "[cli]") {
+  FakeCluster cluster;
+  REQUIRE(Topics(&cluster, {"--create", "--topic", "t", "--replica-assignment", "1:2,2:3,"}).exit_code == 0);
+  CHECK(cluster.topics["t"].partitions.size() == 2);
+  CHECK(Topics(&cluster, {"--list", "--topic", "\"t\""}).out == "t\n");
+  CHECK_THAT(Topics(&cluster, {"--list", "--topic", "*"}).err, Contains("'.*' matches any text"));
+  CHECK(Topics(&cluster, {"--describe", "--partition-size-limit-per-response", "1"}).out ==
+        Topics(&cluster, {"--describe"}).out);
+}
+
 }  // namespace
 }  // namespace quorate::cli

@@ -280,10 +280,11 @@ void AddConfigsCommand(CLI::App* app, Context* context) {
   AddEntityOptions(command, args.get(), entities.get());
   command->add_option("--add-config", args->add, "With --alter: the settings; [a,b] for a value with commas")
       ->type_name("KEY=VALUE,...");
-  command->add_option("--add-config-file", args->add_file, "Like --add-config, from a file of KEY=VALUE lines")
+  command->add_option("--add-config-file", args->add_file, "Like --add-config, from a Java properties file")
       ->type_name("FILE");
   command->add_option("--delete-config", args->remove, "With --alter: the keys to reset to their defaults")
-      ->type_name("KEY,...");
+      ->type_name("KEY,...")
+      ->join(',');
   command->callback(
       [command, entities, args, context] { context->exit_code = RunConfigs(*command, *entities, *args, *context); });
 }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "cli/common/client_properties.h"
 #include "cli/common/context.h"
 #include "quorate/status.h"
 
@@ -47,6 +48,12 @@ std::vector<absl::string_view> SplitOutsideBrackets(absl::string_view text) {
   }
   parts.push_back(text.substr(begin));
   return parts;
+}
+
+// As in Java's Properties, a later value of a key replaces an earlier one.
+void PutConfig(ConfigChange change, std::vector<ConfigChange>* changes) {
+  std::erase_if(*changes, [&](const ConfigChange& earlier) { return earlier.key == change.key; });
+  changes->push_back(std::move(change));
 }
 
 // Whether the value was set on the resource itself, rather than inherited from a default.
@@ -95,26 +102,21 @@ absl::StatusOr<ConfigChange> ParseConfig(absl::string_view pair, absl::string_vi
 
 absl::StatusOr<std::vector<ConfigChange>> ParseAddedConfigs(absl::string_view text) {
   std::vector<ConfigChange> changes;
-  for (const absl::string_view pair : SplitOutsideBrackets(text)) {
+  for (const absl::string_view pair : SplitOutsideBrackets(WithoutTrailingCommas(text))) {
     absl::StatusOr<ConfigChange> change = ParseConfig(pair, "--add-config");
     if (!change.ok()) return change.status();
     std::string& value = change->value;
     value.erase(std::remove_if(value.begin(), value.end(), [](char c) { return c == '[' || c == ']'; }), value.end());
-    changes.push_back(*std::move(change));
+    PutConfig(*std::move(change), &changes);
   }
   return changes;
 }
 
 absl::StatusOr<std::vector<ConfigChange>> ParseConfigFile(absl::string_view text, absl::string_view path) {
   std::vector<ConfigChange> changes;
-  int number = 0;
-  for (absl::string_view line : absl::StrSplit(text, '\n')) {
-    ++number;
-    line = absl::StripAsciiWhitespace(line);
-    if (line.empty() || line.front() == '#' || line.front() == '!') continue;
-    absl::StatusOr<ConfigChange> change = ParseConfig(line, absl::StrCat(path, ", line ", number));
-    if (!change.ok()) return change.status();
-    changes.push_back(*std::move(change));
+  for (const auto& [key, value, where] : ParseClientProperties(DecodeText(text), std::string(path))) {
+    if (key.empty()) return Bad(absl::StrCat(where, " has no key"));
+    PutConfig({key, ConfigChange::Operation::kSet, value}, &changes);
   }
   return changes;
 }

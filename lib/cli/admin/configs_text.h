@@ -20,7 +20,7 @@ namespace quorate::cli {
 absl::StatusOr<std::vector<ConfigChange>> ParseAddedConfigs(absl::string_view text);
 // Parses one KEY=VALUE into a change that sets the key. An error message begins with `where`.
 absl::StatusOr<ConfigChange> ParseConfig(absl::string_view pair, absl::string_view where);
-// Parses the file of --add-config-file, which has one KEY=VALUE per line.
+// Parses the file of --add-config-file, which has Java's properties format.
 absl::StatusOr<std::vector<ConfigChange>> ParseConfigFile(absl::string_view text, absl::string_view path);
 // Parses the value of --delete-config, a comma-separated list of keys.
 std::vector<ConfigChange> ParseDeletedConfigs(absl::string_view text);

@@ -407,6 +407,10 @@ void AddTopicsCommand(CLI::App* app, Context* context) {
   command->add_option("--config", args->configs, "With --create: a setting of the topic; once for each")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
+  command->add_option("--partition-size-limit-per-response")
+      ->description("Accepted for Kafka's scripts; it doesn't change the output")
+      ->type_name("N")
+      ->check(WholeNumber(1, INT32_MAX));
   AddMoveOptions(command, &args->moves);
   command->add_flag("--if-not-exists", args->if_not_exists, "With --create: a topic that exists is no error");
   command->add_flag("--if-exists", args->if_exists, "With --describe, --alter, --delete: a missing topic is no error");

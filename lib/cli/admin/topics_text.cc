@@ -116,7 +116,7 @@ void PrintTopics(std::ostream& out, OutputFormat format, const std::vector<Topic
 
 absl::StatusOr<std::vector<std::vector<NodeId>>> ParseReplicaAssignment(const std::string& text) {
   std::vector<std::vector<NodeId>> partitions;
-  for (absl::string_view part : absl::StrSplit(text, ',')) {
+  for (absl::string_view part : absl::StrSplit(WithoutTrailingCommas(text), ',')) {
     std::vector<NodeId> replicas;
     for (absl::string_view piece : absl::StrSplit(part, ':')) {
       int32_t id = -1;
@@ -149,8 +149,10 @@ bool IsTopicName(absl::string_view text) {
 std::vector<std::string> SplitTopicList(const std::string& list) {
   std::vector<std::string> pieces;
   for (absl::string_view piece : absl::StrSplit(list, ',')) {
-    piece = absl::StripAsciiWhitespace(piece);
-    if (!piece.empty()) pieces.emplace_back(piece);
+    // Kafka's tools drop quotes that a script has passed on.
+    constexpr absl::string_view kIgnored = "\"' \t\r\n";
+    piece.remove_prefix(std::min(piece.size(), piece.find_first_not_of(kIgnored)));
+    if (!piece.empty()) pieces.emplace_back(piece.substr(0, piece.find_last_not_of(kIgnored) + 1));
   }
   return pieces;
 }
@@ -167,9 +169,9 @@ absl::StatusOr<TopicSelection> MatchTopics(const std::vector<std::string>& piece
     // std::regex has no other way to refuse than an exception; it ends here.
     try {
       if (!IsTopicName(piece)) expression.emplace(piece, std::regex::ECMAScript | std::regex::optimize);
-    } catch (const std::regex_error& error) {
-      return Bad(absl::StrCat("--topic: '", piece, "' is neither a topic name nor a regular expression (", error.what(),
-                              "); names have letters, digits, '.', '_' and '-'"));
+    } catch (const std::regex_error&) {
+      return Bad(absl::StrCat("--topic: '", piece, "' is neither a topic name nor a regular expression; names have ",
+                              "letters, digits, '.', '_' and '-', and '.*' matches any text"));
     }
     const size_t before = selection.names.size();
     for (const std::string& name : existing) {

@@ -43,6 +43,11 @@ class TextDecoder {
 // Decodes a whole file with a TextDecoder.
 std::string DecodeText(absl::string_view bytes);
 
+// Strips the commas and spaces that a script's loop leaves at the end of a list. Kafka's tools ignore them too.
+inline absl::string_view WithoutTrailingCommas(absl::string_view list) {
+  return list.substr(0, list.find_last_not_of(", ") + 1);
+}
+
 // Reads up to `size` bytes as soon as some are available. Returns 0 at the end, and nullopt on timeout.
 using ReadInput = std::function<absl::StatusOr<std::optional<size_t>>(char* to, size_t size, absl::Duration timeout)>;
 

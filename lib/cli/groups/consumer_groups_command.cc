@@ -305,7 +305,8 @@ absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<s
       for (int32_t partition = 0; partition < count; ++partition) selected.insert({name, partition});
       continue;
     }
-    for (const absl::string_view part : absl::StrSplit(text.substr(colon + 1), ',')) {
+    for (const absl::string_view part :
+         absl::StrSplit(WithoutTrailingCommas(absl::string_view(text).substr(colon + 1)), ',')) {
       int32_t partition = 0;
       if (!absl::SimpleAtoi(part, &partition) || partition < 0 || partition >= count) {
         return bad(
