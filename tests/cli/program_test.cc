@@ -222,5 +222,30 @@ TEST_CASE("dev refuses a directory whose ~ the shell didn't expand", "[cli]") {
   CHECK_THAT(result.err, Catch::Contains("'~' isn't expanded"));
 }
 
+TEST_CASE("An empty value is refused, unless Kafka's tool gives it a meaning", "[cli]") {
+  FakeCluster cluster;
+  const auto error = [&](std::vector<std::string> args) {
+    args.insert(args.begin(), "quorate");
+    args.insert(args.end(), {"--bootstrap-server", "h:1"});
+    return Run(&cluster, args).err;
+  };
+  const std::vector<std::vector<std::string>> lines = {
+      {"topics", "--list", "--topic", ""},
+      {"topics", "--list", "--command-config", ""},
+      {"topics", "--create", "--topic", "t", "--replica-assignment", ""},
+      {"configs", "--alter", "--add-config", "a=b", "--broker", ""},
+      {"consumer-groups", "--reset-offsets", "--all-topics", "--to-earliest", "--execute", "--group", ""},
+      {"get-offsets", "--topic", ""},
+      {"transactions", "find-hanging", "--topic", ""},
+  };
+  for (const std::vector<std::string>& line : lines) {
+    CHECK_THAT(error(line), Contains(line[line.size() - 2] + ": the value is empty"));
+  }
+  CHECK_THAT(error({"topics", "--create", "--topic", "t", "--config", "cleanup.policy="}), Contains("has no value"));
+  CHECK(cluster.calls == 0);
+  CHECK(error({"transactions", "list", "--transactional-id-pattern", ""}).empty());
+  CHECK(error({"consumer-groups", "--describe", "--group", ""}).empty());
+}
+
 }  // namespace
 }  // namespace quorate::cli

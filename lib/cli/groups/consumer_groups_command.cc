@@ -266,6 +266,7 @@ std::string GroupsMisuse(const GroupsArgs& args) {
                  "--reset-offsets only"
                : "";
   }
+  if (std::ranges::count(args.groups, "") > 0) return "--group: the value is empty";
   if (args.execute && args.dry_run) return "Option [reset-offsets] only accepts one of [execute], [dry-run]";
   if (ways != 1) {
     return "Say where to, in one way: --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, "
