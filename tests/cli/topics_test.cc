@@ -159,20 +159,22 @@ TEST_CASE("topics --describe prints Kafka's lines", "[cli]") {
     CHECK(filtered.out ==
           "\tTopic: email.send\tPartition: 1\tLeader: none\tReplicas: 1,2,3\tIsr: 1,2\tElr: N/A\tLastKnownElr: N/A\n");
   }
+  second.leader = NodeId(1);
   // Two of three are in sync, and that is enough until it is asked for more.
   const auto shown = [&](const char* filter) { return Topics(&cluster, {"--describe", filter}).out; };
   CHECK(shown("--at-min-isr-partitions").empty());
   CHECK(shown("--topics-with-overrides").empty());
   auto& configs = cluster.topics["email.send"].configs;
   configs["min.insync.replicas"] = "2";
-  CHECK(shown("--at-min-isr-partitions") == shown("--unavailable-partitions"));
+  CHECK(shown("--at-min-isr-partitions") == shown("--under-replicated-partitions"));
   CHECK(shown("--under-min-isr-partitions").empty());
   configs["min.insync.replicas"] = "3";
-  CHECK(shown("--under-min-isr-partitions") == shown("--unavailable-partitions"));
+  CHECK(shown("--under-min-isr-partitions") == shown("--under-replicated-partitions"));
   CHECK(shown("--topics-with-overrides") ==
         "Topic: email.send\tTopicId: " + id +
             "\tPartitionCount: 2\tReplicationFactor: 3\tConfigs: min.insync.replicas=3\n");
-  CHECK(Topics(&cluster, {"--describe", "--under-min-isr-partitions", "--at-min-isr-partitions"}).exit_code == 1);
+  CHECK(Topics(&cluster, {"--describe", "--under-min-isr-partitions", "--topics-with-overrides"}).exit_code == 1);
+  second.leader = kNoNode;
   configs.clear();
   const Json json = Json::parse(Topics(&cluster, {"--describe", "--output", "json"}).out);
   REQUIRE(json["topics"].size() == 1);
@@ -355,6 +357,20 @@ TEST_CASE("topics takes what scripts pass to Kafka's tool", "[cli]") {
   CHECK_THAT(Topics(&cluster, {"--list", "--topic", "*"}).err, Contains("'.*' matches any text"));
   CHECK(Topics(&cluster, {"--describe", "--partition-size-limit-per-response", "1"}).out ==
         Topics(&cluster, {"--describe"}).out);
+}
+
+TEST_CASE("An offline partition has no replica in sync, and filters add up", "[cli]") {
+  FakeCluster cluster;
+  Create(&cluster, "t", 2, 1);
+  cluster.topics["t"].partitions[1].leader = kNoNode;
+  const auto shown = [&](const char* filter) { return Topics(&cluster, {"--describe", filter}).out; };
+  const std::string offline = shown("--unavailable-partitions");
+  CHECK_THAT(offline, Contains("Partition: 1"));
+  CHECK(shown("--under-replicated-partitions") == offline);
+  CHECK(shown("--under-min-isr-partitions") == offline);
+  CHECK_THAT(shown("--at-min-isr-partitions"), Contains("Partition: 0") && !Contains("Partition: 1"));
+  CHECK(Topics(&cluster, {"--describe", "--under-min-isr-partitions", "--at-min-isr-partitions"}).out ==
+        shown("--at-min-isr-partitions") + offline);
 }
 
 }  // namespace

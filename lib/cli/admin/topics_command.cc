@@ -150,9 +150,8 @@ std::string Misuse(const TopicsArgs& args) {
   if (args.filter.count() > 0 && !args.describe) {
     return "--under-replicated-partitions and the other filters go with --describe only";
   }
-  if (args.filter.count() > 1) {
-    return "--under-replicated-partitions, --unavailable-partitions, --under-min-isr-partitions, "
-           "--at-min-isr-partitions and --topics-with-overrides exclude each other; give one of them";
+  if (args.filter.overrides && args.filter.count() > 1) {
+    return "--topics-with-overrides shows no partitions, so it doesn't go with the filters for partitions";
   }
   if (args.create && !args.replica_assignment.empty() && (args.partitions || args.replication_factor)) {
     return "--replica-assignment says how many partitions and replicas there are; leave --partitions and "

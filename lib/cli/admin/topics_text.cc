@@ -89,13 +89,15 @@ void PrintTopic(std::ostream& out, const TopicDescription& topic, const Partitio
 
 bool PartitionFilter::Shows(const TopicDescription& topic, const PartitionDescription& partition, size_t adding) const {
   if (count() == 0) return true;
-  if (under_replicated && partition.isr.size() + adding < partition.replicas.size()) return true;
+  // Kafka empties the ISR of a partition without a leader. quorate may still list the last member.
+  const size_t in_sync = partition.leader == kNoNode ? 0 : partition.isr.size();
+  if (under_replicated && in_sync + adding < partition.replicas.size()) return true;
   if (unavailable && partition.leader == kNoNode) return true;
   if (!under_min_isr && !at_min_isr) return false;
   size_t min_isr = 1;  // Kafka's default; only others are among the topic's settings
   const auto set = topic.configs.find("min.insync.replicas");
   if (set != topic.configs.end()) (void)absl::SimpleAtoi(set->second, &min_isr);
-  return under_min_isr ? partition.isr.size() < min_isr : partition.isr.size() == min_isr;
+  return (under_min_isr && in_sync < min_isr) || (at_min_isr && in_sync == min_isr);
 }
 
 void PrintTopics(std::ostream& out, OutputFormat format, const std::vector<TopicDescription>& topics,
