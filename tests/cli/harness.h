@@ -95,6 +95,7 @@ class FakeAdmin final : public AdminClient {
 
   absl::StatusOr<ClusterDescription> DescribeCluster() override {
     ClusterDescription description;
+    description.stale = cluster_->stale;
     for (int id = 1; id <= cluster_->brokers; ++id) description.brokers.emplace_back().id = NodeId(id);
     for (BrokerDescription& broker : description.brokers) {
       broker.fenced = !cluster_->brokers_run || std::to_string(broker.id.value()) == cluster_->fenced_broker;

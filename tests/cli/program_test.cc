@@ -247,5 +247,25 @@ TEST_CASE("An empty value is refused, unless Kafka's tool gives it a meaning", "
   CHECK(error({"consumer-groups", "--describe", "--group", ""}).empty());
 }
 
+TEST_CASE("After a broken connection, a change may still take effect, and a read may not", "[cli]") {
+  FakeCluster cluster;
+  cluster.down = MakeError(Reason::kUnreachable, Outcome::kUnknown, "the connection broke");
+  const auto error = [&](const char* action) {
+    return Run(&cluster, {"quorate", "topics", action, "--topic", "t", "--bootstrap-server", "h:1"}).err;
+  };
+  CHECK_THAT(error("--delete"), Contains("It may still take effect"));
+  CHECK_THAT(error("--describe"), !Contains("take effect") && Contains("Check that a node runs there"));
+  CHECK_THAT(Run(&cluster, {"quorate", "transactions", "find-hanging", "--bootstrap-server", "h:1"}).err,
+             Contains("Check that a node runs there"));
+}
+
+TEST_CASE("A listing whose response can't say that it is stale gets the warning too", "[cli]") {
+  FakeCluster cluster;
+  const std::vector<std::string> args = {"quorate", "reassign-partitions", "--list", "--bootstrap-server", "h:1"};
+  CHECK(Run(&cluster, args).err.empty());
+  cluster.stale = true;
+  CHECK_THAT(Run(&cluster, args).err, Contains("can't reach a majority"));
+}
+
 }  // namespace
 }  // namespace quorate::cli

@@ -340,6 +340,7 @@ int RunAcls(const AclsArgs& args, const Context& context) {
   if (!admin.ok()) return Fail(context, admin.status());
   const absl::Status status =
       args.list ? ListAcls(args, **admin, context) : ChangeAcls(args, *wanted, **admin, context);
+  if (status.ok() && args.list) WarnIfNodeIsStale(context, **admin);
   if (status.ok()) return kExitOk;
   if (KafkaErrorOf(status) != kafka_errors::kSecurityDisabled) return Fail(context, status);
   return Fail(context, status, "Set authorizer.class.name on all nodes");

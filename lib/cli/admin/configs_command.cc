@@ -218,6 +218,7 @@ int RunClientConfigs(const ConfigsArgs& args, AdminClient& admin, const Context&
   }
   if (args.describe) {
     const absl::Status status = DescribeClientConfigs(admin, entity, args.format, *context.out);
+    if (status.ok()) WarnIfNodeIsStale(context, admin);
     return status.ok() ? kExitOk : FailConfigs(context, status);
   }
   const auto changes = ParseClientConfigChanges(context, entity, args.add, args.add_file, args.remove);

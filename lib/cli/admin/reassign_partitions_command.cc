@@ -115,9 +115,11 @@ std::string JoinPartitions(const std::vector<PartitionName>& partitions) {
                        [](std::string* out, const PartitionName& name) { *out += TopicAndIndex(name); });
 }
 
-absl::Status PrintReassignments(AdminClient& admin, std::ostream& out) {
+absl::Status PrintReassignments(AdminClient& admin, const Context& context) {
+  std::ostream& out = *context.out;
   absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return OfRead(ongoing.status());
+  WarnIfNodeIsStale(context, admin);
   out << (ongoing->empty() ? "No partition reassignments found.\n" : "Current partition reassignments:\n");
   for (const ReassignmentDescription& one : *ongoing) {
     out << TopicAndIndex(one.partition) << ": replicas: " << JoinIds(one.replicas) << '.';
@@ -309,7 +311,7 @@ absl::Status RunReassign(const ReassignArgs& args, const Context& context) {
   if (absl::Status misuse = CheckReassignArgs(args); !misuse.ok()) return misuse;
   const absl::StatusOr<std::unique_ptr<AdminClient>> admin = Connect(context, args.connection);
   if (!admin.ok()) return admin.status();
-  if (args.list) return PrintReassignments(**admin, *context.out);
+  if (args.list) return PrintReassignments(**admin, context);
   if (args.generate) return GenerateReassignments(args, **admin, context);
   const absl::StatusOr<ReplicaAssignments> targets = ReadReassignmentFile(context, args.reassignment_file);
   if (!targets.ok()) return targets.status();

@@ -65,7 +65,7 @@ TableOrError ListAllTransactions(AdminClient& admin, const TransactionsArgs& arg
   TransactionFilter filter{.id_pattern = args.pattern};
   if (args.duration_ms.has_value()) filter.older_than = absl::Milliseconds(*args.duration_ms);
   const auto listings = admin.ListTransactions(filter);
-  if (!listings.ok()) return listings.status();
+  if (!listings.ok()) return OfRead(listings.status());
   TransactionsTable table{{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}};
   for (const TransactionListing& one : *listings) {
     table.rows.push_back({one.transactional_id, one.coordinator.value(), one.producer_id, one.state});
@@ -75,9 +75,9 @@ TableOrError ListAllTransactions(AdminClient& admin, const TransactionsArgs& arg
 
 TableOrError DescribeOneTransaction(AdminClient& admin, const TransactionsArgs& args) {
   const auto descriptions = admin.DescribeTransactions({args.transactional_id});
-  if (!descriptions.ok()) return descriptions.status();
+  if (!descriptions.ok()) return OfRead(descriptions.status());
   const TransactionDescription& one = descriptions->front();
-  if (!one.status.ok()) return one.status;
+  if (!one.status.ok()) return OfRead(one.status);
   const absl::Time start = one.start.value_or(absl::UnixEpoch());
   const std::string partitions = absl::StrJoin(
       one.partitions, ",", [](std::string* out, const TopicPartition& partition) { *out += ToText(partition); });
@@ -93,8 +93,8 @@ TableOrError DescribeOneTransaction(AdminClient& admin, const TransactionsArgs& 
 absl::StatusOr<std::vector<ProducerDescription>> ProducersOfPartition(AdminClient& admin,
                                                                       const TransactionsArgs& args) {
   auto results = admin.DescribeProducers({{args.topic, *args.partition}});
-  if (!results.ok()) return results.status();
-  if (!results->front().status.ok()) return results->front().status;
+  if (!results.ok()) return OfRead(results.status());
+  if (!results->front().status.ok()) return OfRead(results->front().status);
   return std::move(results->front().producers);
 }
 
@@ -127,7 +127,7 @@ absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admi
   if (args.partition.has_value()) return std::vector<TopicPartition>{{args.topic, *args.partition}};
   const auto topics =
       admin.DescribeTopics(args.topic.empty() ? std::nullopt : std::optional(std::vector<std::string>{args.topic}));
-  if (!topics.ok()) return topics.status();
+  if (!topics.ok()) return OfRead(topics.status());
   std::vector<TopicPartition> partitions;
   for (const TopicDescription& topic : *topics) {
     if (!topic.status.ok()) return topic.status;
@@ -146,23 +146,23 @@ TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs&
   const absl::StatusOr<std::vector<TopicPartition>> partitions = PartitionsToSearch(admin, args);
   if (!partitions.ok()) return partitions.status();
   const auto results = partitions->empty() ? std::vector<PartitionProducers>() : admin.DescribeProducers(*partitions);
-  if (!results.ok()) return results.status();
+  if (!results.ok()) return OfRead(results.status());
   const auto listings = admin.ListTransactions({.states = {"Ongoing", "PrepareCommit", "PrepareAbort"}});
-  if (!listings.ok()) return listings.status();
+  if (!listings.ok()) return OfRead(listings.status());
   std::vector<std::string> ids;
   for (const TransactionListing& listing : *listings) ids.push_back(listing.transactional_id);
   const auto known = ids.empty() ? std::vector<TransactionDescription>() : admin.DescribeTransactions(ids);
-  if (!known.ok()) return known.status();
+  if (!known.ok()) return OfRead(known.status());
   // Maps each producer id to the partitions that the coordinator lists in that producer's transaction.
   std::map<int64_t, std::vector<TopicPartition>> coordinated;
   for (const TransactionDescription& transaction : *known) {
-    if (!transaction.status.ok()) return transaction.status;
+    if (!transaction.status.ok()) return OfRead(transaction.status);
     coordinated[transaction.producer_id] = transaction.partitions;
   }
   TransactionsTable table{{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset",
                            "LastTimestamp", "Duration(min)"}};
   for (const PartitionProducers& result : *results) {
-    if (!result.status.ok()) return result.status;
+    if (!result.status.ok()) return OfRead(result.status);
     for (const ProducerDescription& one : result.producers) {
       const absl::Duration age = args.now - one.last_write;
       if (one.transaction_start < 0 || age < absl::Minutes(args.timeout_max_minutes)) continue;

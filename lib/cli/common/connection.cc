@@ -168,4 +168,9 @@ void WarnIfStale(const Context& context, bool stale) {
        "the node that answered can't reach a majority of the controllers: this is what it knew when it last could");
 }
 
+void WarnIfNodeIsStale(const Context& context, AdminClient& admin) {
+  const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
+  WarnIfStale(context, cluster.ok() && cluster->stale);
+}
+
 }  // namespace quorate::cli

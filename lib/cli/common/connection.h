@@ -40,6 +40,8 @@ absl::StatusOr<std::unique_ptr<AdminClient>> Connect(const Context& context, con
 
 // `stale`, of an answer: says that it may be old.
 void WarnIfStale(const Context& context, bool stale);
+// The same after a call whose result has no `stale`. It asks the node, and ignores a failure.
+void WarnIfNodeIsStale(const Context& context, AdminClient& admin);
 
 // The cluster id as the operator typed it. It queries the servers only for an id that was derived from a text, and
 // returns the id itself if none responds.

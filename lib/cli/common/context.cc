@@ -84,7 +84,9 @@ std::string RemedyFor(const absl::Status& status) {
   }
   switch (ReasonOf(status)) {
     case Reason::kUnreachable:
-      return "Check that a node runs there (quorate server FILE) and that the address is one of its listeners";
+      return OutcomeOf(status) == Outcome::kUnknown
+                 ? "It may still take effect, so look before you repeat it. Check that the node runs and responds"
+                 : "Check that a node runs there (quorate server FILE) and that the address is one of its listeners";
     case Reason::kNoLeader:
       return "A majority of the controllers must be alive and able to reach each other: start those that aren't, and "
              "see in their logs whom they miss";

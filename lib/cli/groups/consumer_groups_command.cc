@@ -202,7 +202,8 @@ int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
       deleted.push_back(group);
     } else {
       failed.push_back(
-          ShownText(absl::StrCat("* Group '", group, "' could not be deleted due to: ", status.message())));
+          ShownText(absl::StrCat("* Group '", group, "' could not be deleted due to: ", status.message(),
+                                 OutcomeOf(status) == Outcome::kUnknown ? ". It may still take effect" : "")));
     }
   }
   if (!failed.empty()) {
