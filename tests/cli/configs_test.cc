@@ -102,6 +102,7 @@ TEST_CASE("configs refuses invalid arguments, and says what is wrong", "[cli]") 
       {"--describe", "--topic", "t", "--add-config", "a=b"},
       {"--describe", "--entity-type", "groups"},
       {"--describe", "--entity-type", "topics", "--entity-default"},
+      {"--describe", "--topic", "a b"},
       {"--alter", "--topic", "t"},
       {"--alter", "--entity-type", "topics", "--add-config", "a=b"},
       {"--alter", "--topic", "t", "--add-config", "nonsense"},

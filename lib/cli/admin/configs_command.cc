@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/admin/client_configs.h"
 #include "cli/admin/configs_text.h"
+#include "cli/admin/topics_text.h"
 #include "cli/commands.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
@@ -146,6 +147,9 @@ absl::StatusOr<std::vector<ConfigResource>> AllOf(ConfigResource::Type type, Adm
 int Describe(const ConfigsArgs& args, AdminClient& admin, const Context& context) {
   std::vector<ConfigResource> resources;
   if (const std::optional<ConfigResource> one = ResourceOf(args)) {
+    if (one->type == ConfigResource::Type::kTopic && !IsTopicName(one->name)) {
+      return FailConfigs(context, Bad(absl::StrCat("Topic name is invalid: '", one->name, "'")));
+    }
     resources.push_back(*one);
   } else {
     absl::StatusOr<std::vector<ConfigResource>> all = AllOf(*args.type, admin, context);

@@ -288,6 +288,7 @@ absl::Status CancelListed(const ReassignArgs& args, const ReplicaAssignments& ta
     out << "Successfully cancelled partition reassignment" << PluralOf(active.size())
         << " for: " << JoinPartitions(active) << '\n';
   }
+  out << "None of the specified partition moves are active.\n";  // moves between directories, which quorate lacks
   return args.preserve_throttles ? absl::OkStatus() : ClearThrottlesOf(targets, placement, admin, context);
 }
 

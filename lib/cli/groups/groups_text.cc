@@ -131,7 +131,7 @@ void PrintMembers(std::ostream& out, const GroupDescription& group, bool verbose
   for (const GroupMemberDescription& member : group.members) {
     std::vector<std::string>& row = rows.emplace_back();
     row = {group.group, member.member_id};
-    if (fixed) row.push_back(OrDash(member.instance_id));
+    if (fixed) row.push_back(member.instance_id);
     row.push_back(OrDash(member.host));
     row.push_back(OrDash(member.client_id));
     row.push_back(absl::StrCat(member.assignment.size()));
