@@ -267,5 +267,14 @@ TEST_CASE("A listing whose response can't say that it is stale gets the warning 
   CHECK_THAT(Run(&cluster, args).err, Contains("can't reach a majority"));
 }
 
+TEST_CASE("A number with leading zeros is decimal", "[cli]") {
+  FakeCluster cluster;
+  const CommandResult result = Run(&cluster, {"kafka-topics.sh", "--bootstrap-server", "h:1", "--create", "--topic",
+                                              "t", "--partitions", "010", "--timeout-ms", "0900"});
+  REQUIRE(result.exit_code == 0);
+  CHECK(cluster.topics["t"].partitions.size() == 10);
+  CHECK(cluster.last_options.timeout == absl::Milliseconds(900));
+}
+
 }  // namespace
 }  // namespace quorate::cli

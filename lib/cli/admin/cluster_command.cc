@@ -148,7 +148,7 @@ void AddClusterCommand(CLI::App* app, Context* context) {
       ->add_option("--id,-i", args->id, "The broker's id")
       ->type_name("N")
       ->required()
-      ->check(WholeNumber(0, INT32_MAX));
+      ->transform(WholeNumber(0, INT32_MAX));
 }
 
 }  // namespace quorate::cli

@@ -118,7 +118,7 @@ void AddLeaderElectionCommand(CLI::App* app, Context* context) {
   command->add_option("--topic", args->topic, "The topic of one partition")->type_name("NAME");
   command->add_option("--partition", args->partition, "The partition")
       ->type_name("N")
-      ->check(WholeNumber(0, INT32_MAX));
+      ->transform(WholeNumber(0, INT32_MAX));
   command
       ->add_option("--path-to-json-file", args->file, R"(A file: {"partitions": [{"topic": "mail", "partition": 0}]})")
       ->type_name("FILE");

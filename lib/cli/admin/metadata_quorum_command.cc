@@ -69,7 +69,7 @@ void AddChanges(CLI::App* command, const std::shared_ptr<QuorumArgs>& connection
   removal->add_option("-i,--controller-id", remove->controller_id, "Its node.id")
       ->required()
       ->type_name("N")
-      ->check(WholeNumber(0, INT32_MAX));
+      ->transform(WholeNumber(0, INT32_MAX));
   removal->add_option("-d,--controller-directory-id", remove->directory_id, "The directory.id of its meta.properties")
       ->required()
       ->type_name("ID");
@@ -82,7 +82,7 @@ void AddChanges(CLI::App* command, const std::shared_ptr<QuorumArgs>& connection
             transfer, context)
       ->add_option("--to", transfer->to, "The node.id of the voter that shall lead; else whoever is best prepared")
       ->type_name("N")
-      ->check(WholeNumber(0, INT32_MAX));
+      ->transform(WholeNumber(0, INT32_MAX));
 }
 
 }  // namespace

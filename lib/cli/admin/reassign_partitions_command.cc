@@ -347,10 +347,10 @@ void AddReassignPartitionsCommand(CLI::App* app, Context* context) {
   command->add_flag("--disable-rack-aware", args->ignore_racks, "Ignore the brokers' racks");
   command->add_option("--throttle", args->throttle, "Copy at most this many bytes per second and broker")
       ->type_name("BYTES")
-      ->check(WholeNumber(-1, INT64_MAX));
+      ->transform(WholeNumber(-1, INT64_MAX));
   command->add_option("--timeout", args->connection.timeout_ms, "The same as --timeout-ms")
       ->type_name("MS")
-      ->check(WholeNumber(1, INT32_MAX));
+      ->transform(WholeNumber(1, INT32_MAX));
   command->add_flag("--additional", args->additional, "Start even if other reassignments are in progress");
   command->add_flag("--preserve-throttles", args->preserve_throttles, "Don't clear the throttles");
   command->add_flag("--disallow-replication-factor-change", args->keep_factor,

@@ -365,7 +365,7 @@ void AddMoveOptions(CLI::App* command, MoveOptions* options) {
   command->add_flag("--dry-run", options->dry_run, "Show which replicas would move, and change nothing");
   command->add_option("--throttle", options->throttle, "Copy at most this many bytes per second and broker")
       ->type_name("BYTES")
-      ->check(WholeNumber(1, INT64_MAX));
+      ->transform(WholeNumber(1, INT64_MAX));
 }
 
 void AddDecommissionCommand(CLI::App* brokers, const ConnectionArgs* outer, Context* context) {
@@ -375,7 +375,7 @@ void AddDecommissionCommand(CLI::App* brokers, const ConnectionArgs* outer, Cont
   command->add_option("ID", args->broker, "The broker's id")
       ->type_name("N")
       ->required()
-      ->check(WholeNumber(0, INT32_MAX));
+      ->transform(WholeNumber(0, INT32_MAX));
   command->add_flag("--cancel", args->cancel, "Stop the moves in progress, and let the broker take replicas again")
       ->excludes("--dry-run", "--throttle");
 }

@@ -395,12 +395,12 @@ void AddTopicsCommand(CLI::App* app, Context* context) {
       ->type_name("NAME");
   command->add_option("--partitions", args->partitions, "How many partitions; else the cluster's num.partitions")
       ->type_name("N")
-      ->check(WholeNumber(1, limits::kPartitionsPerTopicMax));
+      ->transform(WholeNumber(1, limits::kPartitionsPerTopicMax));
   command
       ->add_option("--replication-factor", args->replication_factor,
                    "How many copies of each; else the cluster's default.replication.factor")
       ->type_name("N")
-      ->check(WholeNumber(1, INT16_MAX));
+      ->transform(WholeNumber(1, INT16_MAX));
   command
       ->add_option("--replica-assignment", args->replica_assignment,
                    "Instead of both: the brokers of each partition, the preferred leader first")
@@ -411,7 +411,7 @@ void AddTopicsCommand(CLI::App* app, Context* context) {
   command->add_option("--partition-size-limit-per-response")
       ->description("Accepted for Kafka's scripts; it doesn't change the output")
       ->type_name("N")
-      ->check(WholeNumber(1, INT32_MAX));
+      ->transform(WholeNumber(1, INT32_MAX));
   AddMoveOptions(command, &args->moves);
   command->add_flag("--if-not-exists", args->if_not_exists, "With --create: a topic that exists is no error");
   command->add_flag("--if-exists", args->if_exists, "With --describe, --alter, --delete: a missing topic is no error");

@@ -198,7 +198,7 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
     topic->required(required);
     subcommand->add_option("--partition", args->partition, "The partition")
         ->type_name("N")
-        ->check(WholeNumber(0, INT32_MAX))
+        ->transform(WholeNumber(0, INT32_MAX))
         ->required(required)
         ->needs(topic);
     return subcommand;
@@ -206,7 +206,7 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
   CLI::App* list = add("list", "List the transactional ids", ListAllTransactions);
   list->add_option("--duration-filter", args->duration_ms, "Only ids whose transaction has run for longer than this")
       ->type_name("MS")
-      ->check(WholeNumber(0, INT64_MAX));
+      ->transform(WholeNumber(0, INT64_MAX));
   list->add_option("--transactional-id-pattern", args->pattern, "Only ids that match")->type_name("REGEX");
   add("describe", "Describe the transaction of one id", DescribeOneTransaction)
       ->add_option("--transactional-id", args->transactional_id, "The id")
@@ -217,14 +217,14 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
       add("find-hanging", "Find open transactions that no coordinator will end", FindHangingTransactions), false);
   find->add_option("--broker-id", args->broker, "Only in partitions with a replica on this broker")
       ->type_name("ID")
-      ->check(WholeNumber(0, INT32_MAX));
+      ->transform(WholeNumber(0, INT32_MAX));
   find->add_option("--max-transaction-timeout", args->timeout_max_minutes, "Only transactions older than this [15]")
       ->type_name("MINUTES")
-      ->check(WholeNumber(0, INT32_MAX));
+      ->transform(WholeNumber(0, INT32_MAX));
   add_partition(add("abort", "Abort a hanging transaction in one partition", AbortOneTransaction), true)
       ->add_option("--start-offset", args->start_offset, "The first offset of the transaction")
       ->type_name("OFFSET")
-      ->check(WholeNumber(0, INT64_MAX))
+      ->transform(WholeNumber(0, INT64_MAX))
       ->required();
 }
 

@@ -17,12 +17,14 @@
 namespace quorate::cli {
 
 // A whole number in [min, max]. An empty word is none: it is a variable of a script that wasn't set, and no reason
-// to choose a default, which is what CLI11 does then.
+// to choose a default, which is what CLI11 does then. Attach it with transform(): it strips leading zeros, which CLI11
+// would read as octal.
 inline CLI::Validator WholeNumber(int64_t min, int64_t max) {
   return CLI::Validator(
-      [min, max](const std::string& text) {
+      [min, max](std::string& text) {
         int64_t number = 0;
         const bool good = absl::SimpleAtoi(text, &number) && number >= min && number <= max;
+        if (good) text = absl::StrCat(number);
         return good ? std::string() : absl::StrCat("'", text, "' isn't a whole number from ", min, " to ", max);
       },
       "");

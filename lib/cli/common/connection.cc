@@ -72,7 +72,7 @@ void AddConnectionOptions(CLI::App* command, ConnectionArgs* args) {
           },
           "How long to try [15000]")
       ->type_name("MS")
-      ->check(WholeNumber(1, kTimeoutMsMax));
+      ->transform(WholeNumber(1, kTimeoutMsMax));
 }
 
 void AddBrokerOptions(CLI::App* command, ConnectionArgs* args) {

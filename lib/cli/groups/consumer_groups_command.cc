@@ -331,10 +331,12 @@ void AddResetFlags(CLI::App* command, GroupsArgs* args) {
   command->add_flag("--to-earliest", args->to_earliest, "To the oldest record");
   command->add_flag("--to-latest", args->to_latest, "To the log end offset");
   command->add_flag("--to-current", args->to_current, "To the current offsets");
-  command->add_option("--to-offset", args->to_offset, "To offset N")->type_name("N")->check(WholeNumber(0, INT64_MAX));
+  command->add_option("--to-offset", args->to_offset, "To offset N")
+      ->type_name("N")
+      ->transform(WholeNumber(0, INT64_MAX));
   command->add_option("--shift-by", args->shift_by, "Shift the offsets by N, which may be negative")
       ->type_name("N")
-      ->check(WholeNumber(INT64_MIN, INT64_MAX));
+      ->transform(WholeNumber(INT64_MIN, INT64_MAX));
   command->add_option("--to-datetime", args->to_datetime, "To the first record since this time, in UTC or with a zone")
       ->type_name("YYYY-MM-DDThh:mm:ss.sss");
   command
@@ -385,7 +387,7 @@ void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
           },
           "How long to try [30000]")
       ->type_name("MS")
-      ->check(WholeNumber(1, INT32_MAX));
+      ->transform(WholeNumber(1, INT32_MAX));
   AddResetFlags(command, args.get());
   command->callback([args, context] { context->exit_code = RunGroups(*args, *context); });
 }

@@ -494,17 +494,17 @@ void AddConsoleConsumerCommand(CLI::App* app, Context* context) {
       ->type_name("REGEX");
   command->add_option("--partition", args->partition, "Read only this partition")
       ->type_name("N")
-      ->check(WholeNumber(0, INT32_MAX));
+      ->transform(WholeNumber(0, INT32_MAX));
   command
       ->add_option("--offset", args->offset, "With --partition, where to begin: a number, earliest, or latest [latest]")
       ->type_name("OFFSET");
   command->add_flag("--from-beginning", args->from_beginning, "Begin with the oldest record, not with the next one");
   command->add_option("--max-messages", args->max_messages, "Exit after this many records")
       ->type_name("N")
-      ->check(WholeNumber(0, INT64_MAX));
+      ->transform(WholeNumber(0, INT64_MAX));
   command->add_option("--timeout-ms", args->timeout_ms, "End when nothing has come for so long")
       ->type_name("MS")
-      ->check(WholeNumber(0, INT32_MAX));
+      ->transform(WholeNumber(0, INT32_MAX));
   command->add_option("--group", args->group, "Read as a member of this group, which remembers what was read")
       ->type_name("GROUP");
   AddPropertyFlag(command, &args->kafka, "--isolation-level", "isolation.level", "LEVEL",

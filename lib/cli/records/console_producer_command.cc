@@ -242,7 +242,7 @@ void AddFlagsOfKafka(CLI::App* command, ProducerArgs* args) {
   AddPropertyFlag(command, kafka, "--socket-buffer-size", "send.buffer.bytes", "BYTES", "The send buffer of a socket");
   AddPropertyFlag(command, kafka, "--max-block-ms", "max.block.ms", "MS",
                   "How long to try to reach the cluster [15000]")
-      ->check(WholeNumber(1, INT32_MAX));
+      ->transform(WholeNumber(1, INT32_MAX));
 }
 
 }  // namespace

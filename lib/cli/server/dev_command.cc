@@ -124,14 +124,14 @@ void AddDevCommand(CLI::App* app, Context* context) {
   auto args = std::make_shared<DevArgs>();
   command->add_option("--nodes", args->nodes, "The number of nodes [1]")
       ->type_name("N")
-      ->check(WholeNumber(1, kDevNodesMax));
+      ->transform(WholeNumber(1, kDevNodesMax));
   command
       ->add_option("--port", args->port, "The first node's port; the others take the next ones. 0: free ports [9092]")
       ->type_name("PORT")
-      ->check(WholeNumber(0, UINT16_MAX - kDevNodesMax));
+      ->transform(WholeNumber(0, UINT16_MAX - kDevNodesMax));
   command->add_option("--http-port", args->http_port, "The port of the status page and the metrics [a free one]")
       ->type_name("PORT")
-      ->check(WholeNumber(0, UINT16_MAX));
+      ->transform(WholeNumber(0, UINT16_MAX));
   command->add_option("--dir", args->directory, "Keep the data in this directory [temporary]")
       ->type_name("DIRECTORY")
       ->check([](const std::string& path) { return path.empty() ? "the path is empty" : ""; });

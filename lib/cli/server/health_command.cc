@@ -79,7 +79,7 @@ void AddHealthCommand(CLI::App* app, Context* context) {
   AddOutputOption(command, &args->format);
   command->add_option("--wait", args->wait_seconds, "Check again until the cluster is healthy, for at most this long")
       ->type_name("SECONDS")
-      ->check(WholeNumber(0, 7 * 24 * 3600));
+      ->transform(WholeNumber(0, 7 * 24 * 3600));
   command->callback([args, context] { context->exit_code = RunHealth(*args, *context); });
 }
 

@@ -441,7 +441,7 @@ void AddServerCommand(CLI::App* app, Context* context) {
       ->add_option("--shutdown-timeout-ms", args->shutdown_timeout_ms,
                    "How long an orderly stop may take: leaderships are handed over first [30000]")
       ->type_name("MS")
-      ->check(WholeNumber(0, 3'600'000));
+      ->transform(WholeNumber(0, 3'600'000));
   command->callback([args, context] { context->exit_code = RunServer(*args, *context); });
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "cli/commands.h"
+#include "cli/common/checks.h"
 #include "cli/common/context.h"
 #include "cli/common/output.h"
 #include "cli/storage/release_versions.h"
@@ -333,7 +334,7 @@ void AddImport(CLI::App* storage, Context* context) {
   command->add_option("--topic", args->topic, "The target topic, which must exist")->type_name("NAME")->required();
   command->add_option("--partition", args->partition, "The target partition; it must never have had a record")
       ->type_name("N")
-      ->check(CLI::NonNegativeNumber)
+      ->transform(WholeNumber(0, INT32_MAX))
       ->required();
   command->callback([args, context] { context->exit_code = RunStorageImport(*args, *context); });
 }
@@ -349,7 +350,7 @@ void AddExport(CLI::App* storage, Context* context) {
   command->add_option("--topic", args->topic, "The source topic")->type_name("NAME")->required();
   command->add_option("--partition", args->partition, "The source partition")
       ->type_name("N")
-      ->check(CLI::NonNegativeNumber)
+      ->transform(WholeNumber(0, INT32_MAX))
       ->required();
   command->callback([args, context] { context->exit_code = RunStorageExport(*args, *context); });
 }
@@ -364,11 +365,12 @@ void AddRecovery(CLI::App* storage, Context* context) {
       ->required();
   command->add_option("--other-brokers", args->other_brokers, "Brokers on other machines that still have their disks")
       ->type_name("ID,...")
-      ->delimiter(',');
+      ->delimiter(',')
+      ->transform(WholeNumber(0, INT32_MAX));
   CLI::Option* execute = command->add_flag("--execute", args->execute, "Form the new quorum, and accept the loss");
   command->add_option("--rejoin", args->rejoin_epoch, "Let these survivors join the quorum that --execute formed")
       ->type_name("EPOCH")
-      ->check(CLI::PositiveNumber)
+      ->transform(WholeNumber(1, INT32_MAX))
       ->excludes(execute);
   command->callback([args, context] { context->exit_code = RunStorageRecovery(*args, *context); });
 }
