@@ -111,6 +111,17 @@ std::map<NodeId, Server> BrokersOf(const wire::MetadataResponse& metadata, Insta
   return brokers;
 }
 
+// Maps each partition of the response's only topic to its leader and leader epoch.
+std::map<int32_t, std::pair<int32_t, int32_t>> LeadersOf(const wire::MetadataResponse& metadata) {
+  std::map<int32_t, std::pair<int32_t, int32_t>> leaders;
+  for (const wire::MetadataResponse::Topic& topic : metadata.topics) {
+    for (const wire::MetadataResponse::Partition& partition : topic.partitions) {
+      leaders[partition.partition_index] = {partition.leader_id, partition.leader_epoch};
+    }
+  }
+  return leaders;
+}
+
 template <typename Key>
 absl::StatusOr<Server> OnlyLocation(const absl::StatusOr<std::map<Key, absl::StatusOr<Server>>>& locations) {
   if (!locations.ok()) return locations.status();
@@ -287,6 +298,21 @@ absl::StatusOr<ClusterClient::Statuses<std::string>> ClusterClient::SendToCoordi
   return Scatter(
       keys, effect, [&](const Server& server, const auto& pending) { return FindCoordinators(server, type, pending); },
       send);
+}
+
+absl::Status ClusterClient::AskAllCoordinators(const Server& bootstrap, CoordinatorType type,
+                                               absl::FunctionRef<absl::Status(const Server&)> ask) {
+  const std::vector<std::string> topic = {type == CoordinatorType::kGroup ? "__consumer_offsets"
+                                                                          : "__transaction_state"};
+  const absl::StatusOr<wire::MetadataResponse> before = FetchMetadata(bootstrap, topic);
+  if (!before.ok()) return before.status();
+  for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
+    if (absl::Status failed = ask(broker); !failed.ok()) return failed;
+  }
+  const absl::StatusOr<wire::MetadataResponse> after = FetchMetadata(bootstrap, topic);
+  if (!after.ok()) return after.status();
+  if (LeadersOf(*before) == LeadersOf(*after)) return absl::OkStatus();
+  return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
 }
 
 // ---- Routes --------------------------------------------------------------------------------------------

@@ -129,6 +129,11 @@ class ClusterClient {
   absl::StatusOr<Statuses<std::string>> SendToCoordinators(CoordinatorType type, const std::vector<std::string>& keys,
                                                            Effect effect, SendBatch<std::string> send);
 
+  // Calls `ask` for each unfenced broker, to list what it coordinates. A partition of the coordinators' topic that
+  // moves between two of these calls may be in neither response. In that case the result is a retriable error.
+  absl::Status AskAllCoordinators(const Server& bootstrap, CoordinatorType type,
+                                  absl::FunctionRef<absl::Status(const Server&)> ask);
+
   // Sends one Metadata request for `topics`, or for all topics if nullopt. It never auto-creates a topic.
   absl::StatusOr<wire::MetadataResponse> FetchMetadata(const Server& server,
                                                        const std::optional<std::vector<std::string>>& topics);

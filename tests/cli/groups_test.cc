@@ -240,5 +240,22 @@ TEST_CASE("--delete-offsets reports an unknown topic, and deletes the other topi
   CHECK(cluster.committed["a"] == Offsets{{{"t", 0}, 3}});
 }
 
+TEST_CASE("--all-groups fails while some groups have no coordinator, and covers the others", "[cli]") {
+  const std::vector<std::vector<std::string>> actions = {
+      {"--describe"}, {"--reset-offsets", "--topic", "t:0", "--to-current", "--export"}, {"--delete"}};
+  for (std::vector<std::string> args : actions) {
+    FakeCluster cluster = ClusterWithGroups();
+    cluster.topics["__consumer_offsets"].partitions.resize(1);
+    args.emplace_back("--all-groups");
+    const CommandResult result = RunGroupsTool(&cluster, args);
+    CAPTURE(args);
+    CHECK(result.exit_code == 1);
+    CHECK_THAT(result.err, Contains("groups may be missing"));
+    CHECK_FALSE(result.out.empty());
+    cluster.topics["__consumer_offsets"].partitions[0].leader = NodeId(1);
+    CHECK(RunGroupsTool(&cluster, args).exit_code == 0);
+  }
+}
+
 }  // namespace
 }  // namespace quorate::cli

@@ -184,6 +184,14 @@ class FakeAdmin final : public AdminClient {
     }
     return results;
   }
+  absl::StatusOr<std::vector<GroupResult>> DeleteGroups(const std::vector<std::string>& names) override {
+    std::vector<GroupResult> results;
+    for (const std::string& name : names) {
+      cluster_->committed.erase(name);
+      results.push_back({name});
+    }
+    return results;
+  }
   absl::StatusOr<std::vector<PartitionOffset>> ListGroupOffsets(const std::string& group) override {
     std::vector<PartitionOffset> results;
     for (const auto& [partition, offset] : cluster_->committed[group]) results.push_back({partition, offset});

@@ -42,12 +42,15 @@ class ScriptedBroker {
         {}, [this](const kafka::Call&, const wire::MetadataRequest&, kafka::Reply<wire::MetadataResponse> reply) {
           wire::MetadataResponse response;
           response.brokers.push_back({1, "127.0.0.1", port_number_, std::nullopt});
+          if (leader_epoch >= 0) response.topics.emplace_back().partitions.emplace_back().leader_epoch = leader_epoch;
           std::move(reply)(std::move(response));
         });
     port_ = std::make_unique<kafka::testing::TestPort>(std::move(table_), kafka::ServerOptions(), kind);
     port_number_ = port_->port();
     return *AdminClient::Create({.servers = {{"", "127.0.0.1", port_->port()}}, .timeout = timeout});
   }
+
+  std::atomic<int32_t> leader_epoch = -1;  // of the only partition in Metadata; -1: there is none
 
  private:
   kafka::ApiTable table_;
@@ -221,6 +224,17 @@ TEST_CASE("At Apache Kafka's controller port, a node's configuration comes from 
   REQUIRE(results.status() == absl::OkStatus());
   CHECK(results->at(0).status == absl::OkStatus());
   CHECK(results->at(1).status.message() == "there is no broker '7'");
+}
+
+TEST_CASE("ListGroups starts again if a coordinator moved while the brokers were asked", "[client]") {
+  ScriptedBroker broker;
+  broker.leader_epoch = 0;
+  broker.Serve<wire::ListGroupsRequest, wire::ListGroupsResponse>([&](const wire::ListGroupsRequest&) {
+    wire::ListGroupsResponse response;
+    if (broker.leader_epoch.exchange(1) == 1) response.groups.push_back({"moved", "", "Empty", "classic"});
+    return response;
+  });
+  CHECK(broker.Start()->ListGroups().value_or(std::vector<GroupListing>()).size() == 1);
 }
 
 }  // namespace

@@ -45,8 +45,13 @@ struct GroupsArgs {
 // Returns an error message if the arguments conflict, or else an empty string.
 std::string GroupsMisuse(const GroupsArgs& args);
 
+struct GroupSelection {
+  std::vector<std::string> names = {};
+  int exit_code = kExitOk;  // kExitFailure, after a warning, if --all-groups may have missed groups
+};
+
 // Returns the groups named by --group, or all consumer groups for --all-groups.
-absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, AdminClient& admin);
+absl::StatusOr<GroupSelection> SelectGroups(const GroupsArgs& args, const Context& context, AdminClient& admin);
 
 // Resolves "mail" to all its partitions, and "mail:0,2" to partitions 0 and 2. The error names a missing topic or
 // partition.

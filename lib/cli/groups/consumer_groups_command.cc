@@ -60,16 +60,19 @@ absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin)
   return groups;
 }
 
-// Counts the partitions of __consumer_offsets that have no leader. The groups in those partitions are missing from a
-// listing, so the caller prints a warning. Returns 0 if the user isn't allowed to describe the topic.
-int CountLeaderlessOffsetsPartitions(AdminClient& admin) {
+// The groups in a partition of __consumer_offsets that has no leader are missing from a listing. If there is such a
+// partition, this function warns and returns kExitFailure. It succeeds if the user isn't allowed to describe the topic.
+int CheckListingIsComplete(const Context& context, AdminClient& admin) {
   const auto topics = admin.DescribeTopics(std::vector<std::string>{"__consumer_offsets"});
-  if (!topics.ok()) return 0;
+  if (!topics.ok()) return kExitOk;
   int count = 0;
   for (const TopicDescription& topic : *topics) {
     for (const PartitionDescription& partition : topic.partitions) count += partition.leader == kNoNode ? 1 : 0;
   }
-  return count;
+  if (count == 0) return kExitOk;
+  Warn(context, absl::StrCat("groups may be missing: ", count,
+                             " partition(s) of __consumer_offsets have no leader. See quorate health"));
+  return kExitFailure;
 }
 
 int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
@@ -94,11 +97,7 @@ int List(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   } else if (args.state) {
     PrintColumns(*context.out, std::move(rows));
   }
-  const int leaderless = CountLeaderlessOffsetsPartitions(admin);
-  if (leaderless == 0) return kExitOk;
-  Warn(context, absl::StrCat("groups may be missing: ", leaderless,
-                             " partition(s) of __consumer_offsets have no leader. See quorate health"));
-  return kExitFailure;
+  return CheckListingIsComplete(context, admin);
 }
 
 using Positions = absl::StatusOr<std::vector<GroupPosition>>;
@@ -171,9 +170,9 @@ int DescribeOne(const GroupsArgs& args, const Context& context, const GroupDescr
 }
 
 int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin) {
-  const absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, admin);
+  const absl::StatusOr<GroupSelection> groups = SelectGroups(args, context, admin);
   if (!groups.ok()) return Fail(context, groups.status());
-  absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(*groups);
+  absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(groups->names);
   if (!descriptions.ok()) return Fail(context, OfRead(descriptions.status()));
   std::vector<Positions> positions;
   for (const GroupDescription& group : *descriptions) {
@@ -182,7 +181,7 @@ int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin)
   }
   if (absl::Status failed = AddLogEnds(admin, &positions); !failed.ok()) return Fail(context, failed);
   Json list = Json::array();
-  int exit_code = kExitOk;
+  int exit_code = groups->exit_code;
   for (size_t i = 0; i < positions.size(); ++i) {
     if (DescribeOne(args, context, (*descriptions)[i], positions[i], &list) != kExitOk) exit_code = kExitFailure;
   }
@@ -191,10 +190,10 @@ int Describe(const GroupsArgs& args, const Context& context, AdminClient& admin)
 }
 
 int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
-  const absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, admin);
+  const absl::StatusOr<GroupSelection> groups = SelectGroups(args, context, admin);
   if (!groups.ok()) return Fail(context, groups.status());
-  if (groups->empty()) return kExitOk;
-  const absl::StatusOr<std::vector<GroupResult>> results = admin.DeleteGroups(*groups);
+  if (groups->names.empty()) return groups->exit_code;
+  const absl::StatusOr<std::vector<GroupResult>> results = admin.DeleteGroups(groups->names);
   if (!results.ok()) return Fail(context, results.status());
   std::vector<std::string> deleted, failed;
   for (const auto& [group, status] : *results) {
@@ -220,7 +219,7 @@ int Delete(const GroupsArgs& args, const Context& context, AdminClient& admin) {
                                   })
                  << (failed.empty() ? ") was successful.\n" : "\n");
   }
-  return failed.empty() ? kExitOk : kExitFailure;
+  return failed.empty() ? groups->exit_code : kExitFailure;
 }
 
 int RunGroups(const GroupsArgs& args, const Context& context) {
@@ -280,15 +279,15 @@ std::string GroupsMisuse(const GroupsArgs& args) {
   return "";
 }
 
-absl::StatusOr<std::vector<std::string>> SelectGroups(const GroupsArgs& args, AdminClient& admin) {
+absl::StatusOr<GroupSelection> SelectGroups(const GroupsArgs& args, const Context& context, AdminClient& admin) {
   if (!args.all_groups) {
     const std::set<std::string> once(args.groups.begin(), args.groups.end());
-    return std::vector<std::string>(once.begin(), once.end());
+    return GroupSelection{.names = std::vector<std::string>(once.begin(), once.end())};
   }
   absl::StatusOr<std::vector<GroupListing>> listed = ListConsumerGroups(admin);
   if (!listed.ok()) return listed.status();
-  std::vector<std::string> groups;
-  for (GroupListing& group : *listed) groups.push_back(std::move(group.group));
+  GroupSelection groups{.exit_code = CheckListingIsComplete(context, admin)};
+  for (GroupListing& group : *listed) groups.names.push_back(std::move(group.group));
   return groups;
 }
 

@@ -341,14 +341,12 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
     if (!parsed.ok()) return Fail(context, parsed.status());
     file = *std::move(parsed);
   }
-  absl::StatusOr<std::vector<std::string>> groups = SelectGroups(args, admin);
+  absl::StatusOr<GroupSelection> groups = SelectGroups(args, context, admin);
   if (!groups.ok()) return Fail(context, groups.status());
   if (!args.from_file.empty()) {
-    groups->erase(
-        std::remove_if(groups->begin(), groups->end(), [&](const auto& group) { return !file.contains(group); }),
-        groups->end());
+    std::erase_if(groups->names, [&](const std::string& group) { return !file.contains(group); });
   }
-  const absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(*groups);
+  const absl::StatusOr<std::vector<GroupDescription>> descriptions = admin.DescribeGroups(groups->names);
   if (!descriptions.ok()) return Fail(context, OfRead(descriptions.status()));
   const bool uses_topics = args.from_file.empty() && !args.all_topics;
   const auto named = uses_topics ? SelectPartitions(args.topics, admin) : std::vector<TopicPartition>();
@@ -357,7 +355,7 @@ int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& ad
     Warn(context, "nothing is changed without --execute; use --dry-run to silence this warning");
   }
   ResetScopes scopes;
-  int exit_code = kExitOk;
+  int exit_code = groups->exit_code;
   for (const GroupDescription& group : *descriptions) {
     if (!group.status.ok() && KafkaErrorOf(group.status) != kafka_errors::kGroupIdNotFound) {
       exit_code = Fail(context, absl::StrCat("group '", group.group, "': ", group.status.message()));

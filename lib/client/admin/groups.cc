@@ -130,18 +130,20 @@ Results<GroupListing> ListGroups(ClusterClient& cluster) {
   // Each broker lists the groups that it coordinates. If a broker fails, its groups may move to another, so a retry
   // asks all brokers again.
   const auto attempt = [&](const Server& bootstrap) -> Results<GroupListing> {
-    const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
-    if (!brokers.ok()) return brokers.status();
     std::vector<GroupListing> groups;
-    for (const auto& [id, broker] : *brokers) {
+    const auto ask = [&](const Server& broker) {
       auto response = cluster.connections().Exchange<wire::ListGroupsResponse>(broker, wire::ListGroupsRequest());
       if (!response.ok()) {
-        return WithContext(absl::StrCat("broker ", id.value(), " doesn't list its groups"), response.status());
+        return WithContext(absl::StrCat("broker ", broker.id.value(), " doesn't list its groups"), response.status());
       }
       for (wire::ListGroupsResponse::ListedGroup& group : response->groups) {
         groups.push_back({std::move(group.group_id), std::move(group.group_state), std::move(group.group_type),
                           std::move(group.protocol_type)});
       }
+      return absl::OkStatus();
+    };
+    if (absl::Status failed = cluster.AskAllCoordinators(bootstrap, CoordinatorType::kGroup, ask); !failed.ok()) {
+      return failed;
     }
     // While a group's coordinator moves, two brokers may list the group.
     std::sort(groups.begin(), groups.end(), [](const auto& a, const auto& b) { return a.group < b.group; });

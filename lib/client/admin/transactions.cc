@@ -25,18 +25,21 @@ Results<TransactionListing> ListTransactions(ClusterClient& cluster, const Trans
   }
   // A retry queries all brokers again, because a failed broker's transactions may have moved to any other broker.
   const auto attempt = [&](const Server& bootstrap) -> Results<TransactionListing> {
-    const absl::StatusOr<std::map<NodeId, Server>> brokers = cluster.FetchBrokers(bootstrap);
-    if (!brokers.ok()) return brokers.status();
     // Two brokers may list the same transactional id during a change of coordinator. The map removes such duplicates.
     std::map<std::string, TransactionListing> by_id;
-    for (const auto& [id, broker] : *brokers) {
+    const auto ask = [&](const Server& broker) {
       const auto response = cluster.connections().Exchange<wire::ListTransactionsResponse>(broker, request, versions);
       if (!response.ok()) {
-        return WithContext(absl::StrCat("broker ", id.value(), " doesn't list its transactions"), response.status());
+        return WithContext(absl::StrCat("broker ", broker.id.value(), " doesn't list its transactions"),
+                           response.status());
       }
       for (const auto& found : response->transaction_states) {
-        by_id[found.transactional_id] = {found.transactional_id, id, found.producer_id, found.transaction_state};
+        by_id[found.transactional_id] = {found.transactional_id, broker.id, found.producer_id, found.transaction_state};
       }
+      return absl::OkStatus();
+    };
+    if (absl::Status failed = cluster.AskAllCoordinators(bootstrap, CoordinatorType::kTransaction, ask); !failed.ok()) {
+      return failed;
     }
     std::vector<TransactionListing> listings;
     for (auto& [id, listing] : by_id) listings.push_back(std::move(listing));
