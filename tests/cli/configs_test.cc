@@ -154,7 +154,7 @@ TEST_CASE("configs takes Java's properties, a trailing comma, and repeated keys 
   using Values = std::map<std::string, std::string>;
   const Values& values = cluster.configs[{ConfigResource::Type::kTopic, "t"}];
   const TempDir dir;
-  const std::string path = dir.Write("f", "\xEF\xBB\xBFx : 1\r\ny burn\r\ny 2\r\nz=compact,\\\r\n  delete\r\n");
+  const std::string path = dir.Write("f", "\xEF\xBB\xBFx : 1\r\ny burn\ry 2\r\nz=compact,\\\r\n  delete\r\n");
   CHECK(alter({"--add-config-file", path}).empty());
   CHECK(values == Values{{"x", "1"}, {"y", "2"}, {"z", "compact,delete"}});
   CHECK(alter({"--add-config", "w=burn,w=4,", "--delete-config", "x", "--delete-config", "y,z"}).empty());

@@ -373,5 +373,15 @@ TEST_CASE("An offline partition has no replica in sync, and filters add up", "[c
         shown("--at-min-isr-partitions") + offline);
 }
 
+TEST_CASE("A regular expression that can't be handled is refused", "[cli]") {
+  FakeCluster cluster;
+  Create(&cluster, "t");
+  const auto list = [&](const std::string& pattern) { return Topics(&cluster, {"--list", "--topic", pattern}); };
+  CHECK(list(std::string(100, '(') + "t" + std::string(100, ')')).out == "t\n");
+  CHECK_THAT(list(std::string(5000, '(')).err, Contains("may have at most"));
+  CHECK_THAT(list(std::string(100'000, 't')).err, Contains("may have at most"));
+  CHECK_THAT(list("\\Qt\\E").err, Contains("isn't supported"));
+}
+
 }  // namespace
 }  // namespace quorate::cli

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -167,6 +168,14 @@ absl::StatusOr<TopicSelection> MatchTopics(const std::vector<std::string>& piece
                                            const std::vector<std::string>& existing) {
   TopicSelection selection;
   for (const std::string& piece : pieces) {
+    // std::regex recurses for each character and each group, and takes Java's \Q for a plain Q.
+    constexpr size_t kExpressionBytesMax = 10'000;
+    constexpr ptrdiff_t kGroupsMax = 1000;
+    if (piece.size() > kExpressionBytesMax || std::ranges::count(piece, '(') > kGroupsMax) {
+      return Bad(absl::StrCat("--topic: a regular expression may have at most ", kExpressionBytesMax, " bytes and ",
+                              kGroupsMax, " groups; separate alternatives with commas"));
+    }
+    if (absl::StrContains(piece, "\\Q")) return Bad("--topic: \\Q isn't supported; a plain name matches only itself");
     std::optional<std::regex> expression;
     // std::regex has no other way to refuse than an exception; it ends here.
     try {

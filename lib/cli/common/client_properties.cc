@@ -7,8 +7,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "cli/common/text_input.h"
 #include "quorate/status.h"
 
@@ -73,10 +73,10 @@ std::vector<ClientProperty> ParseClientProperties(absl::string_view text, const 
   std::string line;
   int number = 0, first = 0;
   // The extra newline completes the last line, even if that line ends with a backslash.
-  const std::string closed = absl::StrCat(text, "\n");
+  const std::string closed = absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}}) + "\n";
   for (absl::string_view part : absl::StrSplit(closed, '\n')) {
     ++number;
-    part = SkipBlanks(absl::StripSuffix(part, "\r"));
+    part = SkipBlanks(part);
     if (line.empty()) {
       if (part.empty() || part.front() == '#' || part.front() == '!') continue;
       first = number;
