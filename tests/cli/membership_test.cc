@@ -170,6 +170,7 @@ TEST_CASE("transfer-leadership says who leads now", "[cli]") {
   const CommandResult refused = Quorum(&cluster, {"transfer-leadership", "--to", "3"});
   CHECK(refused.exit_code == 1);
   CHECK_THAT(refused.err, Contains("error: node 3 is behind. "));
+  CHECK_THAT(refused.err, Contains("Another voter must run"));
 }
 
 TEST_CASE("Each refusal is one sentence and one remedy", "[cli]") {

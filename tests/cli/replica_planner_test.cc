@@ -155,5 +155,15 @@ TEST_CASE("a rebalance copes with many partitions") {
   CHECK(ReplicaCounts(layout) == std::vector<int>(6, 3000));
 }
 
+TEST_CASE("The refusal to empty a broker says how to shrink an internal topic", "[cli]") {
+  const auto refusal = [](const char* topic) {
+    Layout layout = WithRacks("ab");
+    layout.partitions.push_back({{topic, 0}, {NodeId(1), NodeId(2)}, {NodeId(1), NodeId(2)}});
+    return std::string(PlanEvacuation({NodeId(2)}, &layout).message());
+  };
+  CHECK_THAT(refusal("__consumer_offsets"), Catch::Contains("cordoned.log.dirs"));
+  CHECK_THAT(refusal("mail"), Catch::Contains("too few brokers") && !Catch::Contains("cordoned.log.dirs"));
+}
+
 }  // namespace
 }  // namespace quorate::cli

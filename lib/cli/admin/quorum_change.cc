@@ -133,7 +133,8 @@ int RunTransferLeadership(const ConnectionArgs& connection, const QuorumChangeAr
   std::optional<NodeId> to;
   if (args.to.has_value()) to = NodeId(*args.to);
   if (absl::Status moved = connected->admin->TransferLeadership(to, connected->options); !moved.ok()) {
-    return Fail(context, moved);
+    if (ReasonOf(moved) != Reason::kNotCaughtUp) return Fail(context, moved);
+    return Fail(context, moved, "Another voter must run and be caught up; see metadata-quorum describe --replication");
   }
   absl::StatusOr<QuorumDescription> quorum = connected->admin->DescribeQuorum();
   if (!quorum.ok()) return Fail(context, OfRead(quorum.status()));

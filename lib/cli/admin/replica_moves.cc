@@ -12,6 +12,7 @@
 #include "absl/time/clock.h"
 #include "cli/admin/reassignments.h"
 #include "cli/admin/replica_planner.h"
+#include "cli/admin/topics_text.h"
 #include "cli/common/checks.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
@@ -194,7 +195,11 @@ class ReplicaMover {
       }
       if (astray->empty()) break;
       if (++mismatches == kMismatchesMax) {
-        return absl::AbortedError(absl::StrCat("the move was cancelled or replaced for ", ListSome(*astray)));
+        const bool is_internal = std::ranges::any_of(*astray, [](const std::string& partition) {
+          return IsInternalTopic(partition.substr(0, partition.rfind('-')));
+        });
+        return absl::AbortedError(absl::StrCat("the move was cancelled or replaced for ", ListSome(*astray),
+                                               is_internal ? absl::StrCat(". ", kInternalTopicHint) : ""));
       }
     }
     progress.Show(done, "");

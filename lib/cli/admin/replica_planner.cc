@@ -10,6 +10,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
+#include "cli/admin/topics_text.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {
@@ -101,7 +102,8 @@ absl::Status TooFewBrokers(const Layout::Partition& partition, size_t factor) {
   return MakeError(
       Reason::kInvalidArgument, Outcome::kNotApplied,
       absl::StrCat("too few brokers run and accept replicas for the ", factor, " replica(s) of ", partition.name.topic,
-                   "-", partition.name.partition, "; start another broker, or choose a lower replication factor"));
+                   "-", partition.name.partition, "; start another broker, or choose a lower replication factor",
+                   IsInternalTopic(partition.name.topic) ? absl::StrCat(". ", kInternalTopicHint) : ""));
 }
 
 NodeId ChooseReplicaToDrop(const CountedLayout& counted, size_t p, const std::vector<NodeId>& isr) {

@@ -32,6 +32,10 @@ struct Layout {
   std::vector<Partition> partitions;
 };
 
+inline constexpr char kInternalTopicHint[] =
+    "The controller gives an internal topic its replicas back, unless the leaving broker is cordoned first: "
+    "quorate configs --alter --broker ID --add-config 'cordoned.log.dirs=*'";
+
 // If a function below fails, it may leave the layout partly changed.
 
 // Moves each replica off the `leaving` brokers. The planner picks the rack with the fewest replicas of that partition,
