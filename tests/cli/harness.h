@@ -38,6 +38,7 @@ struct FakeCluster {
   std::string dead_broker;
   std::string fenced_broker;  // as in Apache Kafka, its settings can't be changed
   int broker_descriptions = 0;
+  bool moves_delete_topic = false;
   std::vector<GroupListing> groups;
   std::map<std::string, std::map<TopicPartition, int64_t>> committed;  // by group
   int offline_lookups = 0;  // the ListOffsets calls that had to wait for a partition without a leader
@@ -172,6 +173,7 @@ class FakeAdmin final : public AdminClient {
     for (const auto& [name, replicas] : moves) {
       cluster_->topics.at(name.topic).partitions.at(name.partition).replicas = replicas.value_or(std::vector<NodeId>());
     }
+    if (cluster_->moves_delete_topic) cluster_->topics.erase(moves.at(0).partition.topic);
     return std::vector<ReassignmentResult>();
   }
 

@@ -164,5 +164,28 @@ TEST_CASE("reassign-partitions sets and clears throttles while a broker is down"
   CHECK(cluster.broker_descriptions == 0);
 }
 
+TEST_CASE("--verify with an empty list clears the brokers' throttles", "[cli]") {
+  FakeCluster cluster;
+  auto& of_broker = cluster.configs[{ConfigResource::Type::kBroker, "2"}];
+  of_broker["leader.replication.throttled.rate"] = "5";
+  const TempDir dir;
+  CHECK(Run(&cluster, {"kafka-reassign-partitions.sh", "--bootstrap-server", "h:1", "--verify",
+                       "--reassignment-json-file", dir.Write("none.json", R"({"partitions": []})")})
+            .exit_code == 0);
+  CHECK(of_broker.empty());
+}
+
+TEST_CASE("a change of the replication factor fails if the topic is deleted meanwhile", "[cli]") {
+  FakeCluster cluster;
+  cluster.brokers_run = true;
+  cluster.moves_delete_topic = GENERATE(false, true);
+  cluster.topics["t"].name = "t";
+  cluster.topics["t"].partitions = {{0, NodeId(1), 0, 0, {NodeId(1)}, {NodeId(1)}}};
+  const CommandResult result = Run(&cluster, {"quorate", "topics", "--bootstrap-server", "h:1", "--alter", "--topic",
+                                              "t", "--replication-factor", "2"});
+  CHECK(result.exit_code == (cluster.moves_delete_topic ? 1 : 0));
+  CHECK_THAT(result.out + result.err, Catch::Contains(cluster.moves_delete_topic ? "deleted meanwhile" : "of t is 2"));
+}
+
 }  // namespace
 }  // namespace quorate::cli

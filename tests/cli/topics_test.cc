@@ -3,6 +3,7 @@
 
 #include "cli/admin/topics_text.h"
 #include "cli/harness.h"
+#include "quorate/limits.h"
 #include "support/catch.h"
 
 namespace quorate::cli {
@@ -381,6 +382,16 @@ TEST_CASE("A regular expression that can't be handled is refused", "[cli]") {
   CHECK_THAT(list(std::string(5000, '(')).err, Contains("may have at most"));
   CHECK_THAT(list(std::string(100'000, 't')).err, Contains("may have at most"));
   CHECK_THAT(list("\\Qt\\E").err, Contains("isn't supported"));
+}
+
+TEST_CASE("topics --alter splits a change that is too large for one request", "[cli]") {
+  FakeCluster cluster;
+  for (const char* name : {"a", "b", "c"}) Create(&cluster, name);
+  cluster.calls = 0;
+  const size_t count = limits::kRecordsPerOperationMax / 2;
+  CHECK(Topics(&cluster, {"--alter", "--topic", "a,b,c", "--partitions", std::to_string(count)}).exit_code == 0);
+  CHECK(cluster.calls == 2);
+  for (const auto& [name, topic] : cluster.topics) CHECK(topic.partitions.size() == count);
 }
 
 }  // namespace

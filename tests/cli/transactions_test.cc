@@ -31,6 +31,8 @@ TEST_CASE("A hanging transaction is found and aborted", "[cli]") {
     return nlohmann::json::parse(RunTransactions(&cluster, {"find-hanging", "--topic", "t", "--output", "json"}).out);
   };
   REQUIRE(hanging().size() == 1);
+  CHECK(RunTransactions(&cluster, {"find-hanging", "--broker-id", "3"}).exit_code == 0);
+  CHECK_THAT(RunTransactions(&cluster, {"find-hanging", "--broker-id", "9"}).err, Contains("there is no broker 9"));
   CHECK(hanging().at(0).at("StartOffset").get<int>() == 20);
   const auto abort_at = [&](const char* offset) {
     return RunTransactions(&cluster, {"abort", "--topic", "t", "--partition", "0", "--start-offset", offset});

@@ -50,22 +50,23 @@ bool NamesTopic(const Json& entry) {
 }
 
 // Reads a JSON file and returns the list under `key`. The file's "version", if present, must be 1. An empty list is an
-// error.
-absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path, const char* key) {
+// error, unless `may_be_empty`.
+absl::StatusOr<Json> ReadEntries(const Context& context, const std::string& path, const char* key, bool may_be_empty) {
   const absl::StatusOr<std::string> text = ReadFile(context.files, path, kReassignmentFileBytesMax);
   if (!text.ok()) return text.status();
   absl::StatusOr<Json> parsed = ParseJson(*text);
   if (!parsed.ok()) return Bad(absl::StrCat(path, " isn't JSON: ", parsed.status().message()));
   Json& json = *parsed;
-  if (!json.is_object() || !json.contains(key) || !json[key].is_array() || json[key].empty())
+  if (!json.is_object() || !json.contains(key) || !json[key].is_array() || (json[key].empty() && !may_be_empty))
     return Bad(absl::StrCat(path, " has no list of ", key));
   if (json.contains("version") && json["version"] != 1)
     return Bad(absl::StrCat(path, " has version ", ShownEntry(json["version"]), ", but only version 1 is supported"));
   return std::move(json[key]);
 }
 
-absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, const std::string& path) {
-  const absl::StatusOr<Json> entries = ReadEntries(context, path, "partitions");
+absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, const std::string& path,
+                                                        bool may_be_empty) {
+  const absl::StatusOr<Json> entries = ReadEntries(context, path, "partitions", may_be_empty);
   if (!entries.ok()) return entries.status();
   ReplicaAssignments assignments;
   bool names_directory = false;
@@ -164,7 +165,7 @@ void WarnOfStoppedTargets(const ReplicaAssignments& targets, const ClusterPlacem
 }
 
 absl::Status GenerateReassignments(const ReassignArgs& args, AdminClient& admin, const Context& context) {
-  const absl::StatusOr<Json> entries = ReadEntries(context, args.topics_file, "topics");
+  const absl::StatusOr<Json> entries = ReadEntries(context, args.topics_file, "topics", /*may_be_empty=*/false);
   if (!entries.ok()) return entries.status();
   const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin, Cordons::kSkip);
   if (!placement.ok()) return placement.status();
@@ -314,7 +315,9 @@ absl::Status RunReassign(const ReassignArgs& args, const Context& context) {
   if (!admin.ok()) return admin.status();
   if (args.list) return PrintReassignments(**admin, context);
   if (args.generate) return GenerateReassignments(args, **admin, context);
-  const absl::StatusOr<ReplicaAssignments> targets = ReadReassignmentFile(context, args.reassignment_file);
+  // Without partitions, --verify and --cancel only clear the brokers' throttles.
+  const absl::StatusOr<ReplicaAssignments> targets =
+      ReadReassignmentFile(context, args.reassignment_file, !args.execute);
   if (!targets.ok()) return targets.status();
   const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(**admin, Cordons::kSkip);
   if (!placement.ok()) return placement.status();

@@ -398,9 +398,14 @@ int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t facto
                      options, format, admin, context);
   if (absl::Status status = mover.Plan(); !status.ok()) return Fail(context, status);
   const int exit_code = mover.Run();
-  if (exit_code == kExitOk && !options.dry_run)
-    mover.Say(absl::StrCat("The replication factor of ", ListSome(topics), " is ", factor, "."));
-  return exit_code;
+  if (exit_code != kExitOk || options.dry_run) return exit_code;
+  // A topic's deletion ends its moves too.
+  for (const TopicDescription& topic : admin.DescribeTopics(topics).value_or(std::vector<TopicDescription>())) {
+    if (KafkaErrorOf(topic.status) != kafka_errors::kUnknownTopicOrPartition) continue;
+    return Fail(context, absl::StrCat("the topic ", topic.name, " was deleted meanwhile"));
+  }
+  mover.Say(absl::StrCat("The replication factor of ", ListSome(topics), " is ", factor, "."));
+  return kExitOk;
 }
 
 std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>& topics) {

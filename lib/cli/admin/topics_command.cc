@@ -314,11 +314,19 @@ int Alter(const TopicsArgs& args, AdminClient& admin, const Context& context) {
       wanted[i].assignments.emplace(all->begin() + static_cast<std::ptrdiff_t>(old), all->end());
     }
   }
-  const auto results = admin.CreatePartitions(std::move(wanted), false);
-  if (!results.ok()) return FailTopic(args, context, results.status());
+  // The controller limits the partitions that one request may create.
+  const auto per_request =
+      std::max<ptrdiff_t>(1, static_cast<ptrdiff_t>(limits::kRecordsPerOperationMax) / *args.partitions);
+  std::vector<TopicResult> results;
+  for (auto begin = wanted.begin(), end = begin; begin != wanted.end(); begin = end) {
+    end += std::min(per_request, wanted.end() - begin);
+    const auto some = admin.CreatePartitions({begin, end}, false);
+    if (!some.ok()) return FailTopic(args, context, some.status());
+    results.insert(results.end(), some->begin(), some->end());
+  }
   std::vector<std::string> missing = selection->missing;
   int exit_code = kExitOk;
-  for (const TopicResult& result : *results) {
+  for (const TopicResult& result : results) {
     if (KafkaErrorOf(result.status) == kafka_errors::kUnknownTopicOrPartition) {
       missing.push_back(result.name);
     } else if (!result.status.ok()) {

@@ -124,6 +124,14 @@ TableOrError AbortOneTransaction(AdminClient& admin, const TransactionsArgs& arg
 }
 
 absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admin, const TransactionsArgs& args) {
+  if (args.broker.has_value()) {
+    // An empty result for a mistyped id would read as "nothing hangs".
+    const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
+    if (!cluster.ok()) return OfRead(cluster.status());
+    if (std::ranges::count(cluster->brokers, NodeId(*args.broker), &BrokerDescription::id) == 0) {
+      return Bad(absl::StrCat("there is no broker ", *args.broker, "; quorate brokers lists them"));
+    }
+  }
   if (args.partition.has_value()) return std::vector<TopicPartition>{{args.topic, *args.partition}};
   const auto topics =
       admin.DescribeTopics(args.topic.empty() ? std::nullopt : std::optional(std::vector<std::string>{args.topic}));
