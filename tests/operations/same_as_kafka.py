@@ -40,6 +40,13 @@ topics --alter --topic mail --partitions 1
 topics --alter --topic nosuch --partitions 3
 wait topics --describe
 topics --describe --under-replicated-partitions
+topics --describe --topic log --under-min-isr-partitions --at-min-isr-partitions
+topics --list --topic '"mail"'
+configs --alter --topic mail --add-config-file {settings}
+wait configs --describe --topic mail
+configs --alter --topic mail --delete-config segment.ms --delete-config cleanup.policy
+configs --describe --topic 'a b'
+reassign-partitions --verify --reassignment-json-file {nothing}
 configs --alter --topic mail --add-config max.message.bytes=123456,cleanup.policy=[compact,delete]
 configs --alter --topic mail --delete-config cleanup.policy
 wait configs --describe --topic mail
@@ -70,7 +77,10 @@ consumer-groups --describe --group nosuch
 consumer-groups --reset-offsets --group readers --topic log --to-earliest --execute
 consumer-groups --reset-offsets --group fresh --topic log:0 --to-offset 99 --execute
 consumer-groups --reset-offsets --all-groups --all-topics --to-latest --export
+consumer-groups --reset-offsets --group '' --topic log --to-earliest --execute
+consumer-groups --reset-offsets --group fresh --group readers --topic log:0, --to-offset 010 --export
 consumer-groups --describe --all-groups --output json
+consumer-groups --delete-offsets --group fresh --topic nosuch --topic log:0
 consumer-groups --delete-offsets --group readers --topic log:1
 consumer-groups --delete-offsets --group nosuch --topic log
 consumer-groups --delete --group readers --group nosuch
@@ -84,6 +94,11 @@ wait topics --list --exclude-internal
 OFFSETS = {"version": 1, "partitions": [{"topic": "log", "partition": 0, "offset": -1},
                                         {"topic": "log", "partition": 1, "offset": 99},
                                         {"topic": "nosuch", "partition": 0, "offset": 1}]}
+FILES = {
+    "offsets": json.dumps(OFFSETS),
+    "nothing": json.dumps({"version": 1, "partitions": []}),
+    "settings": "segment.ms : 7000000\r\ncleanup.policy compact,\\\r\n    delete\r\n",
+}
 RECORDS = "key\tone\nkey\ttwo\nkey\tthree\n"
 
 # These patterns mask values that differ between any two clusters: ids, addresses, times, metadata log offsets, and disk
@@ -150,10 +165,11 @@ def main():
     program, *servers = sys.argv[1:]
     verdicts = []
     with tempfile.TemporaryDirectory(prefix="quorate-same-") as directory:
-        offsets = Path(directory) / "offsets.json"
-        offsets.write_text(json.dumps(OFFSETS))
+        for name, text in FILES.items():
+            (Path(directory) / name).write_text(text)
+        paths = {name: shlex.quote(str(Path(directory) / name)) for name in FILES}
         for line in COMMANDS:
-            verdict, ours, theirs = compare(program, servers, line.replace("{offsets}", shlex.quote(str(offsets))))
+            verdict, ours, theirs = compare(program, servers, line.format(**paths))
             verdicts.append(verdict)
             print(f"{verdict:10}{line.removeprefix('wait ')}")
             difference = difflib.unified_diff(ours.splitlines(), theirs.splitlines(), n=0, lineterm="")
