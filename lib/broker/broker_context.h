@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <atomic>
 #include <functional>
+#include <limits>
 #include <map>
 #include <memory>
 #include <utility>
@@ -64,6 +65,33 @@ class PeerContact {
   std::map<NodeId, Instant> probed_at_ QUORATE_GUARDED_BY(mutex_);
 };
 
+class FollowerStalls final : public partition::StallCounts {
+ public:
+  void OnStall(NodeId follower) override {
+    const MutexLock lock(mutex_);
+    int& count = counts_[follower];
+    if (count < std::numeric_limits<int>::max()) ++count;
+    has_any_.store(true, std::memory_order_relaxed);
+  }
+  void OnProgress(NodeId follower) override {
+    if (!has_any_.load(std::memory_order_relaxed)) return;
+    const MutexLock lock(mutex_);
+    counts_.erase(follower);
+    has_any_.store(!counts_.empty(), std::memory_order_relaxed);
+  }
+  [[nodiscard]] int StallsOf(NodeId follower) const override {
+    if (!has_any_.load(std::memory_order_relaxed)) return 0;
+    const MutexLock lock(mutex_);
+    const auto found = counts_.find(follower);
+    return found == counts_.end() ? 0 : found->second;
+  }
+
+ private:
+  std::atomic<bool> has_any_{false};  // spares all partitions the shared lock while no follower stalls
+  mutable Mutex mutex_;
+  std::map<NodeId, int> counts_ QUORATE_GUARDED_BY(mutex_);
+};
+
 // ---- Broker context -------------------------------------------------------------------------------------------------
 
 class Partition;
@@ -97,6 +125,7 @@ struct BrokerContext {
   // Runs when an invariant of the data path breaks; the node must then stop. It may run on any thread, and repeatedly.
   std::function<void(absl::Status)> on_broken;
   std::shared_ptr<PeerContact> contact = std::make_shared<PeerContact>();
+  std::shared_ptr<FollowerStalls> stalls = std::make_shared<FollowerStalls>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
   // True once quorate.version has reached kQuorateVersionElr. From that version on, the metadata marks each leader

@@ -90,8 +90,11 @@ Partition::Partition(std::shared_ptr<BrokerContext> context, PartitionId id, std
             if (StopIfBroken()) CarryOut();
           },
           nullptr, [this] { return shared_from_this(); }),
-      replica_options_{context_->options.self, context_->options.replica_lag_time_max, min_insync_replicas,
-                       context_->options.silence},
+      replica_options_{.self = context_->options.self,
+                       .lag_time_max = context_->options.replica_lag_time_max,
+                       .min_insync_replicas = min_insync_replicas,
+                       .silence = context_->options.silence,
+                       .stalls = context_->stalls.get()},
       replica_(replica_options_) {
   replica_.SetCompacted(compacted);
 }
@@ -229,7 +232,8 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
                      written([clock, offset](Replica& r, Effects* out) { r.OnDurable(clock->Now(), offset, out); }));
       return;
     case Kind::kTruncate:
-      LogTruncation("it drops the records from this offset on", offset);
+      // A follower also truncates at its log end, to forget an empty epoch or to reload its producers.
+      if (offset < stored_end_) LogTruncation("it drops the records from this offset on", offset);
       state_ = State::kOpening;
       journal->Truncate(key(), offset,
                         [self = shared_from_this(), generation = generation_](const absl::StatusOr<Offset>& end) {

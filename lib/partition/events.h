@@ -29,6 +29,7 @@ struct ReplicaOptions {
   bool compacted = false;              // the topic is compacted, so gaps between batches are normal
   bool knows_lossy_elections = false;  // the metadata keeps PartitionInfo::lossy_leader_epoch
   bool isolated = false;               // this broker can't reach other brokers or the controller
+  StallCounts* stalls = nullptr;       // outlives the replica; if null, each partition waits for the whole timeout
 };
 
 struct OffsetRange {

@@ -37,9 +37,11 @@ void Followers::SetReplicas(const PartitionInfo& partition, NodeId self, Offset 
   }
   for (Follower& follower : followers_) {
     const bool was_in_isr = std::exchange(follower.in_isr, Contains(partition.isr, follower.id));
+    if (!was_in_isr || follower.in_isr) continue;
+    follower.just_left = true;
     // A lagging follower counts as stalled when it leaves the ISR. Otherwise its recent fetch would make it look
     // ready to rejoin, and the high watermark would keep waiting for it.
-    if (was_in_isr && !follower.in_isr && follower.end < leader_end) follower.stalled = true;
+    if (follower.end < leader_end) follower.stalled = true;
   }
 }
 
@@ -65,6 +67,7 @@ void Followers::OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, 
     follower.rejoin_at = Instant();
   }
   if (from > follower.end || from >= leader_end) follower.stalled = false;
+  follower.just_left = false;
   follower.end = from;
   follower.start = start;
   follower.epoch = epoch;

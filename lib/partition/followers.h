@@ -38,13 +38,27 @@ struct Follower {
   Offset leader_end_at_last_fetch = kNoOffset;
   Instant last_fetch;
   bool in_isr = false;
-  bool stalled = false;  // it held up the other replicas, and has made no progress since
-  int stalls = 0;        // number of recent stalls; each doubles the backoff
-  Instant rejoin_at;     // it may not rejoin the ISR before this time
+  bool just_left = false;  // it has left the ISR, and hasn't fetched since
+  bool stalled = false;    // it held up the other replicas, and has made no progress since
+  int stalls = 0;          // number of recent stalls; each doubles the backoff
+  Instant rejoin_at;       // it may not rejoin the ISR before this time
 
   [[nodiscard]] bool IsCaughtUp(Offset leader_end, Instant now, absl::Duration lag_time_max) const {
     return end == leader_end || (caught_up.has_value() && now - *caught_up <= lag_time_max);
   }
+};
+
+// Counts each follower's stalls across all partitions that this broker leads. A follower with a full disk or a broken
+// link stalls in one partition after the other, and producers shouldn't wait for a whole timeout in each.
+//
+// Implementations are thread-safe.
+class StallCounts {
+ public:
+  virtual ~StallCounts() = default;
+  virtual void OnStall(NodeId follower) = 0;
+  // Resets the count. Call it when the follower has stored new records of any partition.
+  virtual void OnProgress(NodeId follower) = 0;
+  [[nodiscard]] virtual int StallsOf(NodeId follower) const = 0;
 };
 
 class Followers {

@@ -15,6 +15,9 @@ namespace {
 // in-flight batches to arrive.
 constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
 
+constexpr int kStallsCountedMax = 8;
+constexpr absl::Duration kCheckIntervalMin = absl::Milliseconds(1);
+
 }  // namespace
 
 wire::ErrorCode LastRefusal::Remember(Instant now, wire::ErrorCode refused_with) {
@@ -220,7 +223,8 @@ bool Leading::CountsForWatermark(const Follower& follower, Instant now) const {
     }
   }
   // Wait for a follower that is about to join. Otherwise, under steady load, it would never reach the high watermark.
-  return IsJoining(follower, now);
+  // A follower that has just left an idle partition's ISR has all records too, but its broker may be down.
+  return !follower.just_left && IsJoining(follower, now);
 }
 
 void Leading::AdvanceWatermark(Instant now, Effects* out) {
@@ -270,6 +274,9 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
   if (gains && committed_writes_.size() == 0 && Contains(assignment_.isr, fetch.replica)) {
     round_->waited = absl::ZeroDuration();
+  }
+  if (options_.stalls != nullptr && follower->end != kNoOffset && fetch.from > follower->end) {
+    options_.stalls->OnProgress(fetch.replica);
   }
   followers_.OnFetch(now, fetch.replica, fetch.epoch, fetch.from, fetch.start, log_.end());
   AdvanceWatermark(now, out);
@@ -460,6 +467,32 @@ bool Leading::IsCutOff(Instant now) const {
   });
 }
 
+// Returns whether the round waits for this follower, and may go on without it after the timeout.
+bool Leading::MayStall(const Follower& follower, Instant now, const RoundProgress& progress) const {
+  if (follower.stalled || HasRound(follower) || !CountsForWatermark(follower, now)) return false;
+  return !Contains(assignment_.isr, follower.id) || progress.members_done >= EarlyIsrFloor();
+}
+
+// Divides `time` by four for each of the follower's stalls. The timeouts of all partitions then add up to little more
+// than one timeout.
+absl::Duration Leading::Shortened(absl::Duration time, const Follower& follower) const {
+  const int stalls = options_.stalls == nullptr ? 0 : options_.stalls->StallsOf(follower.id);
+  return stalls == 0 ? time : time / (int64_t{1} << (2 * std::min(stalls, kStallsCountedMax)));
+}
+
+void Leading::ScheduleCheck(Instant now) {
+  const absl::Duration usual = options_.silence.check_interval();
+  absl::Duration interval = usual;
+  if (round_->others_done) {
+    const RoundProgress progress = ProgressOfRound(now);
+    for (const Follower& follower : followers_.all()) {
+      if (MayStall(follower, now, progress)) interval = std::min(interval, Shortened(usual, follower));
+    }
+  }
+  round_->check_interval = std::max(interval, kCheckIntervalMin);
+  round_->next_check = now + round_->check_interval;
+}
+
 void Leading::TrackRound(Instant now) {
   if (!options_.silence.enabled() || followers_.all().empty()) return;
   if (round_.has_value()) {
@@ -467,7 +500,7 @@ void Leading::TrackRound(Instant now) {
     if (!progress.leader_lags) disk_stalled_ = false;
     if (!round_->others_done && progress.members_done >= std::min(EarlyIsrFloor(), assignment_.isr.size())) {
       round_->others_done = true;
-      round_->next_check = now + options_.silence.check_interval();
+      ScheduleCheck(now);
       timeout_.Observe(now, now - round_->began);
     }
     if (progress.leader_lags || progress.follower_lags) return;
@@ -481,14 +514,14 @@ void Leading::TrackRound(Instant now) {
     return;
   }
   last_round_end_ = log_.end();
-  round_ = Round{.end = log_.end(), .began = now, .next_check = now + options_.silence.check_interval()};
+  round_ = Round{.end = log_.end(), .began = now};
+  ScheduleCheck(now);
 }
 
 void Leading::CheckRound(Instant now, Effects* out) {
   if (!round_.has_value() || now < round_->next_check) return;
-  round_->next_check = now + options_.silence.check_interval();
   if (IsCutOff(now)) committed_writes_.FailAll(refusal_.Remember(now, wire::kNotLeaderOrFollower), &out->finished);
-  if (round_->others_done) round_->waited += options_.silence.check_interval();
+  if (round_->others_done) round_->waited += round_->check_interval;
   const absl::Duration timeout = timeout_.Get(now, options_.silence);
   const RoundProgress progress = ProgressOfRound(now);
   const bool is_early_allowed = progress.members_done >= EarlyIsrFloor();
@@ -501,15 +534,17 @@ void Leading::CheckRound(Instant now, Effects* out) {
   // If no producer waits, a lagging follower is only working through a backlog, and gets the longest timeout.
   const absl::Duration allowed = committed_writes_.size() > 0 ? timeout : options_.silence.max;
   for (const Follower& follower : followers_.all()) {
-    if (follower.stalled || HasRound(follower) || !CountsForWatermark(follower, now)) continue;
-    if (Contains(assignment_.isr, follower.id) && !is_early_allowed) continue;
+    if (!MayStall(follower, now, progress)) continue;
     // A follower that hasn't fetched yet gets twice the time, because it must learn of this leader and open its log.
-    if (round_->waited < (follower.end == kNoOffset ? std::min(2 * allowed, options_.silence.max) : allowed)) continue;
+    const absl::Duration limit = follower.end == kNoOffset ? std::min(2 * allowed, options_.silence.max) : allowed;
+    if (round_->waited < Shortened(limit, follower)) continue;
     followers_.MarkStalled(now, follower.id);
+    if (options_.stalls != nullptr) options_.stalls->OnStall(follower.id);
     round_->found_stall = true;
     backoff_end_ = std::min(backoff_end_, follower.rejoin_at);
     out->isr = true;
   }
+  ScheduleCheck(now);
   AdvanceWatermark(now, out);
 }
 

@@ -82,9 +82,10 @@ class Leading {
   struct Round {
     Offset end;
     Instant began;
-    Instant next_check;
-    bool others_done = false;    // enough replicas have the records to go on without the rest
-    absl::Duration waited = {};  // time since others_done was set; each check adds to it
+    Instant next_check = {};
+    absl::Duration check_interval = {};  // the time from the previous check to next_check
+    bool others_done = false;            // enough replicas have the records to go on without the rest
+    absl::Duration waited = {};          // time since others_done was set; each check adds to it
     bool found_stall = false;
   };
   struct FollowerDamage {
@@ -112,6 +113,9 @@ class Leading {
   [[nodiscard]] bool IsOwnDiskLate(Instant now) const;
   [[nodiscard]] RoundProgress ProgressOfRound(Instant now) const;
   [[nodiscard]] bool IsCutOff(Instant now) const;
+  [[nodiscard]] bool MayStall(const Follower& follower, Instant now, const RoundProgress& progress) const;
+  [[nodiscard]] absl::Duration Shortened(absl::Duration time, const Follower& follower) const;
+  void ScheduleCheck(Instant now);
   void TrackRound(Instant now);
   void CheckRound(Instant now, Effects* out);
 

@@ -34,6 +34,7 @@ struct ClusterOptions {
   absl::Duration lag_time_max = absl::Milliseconds(500);
   absl::Duration fetch_wait_max = absl::Milliseconds(100);
   uint64_t reserve_bytes = 0;  // the space that each broker keeps free on its disk
+  partition::SilenceBounds silence = {};
 };
 
 struct ClusterTotals {

@@ -1,5 +1,6 @@
 // Tests how replicas behave when a disk is full or damaged, and when a partition has no traffic. The replicas write to
 // real journals (write-ahead logs) on simulated disks.
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -209,6 +210,40 @@ TEST_CASE("a leader whose disk is nearly full gives up leadership, and rejoins t
   CHECK(cluster.RunUntil([&] { return cluster.totals().acknowledged > acknowledged; }, absl::Seconds(2)));
   files.SetQuotaBytes(UINT64_MAX);
   CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
+}
+
+TEST_CASE("a follower whose disk is full costs each leader about one timeout, however many partitions it has") {
+  constexpr uint64_t kReserve = 1u << 20;
+  constexpr int kPartitions = 30;
+  static constexpr absl::Duration kTimeout = absl::Milliseconds(400);
+  ReplicasCluster cluster({.partitions = kPartitions,
+                           .producers = kPartitions,
+                           .lag_time_max = absl::Seconds(30),
+                           .reserve_bytes = kReserve,
+                           .silence = {kTimeout, absl::Seconds(5)}});
+  const auto write_to_each = [&] {
+    std::vector<absl::Duration> waits;
+    for (int partition = 0; partition < kPartitions; ++partition) {
+      if (cluster.controller().Partition(partition).leader == NodeId(3)) continue;
+      const int64_t acknowledged = cluster.totals().acknowledged;
+      const Instant began = cluster.clock().Now();
+      cluster.clients().Produce(partition);
+      REQUIRE(cluster.RunUntil([&] { return cluster.totals().acknowledged > acknowledged; }, absl::Seconds(10)));
+      waits.push_back(cluster.clock().Now() - began);
+    }
+    return waits;
+  };
+  write_to_each();
+  testing::SimFileSystem& files = cluster.node(3).files;
+  for (int outage = 0; outage < 2; ++outage) {
+    REQUIRE(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(20)));
+    files.SetQuotaBytes(files.TotalBytes() + kReserve / 4);
+    cluster.RunFor(absl::Seconds(1));
+    const std::vector<absl::Duration> waits = write_to_each();
+    REQUIRE(waits.size() == 20);
+    CHECK(std::ranges::count_if(waits, [](absl::Duration wait) { return wait >= kTimeout; }) == 2);
+    files.SetQuotaBytes(UINT64_MAX);
+  }
 }
 
 TEST_CASE("a leader whose last batch is damaged sends its follower an empty batch instead") {

@@ -85,6 +85,7 @@ void ReplicasCluster::Start(int id) {
   options.request_timeout = absl::Milliseconds(300);
   options.replica_lag_time_max = stage_.options.lag_time_max;
   options.fetch_wait_max = stage_.options.fetch_wait_max;
+  options.silence = stage_.options.silence;
   options.fetch_backoff = absl::Milliseconds(200);
   ReplicasDependencies needs;
   needs.clock = &stage_.clock;

@@ -211,6 +211,22 @@ TEST_CASE("writes stop waiting for a silent follower once the controller removes
   CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2, 3});
 }
 
+TEST_CASE("a write doesn't wait for a follower that left the ISR while the partition was idle", "[stalls]") {
+  LeaderOfThree leader;
+  leader.info.isr = {NodeId(1), NodeId(2)};
+  ++leader.info.partition_epoch;
+  leader.Assign();
+  // The controller refuses the follower's return, because its broker is silent.
+  const std::optional<IsrProposal> proposal = leader.replica.ProposeIsr(leader.now, &leader.effects);
+  REQUIRE(proposal.has_value());
+  leader.replica.OnIsrResponse(leader.now, *proposal, wire::kIneligibleReplica, &leader.effects);
+  leader.Append();
+  leader.Catch({1, 2});
+  CHECK(leader.replica.high_watermark() == leader.replica.end());
+  leader.Catch({3});
+  CHECK(leader.Pass(absl::ZeroDuration()) == Ids{1, 2, 3});
+}
+
 TEST_CASE("a new leader drops a stalled follower even if the only waiting write is a duplicate batch", "[stalls]") {
   LeaderOfThree leader;
   BatchInfo batch;
