@@ -15,6 +15,8 @@
 #include <linux/aio_abi.h>
 #include <linux/magic.h>
 #include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
@@ -176,6 +178,11 @@ bool HasSentAll(int socket) {
   return ::ioctl(socket, SIOCOUTQ, &in_flight) != 0 || in_flight == 0;
 }
 
+void AcknowledgeNow(int socket) {
+  const int on = 1;
+  ::setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on));
+}
+
 }  // namespace quorate::platform
 
 #else
@@ -235,6 +242,8 @@ ssize_t SendFile(int, int, off_t, size_t) { return NoSuchCall(); }
 int MoreToSendFlag() { return 0; }
 
 bool HasSentAll(int) { return false; }
+
+void AcknowledgeNow(int) {}
 
 }  // namespace quorate::platform
 

@@ -67,6 +67,8 @@ int MoreToSendFlag();
 // Whether the TCP peer has acknowledged all bytes written to the socket. The fallback always returns false, so a caller
 // that polls this function waits until its deadline.
 bool HasSentAll(int socket);
+// Sends the socket's delayed TCP acknowledgement now. Fallback: nothing.
+void AcknowledgeNow(int socket);
 
 }  // namespace quorate::platform
 

@@ -355,7 +355,12 @@ void StreamImpl::Continue(Stop stopped_by) {
 }
 
 void StreamImpl::WaitReadable() {
-  if (reader_.in_frame()) WatchFrame();
+  if (reader_.in_frame()) {
+    WatchFrame();
+    // A client that uses Nagle's algorithm holds back the rest of a small frame until the first part is acknowledged.
+    // The kernel would delay that acknowledgement by 40 ms.
+    if (!reader_.has_large_frames()) platform::AcknowledgeNow(socket_->native_handle());
+  }
   socket_->async_wait(asio::posix::stream_descriptor::wait_read, [self = Self()](std::error_code error) {
     if (!error) self->ReadTurn();
   });
