@@ -75,6 +75,11 @@ absl::StatusOr<int32_t> CheckCount(const RequestedGrowth& requested, int32_t pre
                           absl::StrCat("The topic ", requested.name, " currently has ", present, " partition(s); ",
                                        requested.count, " would not be an increase."));
   }
+  // The partition count decides which partition holds each group or transactional id.
+  if (requested.name == "__consumer_offsets" || requested.name == "__transaction_state") {
+    return MakeKafkaError(kInvalidPartitions, absl::StrCat("The topic ", requested.name, " can't get more partitions, ",
+                                                           "because its coordinators would lose their state."));
+  }
   if (requested.count > limits::kPartitionsPerTopicMax) {
     return MakeKafkaError(kInvalidPartitions,
                           absl::StrCat("The topic ", requested.name, " can't have ", requested.count,

@@ -39,6 +39,15 @@ TEST_CASE("each new partition has a leader, and as many replicas as the existing
   CHECK(cluster.At({id, 6}).leader == NodeId(2));
 }
 
+TEST_CASE("the coordinators' topics keep their partition counts") {
+  const std::string name = GENERATE(as<std::string>{}, "__consumer_offsets", "__transaction_state");
+  Cluster cluster;
+  cluster.Start({1});
+  REQUIRE(cluster.Create({name, 5, 1}).status.ok());
+  CHECK(KafkaErrorOf(Extend(cluster, {name, 9})) == kInvalidPartitions);
+  CHECK(cluster.image()->FindTopic(name)->partition_count == 5);
+}
+
 TEST_CASE("invalid requests to add partitions are refused with Kafka's errors") {
   Cluster cluster;
   cluster.Start({1, 2});
