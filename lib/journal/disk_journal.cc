@@ -84,6 +84,7 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
     catalog = std::move(state.catalog);
     catalog.QueueAll();
   });
+  reader_.SetClosingExecutor(settle_executor_.get());
   Settler::Hooks settler_hooks = loop_.SettlerHooks();
   settler_hooks.is_disk_full = [this] { return space_->Check() != FreeSpace::State::kEnough; };
   settler_ = std::make_unique<Settler>(options_, segments_.get(), &catalog_, &reader_, &damage_, settle_executor_.get(),
@@ -124,6 +125,7 @@ bool DiskJournal::Close() {
   });
   scrubber_->Stop();
   purger_->Stop();
+  reader_.SetClosingExecutor(nullptr);
   settle_executor_.reset();
   executor_.reset();  // drains the queue
   read_executor_.reset();

@@ -65,6 +65,33 @@ TEST_CASE("A file range that a reader holds keeps its bytes after a truncation",
   machine.Stop();
 }
 
+TEST_CASE("The thread that drops the last range of a deleted segment doesn't close the file", "[journal]") {
+  Machine machine;
+  SendableFiles sendable(&machine.files);
+  machine.options.files = &sendable;
+  machine.options.tail_bytes = 0;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 1, 96'000)) == absl::OkStatus());
+  machine.Settle();
+  std::vector<BufferSlice> held = machine.Read(Key(0), 0, 1 << 20).value();
+  REQUIRE(held.at(0).file != nullptr);
+  REQUIRE(machine.Call([&](auto done) { machine.journal->Remove(Key(0), std::move(done)); }).ok());
+  machine.RunFor(absl::Minutes(1));
+  if (GENERATE(false, true)) {
+    machine.Stop();
+    held.clear();
+    CHECK(sendable.open() == 0);  // the journal's threads are gone
+    return;
+  }
+  const size_t open = sendable.open();
+  held.clear();
+  CHECK(sendable.open() == open);
+  machine.RunFor(absl::Milliseconds(1));
+  CHECK(sendable.open() == open - 1);
+  machine.Stop();
+}
+
 TEST_CASE("Even the first read returns a file range if both the batches and their total are large", "[journal]") {
   Machine machine;
   SendableFiles sendable(&machine.files);

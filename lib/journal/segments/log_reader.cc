@@ -57,6 +57,24 @@ void OpenFiles::CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t
   }
 }
 
+void SliceFiles::SetExecutor(Executor* executor) {
+  const MutexLock lock(mutex_);
+  executor_ = executor;
+}
+
+std::shared_ptr<const void> SliceFiles::Hold(std::shared_ptr<File> file) {
+  const File* held = file.get();
+  return {held, [self = shared_from_this(), file = std::move(file)](const File* /*held*/) mutable {
+            self->Release(std::move(file));
+          }};
+}
+
+void SliceFiles::Release(std::shared_ptr<File> file) {
+  if (file.use_count() > 1) return;
+  const MutexLock lock(mutex_);
+  if (executor_ != nullptr) executor_->Post([file = std::move(file)]() mutable { file.reset(); });
+}
+
 namespace {
 
 constexpr int kAttempts = 16;              // a read is retried if its batches move from the journal to a segment
@@ -379,7 +397,7 @@ LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& sou
   // A file range is sent with sendfile, which saves a copy. It also lets the readers of one range share the page cache.
   const bool saves_cpu = slice.memory.size() >= std::max(kSendFileBytesMin, batches * kSendFileBatchBytesMin);
   if ((saves_cpu || is_repeated) && log->file->descriptor() >= 0) {
-    slice = BufferSlice{log->file, {}, log->file.get(), position, slice.memory.size()};
+    slice = BufferSlice{slice_files_->Hold(log->file), {}, log->file.get(), position, slice.memory.size()};
   }
   return std::vector<BufferSlice>{std::move(slice)};
 }

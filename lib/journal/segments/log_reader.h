@@ -76,6 +76,24 @@ class OpenFiles {
   std::map<Name, std::list<Entry>::iterator> entries_ QUORATE_GUARDED_BY(mutex_);
 };
 
+// Closes the files of BufferSlices in the background. A slice may be the last user of a deleted segment. Closing that
+// file frees its blocks, which would stall the network thread that drops the slice.
+//
+// Thread-safe. Slices keep this object alive.
+class SliceFiles : public std::enable_shared_from_this<SliceFiles> {
+ public:
+  // While the executor is null, a file is closed by the thread that drops its last slice.
+  void SetExecutor(Executor* executor);
+  // Returns an owner for a slice of `file`.
+  std::shared_ptr<const void> Hold(std::shared_ptr<File> file);
+
+ private:
+  void Release(std::shared_ptr<File> file);
+
+  Mutex mutex_;
+  Executor* executor_ QUORATE_GUARDED_BY(mutex_) = nullptr;
+};
+
 class LogReader {
  public:
   // `segments`, `catalog` and `damage` must outlive this object.
@@ -110,6 +128,8 @@ class LogReader {
   void CloseObsoleteFiles();
   void CloseFilesOf(const PartitionKey& key);
   void CloseAllFiles();
+  // Sets the executor that closes the files of dropped slices. Set it to null before that executor ends.
+  void SetClosingExecutor(Executor* executor) { slice_files_->SetExecutor(executor); }
 
  private:
   // The location of the batch that holds an offset.
@@ -161,6 +181,7 @@ class LogReader {
   const uint64_t near_bytes_;
   const std::shared_ptr<BufferPool<std::string>> buffers_;  // pooled, because a new string would be zeroed first
   OpenFiles open_;
+  const std::shared_ptr<SliceFiles> slice_files_ = std::make_shared<SliceFiles>();
   mutable Mutex mutex_;
   std::optional<Instant> segment_read_at_ QUORATE_GUARDED_BY(mutex_);
   std::set<PartitionKey> direct_partitions_read_ QUORATE_GUARDED_BY(mutex_);
