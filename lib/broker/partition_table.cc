@@ -330,6 +330,7 @@ void PartitionTable::CheckRegistration() {
   const BrokerInfo* self = image_->FindBroker(context_->options.self);
   if (registered_ || self == nullptr || self->epoch != epoch_) return;
   registered_ = true;
+  check_all_settings_ = true;  // the segment limits may stem from an older image
   if (!waited_to_lead_) return;
   UpdateAll();
   check_all_partitions_ = true;  // UpdateAll skips unreplicated partitions, which may have been waiting, too
@@ -448,6 +449,7 @@ void PartitionTable::Work() {
   const InvariantWatch watch(context_.get(), "partition table");
   TakeAffected();
   const bool has_more = UpdateSome();
+  ReportSegmentLimitsSet();
   if (context_->hooks.on_dormant_isrs && HasDormantIsrs()) context_->hooks.on_dormant_isrs();
   if (has_more) context_->executor->Post([self = shared_from_this()] { self->Work(); });
 }
@@ -608,6 +610,16 @@ void PartitionTable::SetStoredSegmentLimits(const TopicId& id) {
     const journal::PartitionKey key{id.value(), index};
     if (context_->journal->Has(key)) context_->journal->SetSegmentLimits(key, LimitsOf(*settings, {id, index}));
   }
+}
+
+// Lets the journal write segments. An image from before this broker's registration may lack a topic or its latest
+// settings, so the limits count as set only after a pass over all topics that follows the registration.
+void PartitionTable::ReportSegmentLimitsSet() {
+  {
+    const MutexLock lock(mutex_);
+    if (!registered_ || check_all_settings_ || !to_set_.empty() || std::exchange(reported_limits_, true)) return;
+  }
+  context_->journal->OnSegmentLimitsSet();
 }
 
 }  // namespace quorate::broker

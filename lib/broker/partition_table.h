@@ -204,6 +204,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   void Update(const PartitionId& id);
   void UpdateSettings(const TopicId& id);
   void SetStoredSegmentLimits(const TopicId& id);
+  void ReportSegmentLimitsSet();
 
   const std::shared_ptr<BrokerContext> context_;
   const SettingsOf settings_;
@@ -223,7 +224,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   bool check_all_partitions_ QUORATE_GUARDED_BY(mutex_) = false;
   bool check_all_settings_ QUORATE_GUARDED_BY(mutex_) = false;
   std::deque<PartitionId> to_update_ QUORATE_GUARDED_BY(mutex_);
-  std::deque<TopicId> to_set_ QUORATE_GUARDED_BY(mutex_);  // topics whose settings must be read again
+  std::deque<TopicId> to_set_ QUORATE_GUARDED_BY(mutex_);    // topics whose settings must be read again
+  bool reported_limits_ QUORATE_GUARDED_BY(mutex_) = false;  // Journal::OnSegmentLimitsSet has been called
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;

@@ -87,6 +87,7 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   reader_.SetClosingExecutor(settle_executor_.get());
   Settler::Hooks settler_hooks = loop_.SettlerHooks();
   settler_hooks.is_disk_full = [this] { return space_->Check() != FreeSpace::State::kEnough; };
+  settler_hooks.is_journal_full = [this] { return loop_.IsJournalFull() || queue_.health().waits_for_disk; };
   settler_ = std::make_unique<Settler>(options_, segments_.get(), &catalog_, &reader_, &damage_, settle_executor_.get(),
                                        std::move(settler_hooks), std::move(state.catalogs));
   loop_.Attach(settler_.get());
@@ -146,6 +147,7 @@ void DiskJournal::Create(PartitionKey key, std::string topic, Done done) {
 void DiskJournal::Remove(PartitionKey key, Done done) { queue_.Remove(key, std::move(done)); }
 
 void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
+  settler_->OnAppendWanted();
   const absl::Status obstacle = FindObstacle(appends);
   AppendCall call{std::move(appends), {}, std::move(done), absl::OkStatus()};
   uint64_t bytes = 0;
@@ -256,7 +258,10 @@ void DiskJournal::Open(PartitionKey key, StateDone done) { queue_.Push(OpenCall{
 
 bool DiskJournal::HasQueueSpace() const { return loop_.HasQueueSpace(); }
 
-void DiskJournal::WhenQueueSpace(Task ready) { queue_.AddWaiter(std::move(ready)); }
+void DiskJournal::WhenQueueSpace(Task ready) {
+  settler_->OnAppendWanted();
+  queue_.AddWaiter(std::move(ready));
+}
 
 absl::Status DiskJournal::CheckWriter() const {
   const WriteQueue::Health health = queue_.health();
@@ -409,6 +414,8 @@ void DiskJournal::Repair(PartitionKey key, OffsetRange range, std::vector<Buffer
 }
 
 void DiskJournal::SetSegmentLimits(PartitionKey key, SegmentLimits limits) { settler_->SetSegmentLimits(key, limits); }
+
+void DiskJournal::OnSegmentLimitsSet() { settler_->OnSegmentLimitsSet(); }
 
 void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   if (absl::Status refusal = queue_.BeginImport(key); !refusal.ok()) {

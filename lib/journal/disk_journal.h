@@ -61,6 +61,7 @@ class DiskJournal final : public Journal {
   void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) override;
   void Compact(PartitionKey key, CompactionLimits limits, Done done) override;
   void SetSegmentLimits(PartitionKey key, SegmentLimits limits) override;
+  void OnSegmentLimitsSet() override;
   void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) override;
   void Import(PartitionKey key, const CopiedLog& log, Done done) override;
 

@@ -204,6 +204,9 @@ struct JournalOptions {
   uint64_t direct_bytes = 0;
   bool direct_io = false;  // quorate.data.direct.io: direct writes may bypass the page cache
   absl::Duration settle_age = absl::Seconds(10);
+  // If true, batches stay in the journal until OnSegmentLimitsSet is called, so that the batches of the previous run
+  // don't settle under default limits. Shutdown, repairs, a full disk and appends to a full journal don't wait.
+  bool waits_for_segment_limits = false;
   // quorate.data.journal.retention.ms: a journal file is replaced when it has held a batch for this long.
   absl::Duration journal_retention = absl::InfiniteDuration();
   // The journal deletes its spare files after this long without an append.
@@ -296,6 +299,8 @@ class Journal {
   // The limits apply to new segments. They aren't persisted, so the caller must set non-default limits after each
   // start.
   virtual void SetSegmentLimits(PartitionKey key, SegmentLimits limits) = 0;
+  // Call it once all stored partitions have their limits. See JournalOptions::waits_for_segment_limits.
+  virtual void OnSegmentLimitsSet() = 0;
   // Replaces the damaged offsets in `range` with another replica's batches, which must be in memory and already
   // checked. Offsets of `range` that no batch covers become a gap. Records outside the damage stay. `done` gets the
   // offset at which the caller should continue, and may run out of call order. After kOverloaded, try again in a

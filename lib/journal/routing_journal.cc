@@ -365,6 +365,10 @@ void RoutingJournal::SetSegmentLimits(PartitionKey key, SegmentLimits limits) {
   for (const auto& journal : journals_) journal->SetSegmentLimits(key, limits);
 }
 
+void RoutingJournal::OnSegmentLimitsSet() {
+  for (const auto& journal : journals_) journal->OnSegmentLimitsSet();
+}
+
 void RoutingJournal::AllowReserve(PartitionKey key) {
   for (const auto& journal : journals_) journal->AllowReserve(key);
 }

@@ -117,6 +117,7 @@ class RoutingJournal final : public Journal {
   void SetQuorateVersion(int16_t level) override;
   void Flush(Done done) override;
   void SetSegmentLimits(PartitionKey key, SegmentLimits limits) override;
+  void OnSegmentLimitsSet() override;
   void AllowReserve(PartitionKey key) override;
   [[nodiscard]] bool HasQueueSpace() const override;
   void WhenQueueSpace(Task ready) override;

@@ -246,6 +246,7 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
       static_cast<uint64_t>(config::BrokerNumber(config::FileValues(options), "quorate.data.direct.bytes"));
   journal.direct_io = config::BrokerNumber(config::FileValues(options), "quorate.data.direct.io") != 0;
   journal.shrink_after = absl::Minutes(1);
+  journal.waits_for_segment_limits = true;
   journal.scrub_bytes_per_second = options.broker.scrub_bytes_per_second;
   journal.tail_bytes = options.broker.tail_bytes / count;
   journal.compaction_bytes /= count;

@@ -1,6 +1,8 @@
 // Tests retention and compaction, including changes to a topic's settings while the topic is in use.
+#include <algorithm>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -131,6 +133,23 @@ TEST_CASE("segment.bytes applies after a restart, even if no request opens the p
   table.Wait(absl::Minutes(11));
   CHECK(table.Files() >= table.Bytes() / 4096);
   CHECK(table.Bytes() > 40 * 400);
+}
+
+TEST_CASE("recovered records get the current segment.bytes, however late the broker registers", "[housekeeping]") {
+  Table table;
+  table.settings().segment_bytes = 1 << 20;
+  table.broker.CreateTopic(kTopicName);
+  for (int i = 0; i < 40; ++i) REQUIRE(table.Put("key", std::string(400, 'x')) == 0);
+  table.broker.Crash();
+  table.broker.machine.options.waits_for_segment_limits = true;
+  const BrokerEpoch epoch = std::exchange(table.broker.epoch, kNoBrokerEpoch);
+  table.broker.Start();
+  table.Wait(absl::Seconds(30));
+  table.settings().segment_bytes = 4096;
+  table.broker.replicas->SetBrokerEpoch(epoch);
+  table.Wait(absl::Seconds(2));
+  const std::vector<std::string> names = table.broker.machine.files.List("/data/orders-0").value();
+  CHECK(std::ranges::count_if(names, [](const std::string& name) { return absl::EndsWith(name, ".log"); }) == 5);
 }
 
 TEST_CASE("compaction uses the effective settings", "[housekeeping]") {

@@ -62,6 +62,17 @@ struct TwoDirectories {
   Machine machine;
 };
 
+TEST_CASE("All directories learn that the segment limits are set", "[journal]") {
+  TwoDirectories two;
+  two.machine.options.waits_for_segment_limits = true;
+  REQUIRE(two.Start() == absl::OkStatus());
+  two.Fill(0, 2);
+  two.machine.journal->OnSegmentLimitsSet();
+  two.machine.RunFor(absl::Seconds(15));
+  CHECK(two.machine.files.Exists("/data/orders-0").value());
+  CHECK(two.machine.files.Exists("/more/orders-1").value());
+}
+
 TEST_CASE("New partitions go to the emptiest directory, and are found again if the directories are reordered",
           "[journal]") {
   TwoDirectories two;

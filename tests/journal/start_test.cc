@@ -1,4 +1,8 @@
 // Tests which files the journal reads at startup, and when it can vouch that no acknowledged data was lost.
+#include <cerrno>
+
+#include "absl/strings/match.h"
+#include "base/file_errors.h"
 #include "journal/fixtures.h"
 #include "journal/segments/log_reader.h"
 
@@ -29,6 +33,89 @@ TEST_CASE("Startup opens no partition's files, even after a crash", "[journal]")
   CHECK(opened.empty());
   machine.files.SetHook(nullptr);
   CHECK(machine.ReadAll(Key(77), 0).value() == MakeBatch(0, 1, 1, 100));
+}
+
+// A journal that has crashed with unsettled batches, and waits for segment limits after its restart.
+struct RecoveredBatches {
+  static constexpr size_t kValueBytes = 24'000;
+
+  explicit RecoveredBatches(int count) {
+    machine.options.waits_for_segment_limits = true;
+    REQUIRE(machine.Start() == absl::OkStatus());
+    REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+    // The settler can't create the partition's directory, so the batches stay in the journal.
+    machine.files.SetHook([](const testing::FileCallInfo& call) {
+      return absl::StrContains(call.path, "/orders-") ? ErrnoError("call", call.path, ENOMEM) : absl::OkStatus();
+    });
+    while (end < count) Append();
+    machine.files.SetHook(nullptr);
+    Restart();
+  }
+  void Restart() {
+    machine.files.Crash();
+    machine.Stop();
+    machine.files.Restart(testing::Survival::kNone);
+    REQUIRE(machine.Start() == absl::OkStatus());
+  }
+  void Append() { REQUIRE(machine.Append(Key(0), MakeBatch(end++, 1, 1, kValueBytes)) == absl::OkStatus()); }
+  int Segments() {
+    int count = 0;
+    for (const std::string& name : machine.files.List("/data/orders-0").value_or(std::vector<std::string>())) {
+      if (absl::EndsWith(name, ".log")) ++count;
+    }
+    return count;
+  }
+
+  Machine machine;
+  int end = 0;
+};
+
+TEST_CASE("Recovered batches wait for their segment limits, however full the journal is", "[journal]") {
+  const int count = GENERATE(2, 12, 26);
+  RecoveredBatches log(count);
+  Machine& machine = log.machine;
+  REQUIRE(machine.journal->HasQueueSpace() == (count < 26));
+  machine.RunFor(absl::Minutes(1));
+  machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = RecoveredBatches::kValueBytes * 3 / 2});
+  machine.journal->OnSegmentLimitsSet();
+  machine.RunFor(absl::Seconds(2));
+  CHECK(log.Segments() == count);
+}
+
+TEST_CASE("Expired segments don't end the wait for segment limits", "[journal]") {
+  RecoveredBatches log(12);
+  Machine& machine = log.machine;
+  machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = RecoveredBatches::kValueBytes * 3 / 2});
+  machine.Settle();
+  log.Restart();
+  for (int i = 0; i < 3; ++i) log.Append();
+  REQUIRE(machine.Call([&](auto done) { machine.journal->AdvanceLogStart(Key(0), Offset(11), std::move(done)); }).ok());
+  machine.RunFor(absl::Minutes(1));
+  machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = RecoveredBatches::kValueBytes * 3 / 2});
+  machine.journal->OnSegmentLimitsSet();
+  machine.RunFor(absl::Seconds(2));
+  CHECK(log.Segments() == 4);
+}
+
+TEST_CASE("Segment limits that never arrive block nothing", "[journal]") {
+  RecoveredBatches log(26);
+  Machine& machine = log.machine;
+  bool has_space = false;
+  SECTION("a producer waits for space") {
+    machine.RunFor(absl::Seconds(5));
+    machine.journal->WhenQueueSpace([&] { has_space = true; });
+    machine.RunFor(absl::Seconds(2));
+    CHECK(has_space);
+  }
+  SECTION("a caller appends without waiting") { log.Append(); }
+  SECTION("the disk is short of space") {
+    machine.options.reserve_bytes = 32u << 20;
+    log.Restart();
+    machine.files.SetQuotaBytes(16u << 20);
+  }
+  SECTION("the journal shuts down") { machine.Settle(); }
+  machine.RunFor(absl::Seconds(2));
+  CHECK(log.Segments() == 1);
 }
 
 std::optional<int64_t> EpochAfter(FlushMode flush, bool in_order, FlushMode next) {

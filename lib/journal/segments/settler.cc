@@ -262,8 +262,9 @@ void Settler::Step() {
   step_bytes_ = rests_after_ = 0;
   if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
   TakeTick();
+  if (waits_for_limits_ && NeedsSpace()) waits_for_limits_ = false;
   catalog_->With([this](Catalog& catalog) {
-    if (!HasMuchExpired(catalog)) return;
+    if (waits_for_limits_ || !HasMuchExpired(catalog)) return;
     catalog.expired_bytes = 0;
     due_below_ = catalog.applied;
   });
@@ -413,6 +414,12 @@ absl::Status Settler::FinishRound() {
   return status;
 }
 
+// A journal that is full after a crash is no reason by itself, because it holds nobody up until the first append.
+bool Settler::NeedsSpace() const {
+  return (hooks_.is_disk_full != nullptr && hooks_.is_disk_full()) ||
+         (is_append_wanted_ && hooks_.is_journal_full != nullptr && hooks_.is_journal_full());
+}
+
 void Settler::TakeTick() {
   const Instant now = options_.clock->Now();
   if (!ticks_.empty() && now - ticks_.back().when < kTick) return;
@@ -423,7 +430,7 @@ void Settler::TakeTick() {
 bool Settler::IsDue(const Catalog& catalog, uint64_t position) const {
   const bool old =
       ticks_.front().when + options_.settle_age <= options_.clock->Now() && position < ticks_.front().position;
-  return old || position < due_below_ || hurry_until_.has_value() || IsFilling(catalog);
+  return position < due_below_ || hurry_until_.has_value() || (!waits_for_limits_ && (old || IsFilling(catalog)));
 }
 
 bool Settler::IsFilling(const Catalog& catalog) const {

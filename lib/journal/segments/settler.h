@@ -88,6 +88,7 @@ class Settler {
     std::function<void()> touch;                      // writes an empty frame; catalogs are named by journal position
     // While the disk is full, the settler doesn't rest, because it may free space by deleting obsolete files.
     std::function<bool()> is_disk_full = nullptr;
+    std::function<bool()> is_journal_full = nullptr;  // whether appends must wait for journal space
   };
 
   // The objects that the pointers refer to must outlive the settler. `catalogs` lists the catalogs on disk.
@@ -100,6 +101,14 @@ class Settler {
   void Stop();     // no further step begins
   void SetSegmentLimits(const PartitionKey& key, const SegmentLimits& limits) { limits_.Set(key, limits); }
   [[nodiscard]] SegmentLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
+  void OnSegmentLimitsSet() {
+    waits_for_limits_ = false;
+    Wake();
+  }
+  // Signals that a caller appends, or waits to append. From then on, a full journal ends the wait for segment limits.
+  void OnAppendWanted() {
+    if (waits_for_limits_) is_append_wanted_ = true;
+  }
   // Executor's thread only. catalogs_written counts the catalogs since startup; WantCatalogs requests two new ones.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
@@ -132,6 +141,7 @@ class Settler {
   // may never get space.
   [[nodiscard]] absl::Status CheckPinned() const;
   void SetStalled(const absl::Status& cause);  // an OK status ends the stall
+  [[nodiscard]] bool NeedsSpace() const;       // whether the settler can't afford to wait for segment limits
   void TakeTick();
   void MeasureRate(Instant now);
   // Whether the journal is so full that batches settle whatever their age.
@@ -170,6 +180,9 @@ class Settler {
   std::atomic<bool> stopping_{false};
   std::atomic<bool> save_catalogs_{false};
   std::atomic<bool> stalled_{false};
+  // While this is set, only SettleSoon and SettleAll make batches due.
+  std::atomic<bool> waits_for_limits_{options_.waits_for_segment_limits};
+  std::atomic<bool> is_append_wanted_{false};
 
   // Only the executor's thread uses the members below.
   Executor::TimerId timer_ = Executor::kNoTimer;  // timer of the next step
