@@ -48,7 +48,7 @@ void Housekeeping::CheckSome(std::shared_ptr<std::vector<journal::KnownPartition
     if (std::exchange(topic, TopicId(known.key.topic)) != TopicId(known.key.topic)) {
       settings = table_->SettingsIn(*image, topic);
     }
-    if (settings.has_value()) Check(known, *settings);
+    if (settings.has_value()) Check(*image, known, *settings);
     partitions->pop_back();
   }
   lease_->WhenCurrent([self = shared_from_this(), partitions = std::move(partitions)]() mutable {
@@ -56,17 +56,30 @@ void Housekeeping::CheckSome(std::shared_ptr<std::vector<journal::KnownPartition
   });
 }
 
-void Housekeeping::Check(const journal::KnownPartition& known, const partition::Settings& settings) {
+void Housekeeping::Check(const MetadataImage& image, const journal::KnownPartition& known,
+                         const partition::Settings& settings) {
   const std::shared_ptr<Partition> partition = table_->FindIfOpen({TopicId(known.key.topic), known.key.partition});
   if (partition != nullptr) ForgetProducers(partition.get(), settings);
+  if (partition == nullptr) RaiseSoleWatermark(image, known);
   if (settings.delete_old) Retain(known.key, settings);
   // A partition that hasn't been opened since the restart may still have records that are due for compaction. Such a
   // partition has no producer state in memory, so compaction finds the open transactions by reading the segments.
   if (settings.compact && partition == nullptr) Compact(known.key, settings, known.high_watermark);
 }
 
+// Retention and compaction stop at the stored high watermark, which lags after a crash. A sole replica has committed
+// its whole log, so its watermark can rise without the cost of opening the partition. Compaction sees the new value in
+// the next pass, once it is on disk.
+void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal::KnownPartition& known) {
+  if (known.high_watermark >= known.end) return;
+  const std::optional<PartitionInfo> info = image.FindPartition(TopicId(known.key.topic), known.key.partition);
+  if (!info.has_value() || info->replicas.size() != 1 || info->leader != context_->options.self) return;
+  context_->journal->RaiseWatermark(known.key, known.end);
+}
+
+// Do also opens the log, which CompactAll needs: a refused request may have made the Partition without opening its log.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
-  partition->Notify(
+  partition->Do(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
        max = static_cast<size_t>(settings.producers_max)](partition::Replica& replica, partition::Effects* /*out*/) {
         replica.producers().Expire(now_ms, after_ms, max);

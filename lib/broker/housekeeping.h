@@ -35,7 +35,8 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   // haven't been opened since startup.
   void CheckAll();
   void CheckSome(std::shared_ptr<std::vector<journal::KnownPartition>> partitions);
-  void Check(const journal::KnownPartition& known, const partition::Settings& settings);
+  void Check(const MetadataImage& image, const journal::KnownPartition& known, const partition::Settings& settings);
+  void RaiseSoleWatermark(const MetadataImage& image, const journal::KnownPartition& known);
   void ForgetProducers(Partition* partition, const partition::Settings& settings);
   void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
 

@@ -286,6 +286,7 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
 }
 
 void DiskJournal::Settle(absl::Duration limit, Done done) {
+  queue_.PushWatermarks(/*even_if_empty=*/false);  // the timer that stores them may not fire any more
   if (options_.flush == FlushMode::kNone) {
     // Settle flushes all acknowledged writes, and no further writes follow. It is therefore safe to store the broker
     // epoch again.

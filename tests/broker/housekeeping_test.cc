@@ -45,6 +45,13 @@ class Table {
       broker.machine.RunFor(absl::Seconds(1));
     }
   }
+  // Writes 40 records of 400 bytes with one flush, and crashes before their high watermark is stored.
+  void FillAndCrash() {
+    const Sent sent{.values = {std::string(400, 'x')}, .timestamp = NowMs(), .key = absl::string_view("key")};
+    for (int i = 0; i < 40; ++i) broker.Send(kTopicName, sent.Build());
+    broker.machine.Run();
+    broker.Crash();
+  }
   void Wait(absl::Duration time) { broker.machine.RunFor(time); }
   int64_t Start() { return broker.OffsetNow(kTopicName, -2).offset; }
   // The bytes of all partitions on disk.
@@ -264,6 +271,49 @@ TEST_CASE("a topic is compacted even if no client has used it since the broker s
   table.broker.Start();
   table.Wait(absl::Minutes(6));
   CHECK(table.Bytes() < before / 3);
+}
+
+TEST_CASE("a sole replica that no client uses after a crash drops its old records", "[housekeeping]") {
+  Table table;
+  const bool compacts = table.settings().compact = GENERATE(false, true);
+  table.settings().delete_old = !compacts;
+  table.settings().retention = absl::Minutes(1);
+  table.broker.CreateTopic(kTopicName);
+  table.FillAndCrash();
+  table.broker.Start();
+  const journal::KnownPartition known = table.broker.machine.journal->Partitions().at(0);
+  REQUIRE(known.high_watermark == Offset(0));
+  REQUIRE(known.end == Offset(40));
+  const bool is_looked_up = GENERATE(false, true);
+  if (is_looked_up) REQUIRE(table.broker.SendNow(kTopicName, "no batch").error_code != 0);
+  table.Wait(absl::Minutes(11));
+  CHECK(table.Bytes() <= (compacts ? known.bytes / 4 : 0));
+}
+
+TEST_CASE("housekeeping doesn't open an unused partition to raise its high watermark", "[housekeeping]") {
+  Table table;
+  table.broker.CreateTopic(kTopicName);
+  table.FillAndCrash();
+  table.broker.machine.options.scrub_bytes_per_second = 0;
+  table.broker.Start();
+  table.Wait(absl::Minutes(1));
+  const uint64_t reads = table.broker.machine.files.CountOf(testing::FileCall::kRead);
+  table.Wait(absl::Minutes(5));
+  CHECK(table.broker.machine.journal->Partitions().at(0).high_watermark == Offset(40));
+  CHECK(table.broker.machine.files.CountOf(testing::FileCall::kRead) == reads);
+}
+
+TEST_CASE("old records stay after a crash if another in-sync replica may lack them", "[housekeeping]") {
+  Table table;
+  table.settings().retention = absl::Minutes(1);
+  metadata::PartitionChangeRecord change;
+  change.id = {table.broker.CreateTopic(kTopicName), 0};
+  change.replicas = change.isr = ReplicaList{NodeId(1), NodeId(2)};
+  table.FillAndCrash();
+  table.broker.ApplyUnseen({change});
+  table.broker.Start();
+  table.Wait(absl::Minutes(11));
+  CHECK(table.Bytes() > 40 * 400);
 }
 
 TEST_CASE("the state of a long-idle producer expires", "[housekeeping]") {

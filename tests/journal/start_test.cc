@@ -144,6 +144,22 @@ TEST_CASE("A directory reports its broker's last epoch only if no record can hav
   CHECK(EpochAfter(FlushMode::kNone, /*in_order=*/false, FlushMode::kJournal) == std::nullopt);
 }
 
+TEST_CASE("A graceful shutdown stores the latest high watermarks", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 3, 100)) == absl::OkStatus());
+  machine.journal->RaiseWatermark(Key(0), Offset(2));
+  bool is_settled = false;
+  machine.journal->Settle(absl::Seconds(10), [&](const absl::Status& status) { is_settled = status.ok(); });
+  machine.RunFor(absl::Milliseconds(100));
+  REQUIRE(is_settled);
+  CHECK(machine.files.Contents("/data/replication-offset-checkpoint") == "0\n1\norders 0 2\n");
+  machine.Stop();
+  REQUIRE(machine.Start() == absl::OkStatus());
+  CHECK(machine.Open(Key(0)).value().high_watermark == Offset(2));
+}
+
 TEST_CASE("With FlushMode::kNone, an append completes at once and reaches the disk in about a second", "[journal]") {
   Machine machine;
   machine.options.flush = FlushMode::kNone;
