@@ -123,15 +123,14 @@ TableOrError AbortOneTransaction(AdminClient& admin, const TransactionsArgs& arg
   return TransactionsTable();
 }
 
+// Without this warning, the empty result for a mistyped id would read as "nothing hangs".
+void WarnOfUnknownBroker(const Context& context, AdminClient& admin, NodeId broker) {
+  const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
+  if (!cluster.ok() || std::ranges::count(cluster->brokers, broker, &BrokerDescription::id) > 0) return;
+  Warn(context, absl::StrCat("there is no broker ", broker.value(), "; quorate brokers lists them"));
+}
+
 absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admin, const TransactionsArgs& args) {
-  if (args.broker.has_value()) {
-    // An empty result for a mistyped id would read as "nothing hangs".
-    const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
-    if (!cluster.ok()) return OfRead(cluster.status());
-    if (std::ranges::count(cluster->brokers, NodeId(*args.broker), &BrokerDescription::id) == 0) {
-      return Bad(absl::StrCat("there is no broker ", *args.broker, "; quorate brokers lists them"));
-    }
-  }
   if (args.partition.has_value()) return std::vector<TopicPartition>{{args.topic, *args.partition}};
   const auto topics =
       admin.DescribeTopics(args.topic.empty() ? std::nullopt : std::optional(std::vector<std::string>{args.topic}));
@@ -196,6 +195,7 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
     return command->add_subcommand(name, text)->fallthrough()->callback([args, context, run] {
       args->now = context->clock->WallNow();
       const auto admin = Connect(*context, args->connection);
+      if (admin.ok() && args->broker.has_value()) WarnOfUnknownBroker(*context, **admin, NodeId(*args->broker));
       const TableOrError table = admin.ok() ? run(**admin, *args) : admin.status();
       context->exit_code = table.ok() ? kExitOk : Fail(*context, table.status());
       if (table.ok() && !table->columns.empty()) PrintTransactionsTable(*table, args->format, *context->out);
