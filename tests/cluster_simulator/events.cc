@@ -214,12 +214,12 @@ void Events::RestartFromStalePolicy(Random& random) {
   for (const auto& machine : cluster_->machines()) machine->TakeSnapshot();
   cluster_->RunFor(absl::Milliseconds(100));
   admin_.Configure(kPermanentTopic, {{"retention.ms", "-1"}, {"cleanup.policy", "delete"}});
-  cluster_->RunFor(absl::Seconds(2.5));
+  // Retention and compaction work only on segments. So run for long enough that the nodes move new records from their
+  // journals (write-ahead logs) into segments.
+  cluster_->RunFor(absl::Seconds(14));
   for (Machine* each : Shuffled(random)) each->Kill();
-  // Retention and compaction work only on segments. Run one node alone for long enough that it moves the last records
-  // from its journal (the write-ahead log) into segments.
   Shuffled(random).front()->Start().IgnoreError();
-  cluster_->RunFor(absl::Seconds(12));
+  cluster_->RunFor(absl::Seconds(3));
   StartAll(random);
 }
 
