@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -76,19 +75,13 @@ void CompleteDashes(const CLI::App& app, std::vector<std::string>* args) {
 }
 
 // An empty value is mostly a script's variable that wasn't set. If it counted as an absent option, `--topic ''` would
-// select all topics, and `--broker ''` all brokers.
-void RefuseEmptyValues(CLI::App* command) {
-  // Kafka's tools give these options a meaning when they are empty. A group or a client may have an empty id.
-  constexpr absl::string_view kMayBeEmpty[] = {
-      "configs --client",       "configs --entity-name", "consumer-groups --group",        "get-offsets --partitions",
-      "log-dirs --broker-list", "log-dirs --topic-list", "list --transactional-id-pattern"};
+// select all topics, and `--broker ''` all brokers. Other options may be empty.
+void RefuseEmptySelectors(CLI::App* command) {
   const CLI::Validator not_empty([](const std::string& text) { return text.empty() ? "the value is empty" : ""; }, "");
   for (CLI::Option* option : command->get_options()) {
-    const std::string name = absl::StrCat(command->get_name(), " ", option->get_name());
-    if (absl::StrContains(name, "--bootstrap-")) continue;  // its own error shows the expected form
-    if (option->get_expected_min() > 0 && std::ranges::count(kMayBeEmpty, name) == 0) option->check(not_empty);
+    if (Has("--topic --topic-partitions --broker", option->get_name())) option->check(not_empty);
   }
-  for (CLI::App* below : command->get_subcommands([](CLI::App*) { return true; })) RefuseEmptyValues(below);
+  for (CLI::App* below : command->get_subcommands([](CLI::App*) { return true; })) RefuseEmptySelectors(below);
 }
 
 constexpr char kFooter[] =
@@ -168,9 +161,7 @@ int RunProgram(const std::vector<std::string>& args, Context* context) {
   AddConsumerGroupsCommand(&app, context);
   AddGetOffsetsCommand(&app, context);
   AddDeleteRecordsCommand(&app, context);
-  for (CLI::App* command : app.get_subcommands([](CLI::App*) { return true; })) {
-    if (!Has("server dev storage", command->get_name())) RefuseEmptyValues(command);
-  }
+  RefuseEmptySelectors(&app);
 
   std::vector<std::string> rest(args.begin() + (args.empty() ? 0 : 1), args.end());
   if (!args.empty()) {

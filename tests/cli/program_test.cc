@@ -222,7 +222,7 @@ TEST_CASE("dev refuses a directory whose ~ the shell didn't expand", "[cli]") {
   CHECK_THAT(result.err, Catch::Contains("'~' isn't expanded"));
 }
 
-TEST_CASE("An empty value is refused, unless Kafka's tool gives it a meaning", "[cli]") {
+TEST_CASE("An empty value is refused where it would widen a selection", "[cli]") {
   FakeCluster cluster;
   const auto error = [&](std::vector<std::string> args) {
     args.insert(args.begin(), "quorate");
@@ -231,8 +231,6 @@ TEST_CASE("An empty value is refused, unless Kafka's tool gives it a meaning", "
   };
   const std::vector<std::vector<std::string>> lines = {
       {"topics", "--list", "--topic", ""},
-      {"topics", "--list", "--command-config", ""},
-      {"topics", "--create", "--topic", "t", "--replica-assignment", ""},
       {"configs", "--alter", "--add-config", "a=b", "--broker", ""},
       {"consumer-groups", "--reset-offsets", "--all-topics", "--to-earliest", "--execute", "--group", ""},
       {"get-offsets", "--topic", ""},
@@ -241,8 +239,10 @@ TEST_CASE("An empty value is refused, unless Kafka's tool gives it a meaning", "
   for (const std::vector<std::string>& line : lines) {
     CHECK_THAT(error(line), Contains(line[line.size() - 2] + ": the value is empty"));
   }
-  CHECK_THAT(error({"topics", "--create", "--topic", "t", "--config", "cleanup.policy="}), Contains("has no value"));
   CHECK(cluster.calls == 0);
+  CHECK(error({"topics", "--list", "--command-config", ""}).empty());
+  CHECK(
+      error({"topics", "--create", "--topic", "t", "--replica-assignment", "", "--config", "cleanup.policy="}).empty());
   CHECK(error({"transactions", "list", "--transactional-id-pattern", ""}).empty());
   CHECK(error({"consumer-groups", "--describe", "--group", ""}).empty());
 }

@@ -173,8 +173,6 @@ int Create(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   for (const std::string& pair : args.configs) {
     absl::StatusOr<ConfigChange> config = ParseConfig(pair, "--config");
     if (!config.ok()) return FailTopic(args, context, config.status());
-    if (config->value.empty())
-      return FailTopic(args, context, Bad(absl::StrCat("--config: '", pair, "' has no value")));
     topic.configs[config->key] = config->value;
   }
   if (HasCollisionCharacter(args.topic)) {
