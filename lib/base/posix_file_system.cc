@@ -31,7 +31,9 @@ namespace {
 // Records are nobody's business but the service's own user and group, whatever the umask.
 constexpr mode_t kFileMode = 0640;
 constexpr mode_t kDirectoryMode = 0750;
-constexpr size_t kZeroBlockBytes = 256u << 10;
+// One write of zeros sets the size of the page cache's folios. The kernel walks a whole folio for each later write and
+// sync in it, and counts all of it as written, so a log that syncs a few blocks at a time needs small folios.
+constexpr size_t kZeroBlockBytes = 32u << 10;
 constexpr size_t kPiecesPerCall = IOV_MAX;
 
 template <typename Call>
@@ -109,15 +111,9 @@ class PosixFile final : public File {
   }
 
   absl::Status ZeroFill(uint64_t offset, uint64_t length) override {
-    constexpr uint64_t kBlocksPerCall = 16;
     while (length > 0) {
-      pieces_.clear();
-      uint64_t bytes = 0;
-      while (bytes < length && pieces_.size() < kBlocksPerCall) {
-        const uint64_t block = std::min<uint64_t>(kZeroBlockBytes, length - bytes);
-        pieces_.push_back({const_cast<char*>(ZeroBlock()), static_cast<size_t>(block)});
-        bytes += block;
-      }
+      const uint64_t bytes = std::min<uint64_t>(kZeroBlockBytes - offset % kZeroBlockBytes, length);
+      pieces_.assign(1, {const_cast<char*>(ZeroBlock()), static_cast<size_t>(bytes)});
       if (absl::Status status = WritePieces(offset); !status.ok()) return status;
       offset += bytes;
       length -= bytes;
