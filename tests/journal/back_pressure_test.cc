@@ -161,5 +161,37 @@ TEST_CASE("The settler skips its pauses when batches reach the journal's retenti
   CHECK(quiet.directories.size() == QuietPartitions::kCount);
 }
 
+TEST_CASE("Slow deletions of expired segments leave the disk time for syncs, unless space is short", "[journal]") {
+  constexpr int kPartitions = 4;
+  static constexpr absl::Duration kDeletion = absl::Milliseconds(50);
+  Machine machine;
+  machine.options.reserve_bytes = 1u << 20;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  for (int p = 0; p < kPartitions; ++p) {
+    REQUIRE(machine.Create(Key(p)) == absl::OkStatus());
+    machine.journal->SetSegmentLimits(Key(p), {.segment_bytes = 1500});
+    for (int i = 0; i < 2; ++i) REQUIRE(machine.Append(Key(p), MakeBatch(i, 1, 1, 1000), i + 1) == absl::OkStatus());
+  }
+  machine.Settle();
+  const bool is_short = GENERATE(false, true);
+  if (is_short) machine.files.SetQuotaBytes(machine.files.TotalBytes() + (800u << 10));
+  std::vector<Instant> deletions;
+  machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (call.call == testing::FileCall::kRemove && call.path.ends_with("00000000000000000000.log")) {
+      deletions.push_back(machine.clock.Now());
+      machine.clock.Advance(kDeletion);
+    }
+    return absl::OkStatus();
+  });
+  for (int p = 0; p < kPartitions; ++p) {
+    machine.journal->AdvanceLogStart(Key(p), Offset(1), [](const absl::Status& status) { CHECK(status.ok()); });
+  }
+  machine.RunFor(absl::Seconds(20));
+  machine.files.SetHook(nullptr);
+  REQUIRE(deletions.size() == kPartitions);
+  for (size_t i = 1; i < deletions.size(); ++i)
+    CHECK(deletions[i] - deletions[i - 1] == (is_short ? 1 : 4) * kDeletion);
+}
+
 }  // namespace
 }  // namespace quorate::journal

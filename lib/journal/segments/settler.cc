@@ -167,6 +167,11 @@ constexpr size_t kRestingQueueMin = 256;
 constexpr int kRestPerWork = 39;  // the largest ratio of a rest's duration to the preceding round's duration
 // Limits the sum of the rests during one pass over all partitions.
 constexpr absl::Duration kRestPerCycleMax = absl::Minutes(15);
+// Deleting a large file can keep the disk from syncing, and evenly loaded partitions expire their segments together. So
+// a step ends after a slow deletion, and the settler pauses. The cap on the pause lets deletions keep up with any load.
+constexpr absl::Duration kSlowSweep = absl::Milliseconds(20);
+constexpr int kPausePerSweep = 3;
+constexpr absl::Duration kSweepPauseMax = absl::Milliseconds(400);
 
 }  // namespace
 
@@ -260,6 +265,7 @@ void Settler::Step() {
   waits_for_tick_ = false;
   MeasureRate(begun);
   step_bytes_ = rests_after_ = 0;
+  round_.ResetSweepTime();
   if (save_catalogs_.exchange(false)) catalogs_wanted_ = kCatalogsKept;
   TakeTick();
   if (waits_for_limits_ && NeedsSpace()) waits_for_limits_ = false;
@@ -276,7 +282,7 @@ void Settler::Step() {
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) status = std::move(broken);
   if (!status.ok()) return OnError(std::move(status));
   if (!round_.empty()) {
-    const absl::Duration delay = PacingDelay(begun);
+    const absl::Duration delay = std::max(PacingDelay(begun), SweepPause());
     busy_since_ = begun + delay;
     return Schedule(delay);
   }
@@ -334,7 +340,7 @@ absl::Status Settler::CheckPinned() const {
 
 absl::Status Settler::Work() {
   if (absl::Status status = round_.RemoveDirectories(); !status.ok()) return status;
-  while (step_bytes_ < SettlerRound::kStepBytes) {
+  while (step_bytes_ < SettlerRound::kStepBytes && round_.sweep_time() < kSlowSweep) {
     if (!round_.visiting()) {
       if (round_.IsFull() && MayRest()) {
         rests_after_ = round_.size();
@@ -414,7 +420,7 @@ absl::Status Settler::FinishRound() {
   return status;
 }
 
-// A journal that is full after a crash is no reason by itself, because it holds nobody up until the first append.
+// A journal that is full after a crash is no reason by itself, because it delays no caller until the first append.
 bool Settler::NeedsSpace() const {
   return (hooks_.is_disk_full != nullptr && hooks_.is_disk_full()) ||
          (is_append_wanted_ && hooks_.is_journal_full != nullptr && hooks_.is_journal_full());
@@ -469,6 +475,14 @@ absl::Duration Settler::PacingDelay(Instant begun) const {
   const double fill = static_cast<double>(segments_->used_bytes()) / static_cast<double>(options_.journal_bytes);
   const double share = std::clamp(2 - 4 * fill, 0.0, 1.0);  // 1 up to a quarter full, 0 from half full on
   return std::max(absl::ZeroDuration(), absl::Seconds(share * static_cast<double>(step_bytes_) / rate) - taken);
+}
+
+absl::Duration Settler::SweepPause() const {
+  if (round_.sweep_time() < kSlowSweep || hurry_until_.has_value() || NeedsSpace() ||
+      catalog_->With([this](const Catalog& catalog) { return IsFilling(catalog); })) {
+    return absl::ZeroDuration();
+  }
+  return std::min(kPausePerSweep * round_.sweep_time(), kSweepPauseMax);
 }
 
 bool Settler::MayRest() const {

@@ -151,6 +151,7 @@ class Settler {
   [[nodiscard]] bool HasMuchExpired(const Catalog& catalog) const;
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
   [[nodiscard]] absl::Duration PacingDelay(Instant begun) const;
+  [[nodiscard]] absl::Duration SweepPause() const;  // the pause after this step's deletions
   // Whether many partitions are queued, and nothing but their age makes them due.
   [[nodiscard]] bool MayRest() const;
   [[nodiscard]] absl::Duration RestAfter(size_t visits, absl::Duration taken) const;

@@ -113,7 +113,9 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   for (LogSegment& segment : log->segments) segment.pass = 0;
   if (!log->settled_before || log->sweep) {
     const bool truncates = !log->truncate_later && !log->direct;
+    const Instant began = options_.clock->Now();
     if (absl::Status status = directories_.Sweep(key, *log, truncates); !status.ok()) return status;
+    if (log->settled_before) sweep_time_ += options_.clock->Now() - began;
   }
   // Don't append after damage in the same segment, where a reader might not find the new batches.
   if (!log->segments.empty() && !log->damaged.empty() && log->damaged.back().end > log->segments.back().base)

@@ -27,6 +27,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
 #include "base/mutex.h"
 #include "journal/catalog/catalog.h"
 #include "journal/journal.h"
@@ -92,6 +93,10 @@ class SettlerRound {
   // Queues the partitions whose segments still hold truncated batches. Call it only when no reader is left.
   void QueueTruncatedSegments();
 
+  // The time that visits have spent deleting obsolete files since the last ResetSweepTime.
+  [[nodiscard]] absl::Duration sweep_time() const { return sweep_time_; }
+  void ResetSweepTime() { sweep_time_ = absl::ZeroDuration(); }
+
   [[nodiscard]] bool empty() const { return visits_.empty(); }
   [[nodiscard]] size_t size() const { return visits_.size(); }
   [[nodiscard]] bool visiting() const { return visiting_; }
@@ -147,6 +152,7 @@ class SettlerRound {
   bool removal_fails_ = false;           // the last directory removal failed, and that was logged
   uint64_t round_bytes_ = 0;
   size_t round_files_ = 0;  // files that stay open until the round is synced
+  absl::Duration sweep_time_;
 };
 
 }  // namespace quorate::journal
