@@ -1,6 +1,7 @@
 #include "broker/housekeeping.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 
 #include "base/simulation.h"
@@ -77,7 +78,8 @@ void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal:
   context_->journal->RaiseWatermark(known.key, known.end);
 }
 
-// Do also opens the log, which CompactAll needs: a refused request may have made the Partition without opening its log.
+// Do also opens the log, which raises a sole replica's high watermark. A refused request may have made the Partition
+// without opening its log.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
   partition->Do(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
@@ -137,7 +139,9 @@ void Housekeeping::CompactAll() {
     if (!settings.has_value() || !settings->compact) continue;
     one.partition->Notify([self = shared_from_this(), key = one.partition->key(), settings = *settings](
                               partition::Replica& replica, partition::Effects* /*out*/) {
-      if (replica.open()) self->Compact(key, settings, replica.last_stable());
+      // A follower on a full disk is rarely open, because each append fails. The journal then stops at its stored high
+      // watermark, and finds the open transactions in the segments.
+      self->Compact(key, settings, replica.open() ? replica.last_stable() : Offset(INT64_MAX));
     });
   }
   compacted_at_ = context_->clock->Now();

@@ -14,9 +14,17 @@ namespace {
 constexpr absl::Duration kCheckInterval = absl::Milliseconds(200);
 constexpr uint64_t kMetadataBytes = 1u << 20;  // the file system's own overhead
 constexpr uint64_t kCopies = 2;                // a record is written to the journal and to its segment
-// Some partitions may write into the reserved disk space (AllowReserve). A quarter of the reserve, capped at this size,
-// is held back for the metadata log, the catalog and deletions.
 constexpr uint64_t kLastReserveBytesMax = 32u << 20;
+
+// Writers stop in this order as the disk fills, so that none takes the space which the next one needs:
+//   the reserve        new batches
+//   half of it         batches that have offsets, such as a follower's
+//   LastReserve        new batches of the partitions that may use the reserve
+//   3/4 of that        their batches that have offsets
+//   half of that       compaction; the rest stays for the metadata log, the catalog and deletions
+uint64_t LastReserve(const JournalOptions& options) {
+  return std::min(options.reserve_bytes / 4, kLastReserveBytesMax);
+}
 
 }  // namespace
 
@@ -73,7 +81,7 @@ bool FreeSpace::HasFreeSpaceFor(uint64_t bytes) {
 bool FreeSpace::Borrow(uint64_t bytes) {
   Refresh();
   const MutexLock lock(mutex_);
-  if (free_ < Expected() + options_.reserve_bytes / 2 + bytes) return false;
+  if (free_ < Expected() + LastReserve(options_) / 2 + bytes) return false;
   taken_ += bytes / kCopies;  // Expected() multiplies taken_ by kCopies, but compaction writes its output only once
   return true;
 }
@@ -92,9 +100,9 @@ void FreeSpace::AllowReserve(const PartitionKey& key) {
 }
 
 bool FreeSpace::HasReserveFor(const PartitionKey& key, bool is_new) {
-  const uint64_t last = std::min(options_.reserve_bytes / 4, kLastReserveBytesMax);
+  const uint64_t last = LastReserve(options_);
   const MutexLock lock(mutex_);
-  return may_use_reserve_.contains(key) && free_ >= Expected() + (is_new ? last : last / 2);
+  return may_use_reserve_.contains(key) && free_ >= Expected() + (is_new ? last : last / 4 * 3);
 }
 
 absl::Status ExplainFull(FileSystem* files, const std::string& path, uint64_t bytes, absl::Status error) {

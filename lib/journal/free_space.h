@@ -38,8 +38,8 @@ class FreeSpace {
   void Take(uint64_t bytes);
   // Whether `bytes` can be written in addition to the accepted records, without using the reserve.
   bool HasFreeSpaceFor(uint64_t bytes);
-  // Sets space aside for a compaction's output. Fails if that would use more than half of the reserve. Compaction may
-  // use the reserve, because it frees more than it borrows and may be the only way out of a full disk.
+  // Sets space aside for a compaction's output. Compaction may use more of the reserve than any append,
+  // because it frees more than it borrows and may be the only way out of a full disk.
   bool Borrow(uint64_t bytes);
   void GiveBack(uint64_t bytes);  // call after deleting the files that used the borrowed bytes
 

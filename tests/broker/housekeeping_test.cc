@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "broker/replicas_fixture.h"
+#include "broker/replication/replica_channel.h"
 
 namespace quorate::broker {
 namespace {
@@ -271,6 +272,72 @@ TEST_CASE("a topic is compacted even if no client has used it since the broker s
   table.broker.Start();
   table.Wait(absl::Minutes(6));
   CHECK(table.Bytes() < before / 3);
+}
+
+// A leader whose log has `end` committed records with the same key. It responds at once, with one batch.
+class LeaderOfOneKey final : public ReplicaChannel {
+ public:
+  explicit LeaderOfOneKey(int64_t end) : end_(end) {}
+
+  void Fetch(NodeId /*leader*/, std::shared_ptr<const wire::FetchRequest> request, absl::Duration /*timeout*/,
+             Done<wire::FetchResponse> done) override {
+    auto response = std::make_shared<wire::FetchResponse>();
+    for (const auto& topic : request->topics) {
+      wire::FetchResponse::PartitionData data;
+      fetched = topic.partitions.at(0).fetch_offset;
+      if (fetched == end_) return std::move(done)(absl::UnavailableError("the test's log ends here"));
+      std::string batch = Sent{.values = {std::string(10'000, 'x')}, .key = absl::string_view("key")}.Build();
+      wire::SetBaseOffset(fetched, batch.data());
+      wire::SetLeaderEpoch(0, batch.data());
+      data.high_watermark = end_;
+      data.log_start_offset = 0;
+      data.records = {journal::ToPiece(std::move(batch))};
+      response->responses.push_back({"", topic.topic_id, {std::move(data)}});
+    }
+    std::move(done)(Received<wire::FetchResponse>{response, nullptr});
+  }
+  void ListOffsets(NodeId /*leader*/, std::shared_ptr<const wire::ListOffsetsRequest> /*request*/,
+                   absl::Duration /*timeout*/, Done<wire::ListOffsetsResponse> done) override {
+    std::move(done)(absl::UnavailableError("the test lists no offsets"));
+  }
+
+  int64_t fetched = 0;  // the follower's latest fetch offset
+
+ private:
+  const int64_t end_;
+};
+
+TEST_CASE("a follower whose disk fills with a compacted topic compacts it and catches up", "[housekeeping]") {
+  constexpr uint64_t kReserve = 1u << 20;
+  constexpr int64_t kRecords = 300;
+  LeaderOfOneKey leader(kRecords);
+  Table table;
+  table.broker.Stop();
+  table.broker.channel = &leader;
+  table.broker.machine.options.reserve_bytes = kReserve;
+  table.broker.Start();
+  table.settings().compact = true;
+  table.settings().delete_old = false;
+  table.settings().segment_bytes = GENERATE(100'000, 1 << 30);
+  table.settings().min_compaction_lag = absl::Hours(1);
+  testing::SimFileSystem& files = table.broker.machine.files;
+  files.SetQuotaBytes(files.TotalBytes() + 3 * kReserve);
+  table.Wait(absl::Seconds(1));
+  table.broker.CreateTopic(kTopicName, 1, {NodeId(2), NodeId(1)});
+  table.broker.ReadNow(kTopicName, 0);  // wakes the dormant partition
+  table.Wait(absl::Minutes(5));
+  REQUIRE(leader.fetched > 0);
+  REQUIRE(leader.fetched < kRecords);
+  if (GENERATE(false, true)) {
+    table.broker.Stop();
+    table.broker.machine.options.create = false;
+    table.broker.Start();
+  }
+
+  table.Change([](partition::Settings& now) { now.min_compaction_lag = absl::ZeroDuration(); });
+  table.Wait(absl::Minutes(3));
+  CHECK(leader.fetched == kRecords);
+  CHECK(table.broker.machine.journal->CheckAppend() == absl::OkStatus());
 }
 
 TEST_CASE("a sole replica that no client uses after a crash drops its old records", "[housekeeping]") {

@@ -91,6 +91,7 @@ class OneBroker final : public ProducerIdSource {
     needs.executors = &machine.executors;
     needs.journal = machine.journal.get();
     needs.controller = controller;
+    needs.channel = channel;
     needs.producer_ids = this;
     needs.settings = [this](const MetadataImage&, const TopicInfo& topic) { return settings[std::string(topic.name)]; };
     needs.make_coordinator = make_coordinator_;
@@ -230,8 +231,9 @@ class OneBroker final : public ProducerIdSource {
   }
 
   journal::Machine machine;
-  // Changes to `controller` and `epoch` take effect at the next Start.
+  // Changes to `controller`, `channel` and `epoch` take effect at the next Start.
   ControllerChannel* controller = nullptr;
+  ReplicaChannel* channel = nullptr;
   BrokerEpoch epoch{1};
   std::unique_ptr<Replicas> replicas;
   std::map<std::string, partition::Settings> settings;

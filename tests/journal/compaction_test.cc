@@ -402,5 +402,32 @@ TEST_CASE("On a full disk, the newest segment is compacted too, and records are 
   CHECK(std::ssize(log.Records()) == unique + 3);
 }
 
+TEST_CASE("No kind of append takes the space that compaction needs", "[journal]") {
+  constexpr uint64_t kReserve = 16u << 20;
+  Compacted log;
+  log.machine.Stop();
+  log.machine.options.reserve_bytes = kReserve;
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 4'000'000});
+  if (GENERATE(false, true)) log.machine.journal->AllowReserve(Key(0));
+  log.machine.files.SetQuotaBytes(log.machine.files.TotalBytes() + kReserve * 3 / 2);
+  log.machine.RunFor(absl::Seconds(1));
+  // A follower appends without CheckAppend, and tries again after each refusal.
+  for (int refusals = 0; refusals < 3;) {
+    wire::BatchBuilder builder({.base_offset = log.end, .leader_epoch = 1});
+    builder.Add({.timestamp = kNow, .key = "key", .value = std::string(10'000, 'v')});
+    if (log.machine.Append(Key(0), builder.Build(), log.end + 1).ok()) {
+      ++log.end;
+      refusals = 0;
+    } else {
+      ++refusals;
+      log.machine.RunFor(absl::Minutes(1));
+    }
+  }
+  log.Compact();
+  CHECK(log.machine.journal->CheckAppend() == absl::OkStatus());
+  CHECK(std::ssize(log.Records()) == 1);
+}
+
 }  // namespace
 }  // namespace quorate::journal

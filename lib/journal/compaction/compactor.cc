@@ -11,6 +11,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kRetry = absl::Seconds(1);
+constexpr absl::Duration kReportInterval = absl::Minutes(1);
 
 bool IsLastSegmentClosed(const PartitionLog& log) {
   return log.roll && !log.segments.empty() && log.segments.back().complete_at != UINT64_MAX;
@@ -201,6 +202,11 @@ void Compactor::Finish(const absl::Status& status) {
   // A cancelled pass may have failed only because its segments were deleted, so report success.
   const absl::Status result = current ? status : absl::OkStatus();
   if (ReasonOf(result) == Reason::kCorruption) hooks_.damaged(key_, generation, damaged, result);
+  if (ReasonOf(result) == Reason::kDiskFull && options_.clock->Now() >= next_report_) {
+    next_report_ = options_.clock->Now() + kReportInterval;
+    options_.log_sink->Write(LogLevel::kWarning, "journal",
+                             absl::StrCat("event=compaction_postponed cause=\"", result.message(), "\""));
+  }
   Complete(key_, result);
   if (!requests_.empty()) Schedule(absl::ZeroDuration());
 }

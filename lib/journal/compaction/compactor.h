@@ -86,6 +86,7 @@ class Compactor {
 
   // Only the executor's thread uses the members below.
   std::map<PartitionKey, Request> requests_;
+  Instant next_report_;  // the earliest time to log another lack of space
   bool scheduled_ = false;
   PartitionKey key_;                      // the partition of the running pass
   uint64_t number_ = 0;                   // the number of the running pass
