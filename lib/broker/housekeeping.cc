@@ -98,7 +98,7 @@ void Housekeeping::Retain(const journal::PartitionKey& key, const partition::Set
     if (partition == nullptr) return;
     // A replica that is being opened may have read the old log start offset, so pass it the new one.
     partition->Do([start = *start](partition::Replica& replica, partition::Effects* out) {
-      if (replica.open()) replica.RaiseStart(start, out);
+      if (replica.open()) replica.AdvanceLogStart(start, out);
     });
   });
 }

@@ -219,7 +219,7 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
                             r.OnEpochDurable(clock->Now(), epoch, out);
                           }));
       return;
-    case Kind::kRaiseStart:
+    case Kind::kAdvanceLogStart:
       if (to_store_.empty()) snapshots_.Flush(replica_);
       journal->AdvanceLogStart(key(), offset, written([clock, offset](Replica& r, Effects* out) {
                                  r.OnStartDurable(clock->Now(), offset, out);

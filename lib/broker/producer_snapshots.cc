@@ -99,7 +99,7 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
   void OnWalked(const absl::Status& status) {
     if (!status.ok()) return std::move(done_)(status);
     if (next_ < log_.end) OnGap();
-    log_.producers.RaiseStart(log_.start);
+    log_.producers.AdvanceLogStart(log_.start);
     log_.producers_partial = !log_.producers.holes().empty();
     if (has_gap_ && !unseen_.empty()) return EndVanishedTransactions();
     std::move(done_)(std::move(log_));

@@ -53,7 +53,7 @@ class EpochList {
   }
 
   // Advances the log start offset. The epoch that contains `start` now begins there.
-  void RaiseStart(Offset start) {
+  void AdvanceLogStart(Offset start) {
     size_t before = 0;
     while (before < entries_.size() && entries_[before].start <= start) ++before;
     if (before == 0) return;

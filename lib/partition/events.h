@@ -64,10 +64,10 @@ struct Placement {
 // method that is named below.
 struct LogChange {
   enum class Kind : uint8_t {
-    kStartEpoch,  // `epoch` begins at `offset`. Report with OnEpochDurable
-    kRaiseStart,  // the log begins at `offset`. Report with OnStartDurable
-    kReset,       // the log is empty and goes on at `offset`. Report with OnDurable
-    kTruncate,    // drop everything from `offset` on. Then reload the log and report with OnOpened
+    kStartEpoch,       // `epoch` begins at `offset`. Report with OnEpochDurable
+    kAdvanceLogStart,  // the log begins at `offset`. Report with OnStartDurable
+    kReset,            // the log is empty and goes on at `offset`. Report with OnDurable
+    kTruncate,         // drop everything from `offset` on. Then reload the log and report with OnOpened
   };
   Kind kind = Kind::kStartEpoch;
   int32_t epoch = -1;

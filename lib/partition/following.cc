@@ -121,7 +121,7 @@ size_t Following::AppendBatches(Instant now, const Fetched& response, int64_t wa
 void Following::TakeLeaderStart(Offset leader_start, Effects* out) {
   // Everything below the leader's log start offset is committed.
   if (leader_start > log_.high_watermark() && leader_start <= log_.end()) log_.SetWatermark(leader_start, out);
-  log_.RaiseStart(leader_start, out);
+  log_.AdvanceLogStart(leader_start, out);
 }
 
 void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects* out) {

@@ -556,7 +556,7 @@ void Leading::DeleteRecords(Instant now, Offset offset, uint64_t token, Instant 
     out->finished.push_back({token, wire::kOffsetOutOfRange, kNoOffset});
     return;
   }
-  log_.RaiseStart(offset, out);
+  log_.AdvanceLogStart(offset, out);
   deletions_.Add(token, offset, log_.start(), deadline);
   FinishDeletions(out);
   OnTime(now, out);

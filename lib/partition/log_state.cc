@@ -127,13 +127,13 @@ void LogState::SetWatermark(Offset offset, Effects* out) {
   producers_.OnHighWatermark(high_watermark_);
 }
 
-void LogState::RaiseStart(Offset offset, Effects* out) {
+void LogState::AdvanceLogStart(Offset offset, Effects* out) {
   if (!open_ || offset <= start_ || offset > high_watermark_) return;
   start_ = offset;
-  producers_.RaiseStart(offset);
+  producers_.AdvanceLogStart(offset);
   SetDamage(std::exchange(damaged_, {}));
   if (damaged_.empty() && !producers_outdated_) producers_partial_ = false;
-  out->log.push_back({.kind = LogChange::Kind::kRaiseStart, .offset = offset});
+  out->log.push_back({.kind = LogChange::Kind::kAdvanceLogStart, .offset = offset});
 }
 
 void LogState::OnStartDurable(Offset start) {
@@ -142,7 +142,7 @@ void LogState::OnStartDurable(Offset start) {
   // Old epochs are needed until other replicas can see the new log start offset. Without those epochs, the leader
   // couldn't detect that a follower diverges below that offset. The follower would then briefly serve its diverging
   // records.
-  epochs_.RaiseStart(durable_start_);
+  epochs_.AdvanceLogStart(durable_start_);
 }
 
 void LogState::Truncate(Offset offset, Effects* out) {

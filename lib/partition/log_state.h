@@ -83,7 +83,7 @@ class LogState {
   void BeginEpoch(int32_t epoch, Offset start) { epochs_.Begin(epoch, start); }
   void OnDurable(Offset end) { durable_ = std::max(durable_, std::min(end, end_)); }
   void SetWatermark(Offset offset, Effects* out);
-  void RaiseStart(Offset offset, Effects* out);
+  void AdvanceLogStart(Offset offset, Effects* out);
   void OnStartDurable(Offset start);
   void Truncate(Offset offset, Effects* out);
   void Reset(Offset offset, Effects* out);

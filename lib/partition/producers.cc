@@ -297,7 +297,7 @@ std::vector<Producers::Description> Producers::Describe() const {
   return all;
 }
 
-void Producers::RaiseStart(Offset start) {
+void Producers::AdvanceLogStart(Offset start) {
   const auto kept = std::lower_bound(aborted_.begin(), aborted_.end(), start,
                                      [](const Aborted& entry, Offset offset) { return entry.last < offset; });
   aborted_.erase(aborted_.begin(), kept);

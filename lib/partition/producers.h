@@ -94,7 +94,7 @@ class Producers {
   void OnHighWatermark(Offset high_watermark);
   // The aborted transactions that overlap [from, to), and aren't forgotten.
   [[nodiscard]] std::vector<Aborted> AbortedIn(Offset from, Offset to) const;
-  void RaiseStart(Offset start);
+  void AdvanceLogStart(Offset start);
   [[nodiscard]] bool HasAbortedFrom(Offset from) const {
     return from < forgotten_.below || (!aborted_.empty() && aborted_.back().last >= from);
   }

@@ -81,7 +81,7 @@ class Replica {
   // replicas have the new log start offset (K-L32).
   void DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out);
   // Deletes the records below `offset` for retention. Unlike in DeleteRecords, no caller waits for the followers.
-  void RaiseStart(Offset offset, Effects* out) { log_.RaiseStart(offset, out); }
+  void AdvanceLogStart(Offset offset, Effects* out) { log_.AdvanceLogStart(offset, out); }
   void OnStartDurable(Instant now, Offset start, Effects* out);
 
   // ---- The ISR ----

@@ -25,11 +25,11 @@ void ModelLog::Change(const LogChange& change) {
       epochs = list.entries();
       return;
     }
-    case LogChange::Kind::kRaiseStart: {
+    case LogChange::Kind::kAdvanceLogStart: {
       start = std::max(start, change.offset);
       high_watermark = std::max(high_watermark, start);
       EpochList list(epochs);
-      list.RaiseStart(change.offset);
+      list.AdvanceLogStart(change.offset);
       epochs = list.entries();
       return;
     }

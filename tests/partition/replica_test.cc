@@ -66,7 +66,7 @@ TEST_CASE("a follower doesn't keep its old log start offset after a reset", "[re
   const std::vector<BatchInfo> batches = {Batch(95, 10)};
   const Fetched answer{.high_watermark = Offset(105), .start = Offset(100), .batches = batches};
   CHECK(lone.replica.OnFetched(Instant(), *asked, answer, 0, &lone.effects) == 1);
-  const std::vector<LogChange> changes = {{.kind = LogChange::Kind::kRaiseStart, .offset = Offset(100)},
+  const std::vector<LogChange> changes = {{.kind = LogChange::Kind::kAdvanceLogStart, .offset = Offset(100)},
                                           {.kind = LogChange::Kind::kReset, .offset = Offset(95)}};
   CHECK(lone.effects.log == changes);
   lone.replica.OnStartDurable(Instant(), Offset(100), &lone.effects);

@@ -208,7 +208,7 @@ void WorldBrokers::Change(int id, const LogChange& change) {
               Do(id, [&](Replica& replica, Effects* out) {
                 if (change.kind == LogChange::Kind::kStartEpoch)
                   replica.OnEpochDurable(stage_.now(), change.epoch, out);
-                if (change.kind == LogChange::Kind::kRaiseStart)
+                if (change.kind == LogChange::Kind::kAdvanceLogStart)
                   replica.OnStartDurable(stage_.now(), change.offset, out);
                 if (change.kind == LogChange::Kind::kReset) replica.OnDurable(stage_.now(), change.offset, out);
                 if (change.kind == LogChange::Kind::kTruncate) {
