@@ -60,7 +60,7 @@ class ConnectionImpl final : public ClientConnection,
 
   void Call(ClientCall call) override;
   void Connect(absl::Duration after) override;
-  void Look() override;
+  void CheckAlive() override;
   void Stop() override;
 
  private:
@@ -222,7 +222,7 @@ void ConnectionImpl::Connect(absl::Duration after) {
   });
 }
 
-void ConnectionImpl::Look() {
+void ConnectionImpl::CheckAlive() {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (stopped_ || state_ == State::kReady) return;
   if (!std::exchange(lost_, true)) lost_at_ = net::MonotonicNow();

@@ -86,7 +86,7 @@ class ClientConnection {
   virtual void Connect(absl::Duration after) = 0;
   // Checks whether the broker is up by connecting to it, unless already connected. `on_gone` runs if the broker refuses
   // the connection.
-  virtual void Look() = 0;
+  virtual void CheckAlive() = 0;
   // Fails all current and later calls. Waits for running callbacks to finish. Don't call it on the I/O thread.
   virtual void Stop() = 0;
 };

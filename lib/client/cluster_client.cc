@@ -77,7 +77,7 @@ absl::Status GiveUp(const std::vector<absl::Status>& errors, const Deadline& dea
   const std::string timeout = ShownDuration(deadline.timeout);
   if (heard.empty()) {
     return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
-                     absl::StrCat("the timeout of ", timeout, " left no time to ask a server"));
+                     absl::StrCat("the timeout of ", timeout, " left no time to contact a server"));
   }
   std::stable_partition(heard.begin(), heard.end(),
                         [](const absl::Status& error) { return ReasonOf(error) != Reason::kUnreachable; });
@@ -166,9 +166,9 @@ ClusterClient::ClusterClient(AdminClientOptions options)
 // ---- Retries -------------------------------------------------------------------------------------------
 
 absl::StatusOr<Server> ClusterClient::Probe(const Endpoint& endpoint, const Route& route, const Deadline& deadline,
-                                            absl::Duration patience) {
+                                            absl::Duration probe_timeout) {
   const Instant now = SystemClock()->Now();
-  const Instant until = patience < deadline.at - now ? now + patience : deadline.at;
+  const Instant until = probe_timeout < deadline.at - now ? now + probe_timeout : deadline.at;
   absl::StatusOr<Server> server = connections_.Probe(endpoint, until, route.accepts_rpc);
   if (server.ok()) server->deadline = deadline.at;
   if (ReasonOf(server.status()) != Reason::kDeadlineExceeded) return server;
@@ -182,9 +182,9 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
   const std::vector<Endpoint>& endpoints = bootstraps ? servers_ : route.servers;
   const size_t first = bootstraps ? first_server_.load() : 0;
   std::vector<absl::Status> errors(endpoints.size());  // each server's last error
-  absl::Duration patience = endpoints.size() == 1
-                                ? absl::InfiniteDuration()
-                                : std::min(kFirstProbeMax, deadline.timeout / (std::ssize(endpoints) + 1));
+  absl::Duration probe_timeout = endpoints.size() == 1
+                                     ? absl::InfiniteDuration()
+                                     : std::min(kFirstProbeMax, deadline.timeout / (std::ssize(endpoints) + 1));
   Backoff backoff(kRetryBackoffMin, kRetryBackoffMax);
   for (bool failed_before = false;;) {
     absl::Duration delay = backoff.Next();
@@ -196,8 +196,8 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
       if (left <= absl::ZeroDuration() || (failed_before && left < std::min(deadline.timeout / 4, kLastAttemptMin))) {
         return GiveUp(errors, deadline, true);
       }
-      absl::StatusOr<Server> server = Probe(endpoints[i], route, deadline, patience);
-      any_cut_short |= !server.ok() && left - (deadline.at - SystemClock()->Now()) >= patience;
+      absl::StatusOr<Server> server = Probe(endpoints[i], route, deadline, probe_timeout);
+      any_cut_short |= !server.ok() && left - (deadline.at - SystemClock()->Now()) >= probe_timeout;
       if (server.ok() && NeedsBroker(route) && !server->is_broker) {
         errors[i] = Explain(endpoints[i], MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                                                     "this is a controller's port, and the request needs a broker"));
@@ -227,7 +227,7 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
     }
     const bool all_had_their_try = any_responded || !any_cut_short;
     if ((!route.retries && all_had_their_try) || unsuitable == endpoints.size()) return GiveUp(errors, deadline, false);
-    if (!all_had_their_try) patience *= 2;
+    if (!all_had_their_try) probe_timeout *= 2;
     // Every server has failed, so back off before the next round.
     WaitUntil(std::min(SystemClock()->Now() + delay, deadline.at));
   }
@@ -300,14 +300,14 @@ absl::StatusOr<ClusterClient::Statuses<std::string>> ClusterClient::SendToCoordi
       send);
 }
 
-absl::Status ClusterClient::AskAllCoordinators(const Server& bootstrap, CoordinatorType type,
-                                               absl::FunctionRef<absl::Status(const Server&)> ask) {
+absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, CoordinatorType type,
+                                               absl::FunctionRef<absl::Status(const Server&)> list) {
   const std::vector<std::string> topic = {type == CoordinatorType::kGroup ? "__consumer_offsets"
                                                                           : "__transaction_state"};
   const absl::StatusOr<wire::MetadataResponse> before = FetchMetadata(bootstrap, topic);
   if (!before.ok()) return before.status();
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
-    if (absl::Status failed = ask(broker); !failed.ok()) return failed;
+    if (absl::Status failed = list(broker); !failed.ok()) return failed;
   }
   const absl::StatusOr<wire::MetadataResponse> after = FetchMetadata(bootstrap, topic);
   if (!after.ok()) return after.status();

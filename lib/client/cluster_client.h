@@ -129,10 +129,10 @@ class ClusterClient {
   absl::StatusOr<Statuses<std::string>> SendToCoordinators(CoordinatorType type, const std::vector<std::string>& keys,
                                                            Effect effect, SendBatch<std::string> send);
 
-  // Calls `ask` for each unfenced broker, to list what it coordinates. A partition of the coordinators' topic that
+  // Calls `list` for each unfenced broker, to list what it coordinates. A partition of the coordinators' topic that
   // moves between two of these calls may be in neither response. In that case the result is a retriable error.
-  absl::Status AskAllCoordinators(const Server& bootstrap, CoordinatorType type,
-                                  absl::FunctionRef<absl::Status(const Server&)> ask);
+  absl::Status ForEachCoordinator(const Server& bootstrap, CoordinatorType type,
+                                  absl::FunctionRef<absl::Status(const Server&)> list);
 
   // Sends one Metadata request for `topics`, or for all topics if nullopt. It never auto-creates a topic.
   absl::StatusOr<wire::MetadataResponse> FetchMetadata(const Server& server,
@@ -145,9 +145,9 @@ class ClusterClient {
   template <typename Key>
   using Locations = std::map<Key, absl::StatusOr<Server>>;
 
-  // Fails with kUnreachable if the server hasn't responded within `patience`, or by the deadline.
+  // Fails with kUnreachable if the server hasn't responded within `probe_timeout`, or by the deadline.
   absl::StatusOr<Server> Probe(const Endpoint& endpoint, const Route& route, const Deadline& deadline,
-                               absl::Duration patience);
+                               absl::Duration probe_timeout);
   absl::StatusOr<Server> Resolve(const Route& route, const Server& bootstrap);
   absl::StatusOr<Server> FindActiveController(const Server& controller);
   absl::StatusOr<Locations<TopicPartition>> FindLeaders(const Server& server,

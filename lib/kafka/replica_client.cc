@@ -115,9 +115,9 @@ class ClientImpl final : public ReplicaClient {
     const std::shared_ptr<ClientConnection> connection = ConnectionTo({broker, Lane::kFetch});
     if (connection != nullptr) connection->Connect(after);
   }
-  void Look(NodeId broker) override {
+  void CheckAlive(NodeId broker) override {
     const std::shared_ptr<ClientConnection> connection = ConnectionTo({broker, Lane::kFetch});
-    if (connection != nullptr) connection->Look();
+    if (connection != nullptr) connection->CheckAlive();
   }
   void Stop() override;
 

@@ -44,7 +44,7 @@ class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChan
   // once `after` has passed. If the broker is gone then, `on_broker_gone` runs, even if it has run before.
   virtual void Watch(NodeId broker, absl::Duration after) = 0;
   // Probes now whether the broker is gone, even if there was never a connection to it.
-  virtual void Look(NodeId broker) = 0;
+  virtual void CheckAlive(NodeId broker) = 0;
   // Fails all current and later calls. No callback runs after Stop returns. Idempotent.
   virtual void Stop() = 0;
 };

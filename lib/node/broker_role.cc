@@ -53,7 +53,7 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   log_reporter_->OnMetadata(image, delta);
   lifecycle_->OnMetadata(image->provenance().end);
   if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
-    parts_.executor->Post([this] { TellWhoKeepsIsrs(); });
+    parts_.executor->Post([this] { ChooseIsrOwner(); });
   }
   // The controller lets a broker shut down only after all other brokers have seen the metadata record of its controlled
   // shutdown (KIP-500). So send a heartbeat as soon as such a record arrives. Kafka waits for the next regular
@@ -79,11 +79,11 @@ void BrokerRole::OnBrokerStatus(const broker::LifecycleStatus& now) {
   log_reporter_->SetBrokerEpoch(now.epoch);
   const bool leads = now.state == BrokerState::kRecovery || now.state == BrokerState::kRunning;
   if (now.epoch != kNoBrokerEpoch) parts_.data->OnRegistered(now.epoch);
-  if (KafkaErrorOf(now.problem) == wire::kDuplicateBrokerRegistration) parts_.data->OnFormerLifeInTheWay();
+  if (KafkaErrorOf(now.problem) == wire::kDuplicateBrokerRegistration) parts_.data->OnDuplicateRegistration();
   if (now.state == BrokerState::kRunning) parts_.data->OnInService();
   leading_epoch_ = leads ? now.epoch : kNoBrokerEpoch;
   probes_->SetBrokerEpoch(leading_epoch_);
-  TellWhoKeepsIsrs();
+  ChooseIsrOwner();
   parts_.status->Update([&](NodeStatus& status) {
     status.broker = now.state;
     status.broker_epoch = now.epoch;
@@ -109,7 +109,7 @@ void BrokerRole::LeaveBecause(absl::Status cause) {
 // Chooses whether IsrKeeper or DataPlane maintains the ISRs. Below quorate.version 1, some brokers may run a release
 // that stores no records. IsrKeeper is in charge then, and treats every live replica as in sync. From version 1 on,
 // DataPlane is in charge, and treats a replica as in sync only if it has the leader's records.
-void BrokerRole::TellWhoKeepsIsrs() {
+void BrokerRole::ChooseIsrOwner() {
   const bool has_records = parts_.image->Load()->quorate_version() >= 1;
   isr_keeper_->SetBrokerEpoch(has_records ? kNoBrokerEpoch : leading_epoch_);
   parts_.data->SetLeadingEpoch(has_records ? leading_epoch_ : kNoBrokerEpoch);

@@ -57,7 +57,7 @@ class BrokerRole {
 
  private:
   void OnBrokerStatus(const broker::LifecycleStatus& now);
-  void TellWhoKeepsIsrs();
+  void ChooseIsrOwner();
 
   const NodeOptions& options_;
   const NodeDependencies& dependencies_;

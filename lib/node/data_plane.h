@@ -89,8 +89,8 @@ class DataPlane {
   void OnRegistered(BrokerEpoch epoch);
   // Called when the controller refuses to register this broker, because the controller believes that the broker's
   // previous process is still alive.
-  void OnFormerLifeInTheWay() {
-    if (watch_ != nullptr) watch_->OnFormerLifeInTheWay();
+  void OnDuplicateRegistration() {
+    if (watch_ != nullptr) watch_->OnDuplicateRegistration();
   }
   // Called when this broker has caught up with the metadata and is unfenced. Clients are served from then on.
   void OnInService();

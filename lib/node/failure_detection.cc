@@ -42,20 +42,20 @@ void BrokerWatch::Watch(NodeId broker, absl::Duration after) {
 }
 
 void BrokerWatch::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
-  const auto look_at = [this](const BrokerInfo& broker) {
+  const auto watch = [this](const BrokerInfo& broker) {
     if (broker.id != self_ && broker.active()) Watch(broker.id, absl::ZeroDuration());
     return true;
   };
   if (delta.everything) {
-    image->ForEachBroker(look_at);
+    image->ForEachBroker(watch);
     return;
   }
   for (const NodeId id : delta.brokers) {
-    if (const BrokerInfo* broker = image->FindBroker(id); broker != nullptr) look_at(*broker);
+    if (const BrokerInfo* broker = image->FindBroker(id); broker != nullptr) watch(*broker);
   }
 }
 
-void BrokerWatch::OnFormerLifeInTheWay() {
+void BrokerWatch::OnDuplicateRegistration() {
   const MetadataImagePtr image = requests_->Image();
   const BrokerInfo* former = image->FindBroker(self_);
   if (former == nullptr) return;
@@ -63,7 +63,7 @@ void BrokerWatch::OnFormerLifeInTheWay() {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (client_ == nullptr) return;
   image->ForEachBroker([this](const BrokerInfo& broker) {
-    if (broker.id != self_ && broker.active()) client_->Look(broker.id);
+    if (broker.id != self_ && broker.active()) client_->CheckAlive(broker.id);
     return true;
   });
 }

@@ -57,7 +57,7 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   // Probes all active brokers. Call it when this broker can't register because its previous incarnation still counts as
   // alive: other brokers may have died with it.
-  void OnFormerLifeInTheWay();
+  void OnDuplicateRegistration();
   // Called when the broker's port refuses connections.
   void OnGone(NodeId broker);
 

@@ -235,8 +235,8 @@ void Monitor::AddSurvey(absl::Duration wait_max, http::Snapshot* snapshot) {
   }
   for (http::BrokerFacts& broker : facts.brokers) {
     if (broker.id == options_.id || broker.fenced) continue;
-    for (const http::BrokerFacts& asked : survey_.brokers) {
-      if (asked.id == broker.id) broker.reached = asked.reached;
+    for (const http::BrokerFacts& surveyed : survey_.brokers) {
+      if (surveyed.id == broker.id) broker.reached = surveyed.reached;
     }
     for (const http::DiskFacts& disk : survey_.disks) {
       if (disk.node == broker.id) facts.disks.push_back(disk);

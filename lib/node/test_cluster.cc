@@ -647,12 +647,12 @@ absl::Status Cluster::CreateTopic(NewTopic topic) {
     if (Node* each = node(id); each != nullptr && !faults_.IsIsolated(NodeId(id))) up.push_back(each);
   }
   if (up.empty()) return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "all nodes are down or isolated");
-  struct Answer {
+  struct Response {
     std::mutex mutex;
     std::condition_variable came;
     std::optional<absl::Status> status;
   };
-  const auto response = std::make_shared<Answer>();
+  const auto response = std::make_shared<Response>();
   const std::string name = topic.name;
   up.front()->CreateTopics({std::move(topic)}, false, given_.start_timeout,
                            [response](absl::StatusOr<std::vector<TopicResult>> results) {

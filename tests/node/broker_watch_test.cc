@@ -18,7 +18,7 @@ constexpr absl::Duration kSession = absl::Seconds(9);
 class WatchingClient : public kafka::ReplicaClient {
  public:
   void Watch(NodeId, absl::Duration after) override { looks.push_back(after); }
-  void Look(NodeId) override {}
+  void CheckAlive(NodeId) override {}
   void Stop() override {}
   void Fetch(NodeId, std::shared_ptr<const wire::FetchRequest>, absl::Duration, Done<wire::FetchResponse>) override {}
   void ListOffsets(NodeId, std::shared_ptr<const wire::ListOffsetsRequest>, absl::Duration,

@@ -44,8 +44,8 @@ struct RecordSelection {
   std::optional<int32_t> partition = {};
   int64_t offset = RD_KAFKA_OFFSET_END;  // the first offset, or one of librdkafka's logical offsets
   std::string group = {};
-  bool includes_internal = false;           // `include` also matches internal topics
-  absl::Duration timeout = kKafkaPatience;  // the time allowed to reach the cluster
+  bool includes_internal = false;                 // `include` also matches internal topics
+  absl::Duration timeout = kKafkaTimeoutDefault;  // the time allowed to reach the cluster
 };
 
 class RecordSource {
@@ -455,7 +455,7 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   const absl::StatusOr<RecordFormat> format = MakeFormat(args, *properties, context);
   if (!format.ok()) return Fail(context, format.status());
   RecordSelection selection{args.topic, args.include, args.partition, *offset, args.group};
-  if (args.timeout_ms) selection.timeout = std::max(kKafkaPatience, absl::Milliseconds(*args.timeout_ms));
+  if (args.timeout_ms) selection.timeout = std::max(kKafkaTimeoutDefault, absl::Milliseconds(*args.timeout_ms));
   if (absl::Status applied = ApplyProperties(args, *properties, &selection); !applied.ok())
     return Fail(context, applied);
   // Use the defaults of Kafka's console consumer where they differ from librdkafka's.

@@ -92,7 +92,7 @@ absl::StatusOr<RecordReader> MakeReader(const ProducerArgs& args, const Context&
 absl::Status AwaitTopic(const ProducerArgs& args, const Context& context, KafkaClient* client) {
   const absl::StatusOr<std::vector<ClientProperty>> properties = PropertiesOf(context, args.kafka);
   if (!properties.ok()) return properties.status();
-  absl::Duration timeout = kKafkaPatience;
+  absl::Duration timeout = kKafkaTimeoutDefault;
   if (absl::Status applied = ApplyTimeout(*properties, "max.block.ms", &timeout); !applied.ok()) return applied;
   const Instant limit = context.clock->Now() + kCreation;
   while (true) {

@@ -5,7 +5,7 @@
 //
 //   KafkaArgs args;                                       // filled by AddKafkaOptions
 //   auto client = KafkaClient::Create(context, args, RD_KAFKA_PRODUCER, {{"linger.ms", "0"}});
-//   auto topics = (*client)->Topics({{"email.send"}}, kKafkaPatience);
+//   auto topics = (*client)->Topics({{"email.send"}}, kKafkaTimeoutDefault);
 //
 // librdkafka is tuned for programs that run for months: it backs off between attempts, and batches records. KafkaClient
 // configures it to send at once, so that a command that reads or writes one record ends within milliseconds.
@@ -129,7 +129,7 @@ class KafkaClient {
 };
 
 // How long a command tries to reach a cluster by default.
-inline constexpr absl::Duration kKafkaPatience = absl::Seconds(15);
+inline constexpr absl::Duration kKafkaTimeoutDefault = absl::Seconds(15);
 
 }  // namespace quorate::cli
 

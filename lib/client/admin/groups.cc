@@ -131,7 +131,7 @@ Results<GroupListing> ListGroups(ClusterClient& cluster) {
   // asks all brokers again.
   const auto attempt = [&](const Server& bootstrap) -> Results<GroupListing> {
     std::vector<GroupListing> groups;
-    const auto ask = [&](const Server& broker) {
+    const auto list = [&](const Server& broker) {
       auto response = cluster.connections().Exchange<wire::ListGroupsResponse>(broker, wire::ListGroupsRequest());
       if (!response.ok()) {
         return WithContext(absl::StrCat("broker ", broker.id.value(), " doesn't list its groups"), response.status());
@@ -142,7 +142,7 @@ Results<GroupListing> ListGroups(ClusterClient& cluster) {
       }
       return absl::OkStatus();
     };
-    if (absl::Status failed = cluster.AskAllCoordinators(bootstrap, CoordinatorType::kGroup, ask); !failed.ok()) {
+    if (absl::Status failed = cluster.ForEachCoordinator(bootstrap, CoordinatorType::kGroup, list); !failed.ok()) {
       return failed;
     }
     // While a group's coordinator moves, two brokers may list the group.

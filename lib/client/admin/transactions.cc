@@ -27,7 +27,7 @@ Results<TransactionListing> ListTransactions(ClusterClient& cluster, const Trans
   const auto attempt = [&](const Server& bootstrap) -> Results<TransactionListing> {
     // Two brokers may list the same transactional id during a change of coordinator. The map removes such duplicates.
     std::map<std::string, TransactionListing> by_id;
-    const auto ask = [&](const Server& broker) {
+    const auto list = [&](const Server& broker) {
       const auto response = cluster.connections().Exchange<wire::ListTransactionsResponse>(broker, request, versions);
       if (!response.ok()) {
         return WithContext(absl::StrCat("broker ", broker.id.value(), " doesn't list its transactions"),
@@ -38,7 +38,8 @@ Results<TransactionListing> ListTransactions(ClusterClient& cluster, const Trans
       }
       return absl::OkStatus();
     };
-    if (absl::Status failed = cluster.AskAllCoordinators(bootstrap, CoordinatorType::kTransaction, ask); !failed.ok()) {
+    if (absl::Status failed = cluster.ForEachCoordinator(bootstrap, CoordinatorType::kTransaction, list);
+        !failed.ok()) {
       return failed;
     }
     std::vector<TransactionListing> listings;
