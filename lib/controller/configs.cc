@@ -69,12 +69,12 @@ absl::Status CheckExists(const ConfigResource& resource, const MetadataImage& im
   return MakeKafkaError(kBrokerIdNotRegistered, absl::StrCat("No node with id ", broker.value(), " found."));
 }
 
-std::vector<std::string> Pieces(absl::string_view list) {
-  std::vector<std::string> pieces;
-  for (absl::string_view piece : absl::StrSplit(list, ',', absl::SkipWhitespace())) {
-    pieces.emplace_back(absl::StripAsciiWhitespace(piece));
+std::vector<std::string> SplitList(absl::string_view list) {
+  std::vector<std::string> items;
+  for (absl::string_view item : absl::StrSplit(list, ',', absl::SkipWhitespace())) {
+    items.emplace_back(absl::StripAsciiWhitespace(item));
   }
-  return pieces;
+  return items;
 }
 
 // Applies APPEND or SUBTRACT. If the list isn't set, the change starts from the key's default (KIP-339).
@@ -86,13 +86,13 @@ absl::Status ChangeList(const Change& change, config::Resource kind, ConfigMap& 
                                       " because its type is not LIST."));
   }
   const auto present = values.find(change.key);
-  std::vector<std::string> pieces = Pieces(present == values.end() ? key->value.value_or("") : present->second);
-  for (std::string& piece : Pieces(*change.value)) {
-    const auto found = std::find(pieces.begin(), pieces.end(), piece);
-    if (append && found == pieces.end()) pieces.push_back(std::move(piece));
-    if (!append && found != pieces.end()) pieces.erase(found);
+  std::vector<std::string> items = SplitList(present == values.end() ? key->value.value_or("") : present->second);
+  for (std::string& item : SplitList(*change.value)) {
+    const auto found = std::find(items.begin(), items.end(), item);
+    if (append && found == items.end()) items.push_back(std::move(item));
+    if (!append && found != items.end()) items.erase(found);
   }
-  values.insert_or_assign(change.key, absl::StrJoin(pieces, ","));
+  values.insert_or_assign(change.key, absl::StrJoin(items, ","));
   return absl::OkStatus();
 }
 

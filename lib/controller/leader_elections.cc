@@ -75,16 +75,16 @@ ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, cons
                               Draft& draft) {
   const metadata::TopicsState& topics = draft.image().state().topics();
   ElectLeadersResponse response;
-  size_t looks = config.slice_records * kChecksPerRecord;
+  size_t checks_left = config.slice_records * kChecksPerRecord;
   size_t partition = portion.from % (size_t{1} << kPartitionBits);
   for (size_t slot = portion.from >> kPartitionBits; slot < topics.topics.size(); ++slot, partition = 0) {
     const metadata::TopicState& topic = topics.topics[slot];
     for (; partition < static_cast<size_t>(topic.partition_count); ++partition) {
-      if (looks == 0 || response.partitions.size() >= config.slice_records) {
+      if (checks_left == 0 || response.partitions.size() >= config.slice_records) {
         portion.next = (slot << kPartitionBits) + partition;
         return response;
       }
-      --looks;
+      --checks_left;
       const PartitionId id{topic.id, static_cast<int32_t>(partition)};
       const metadata::PartitionState& state = topics.partitions[topic.SlotOf(id.partition)];
       if (!IsNeeded(state, unclean)) continue;

@@ -470,17 +470,17 @@ void GroupTable::Delete(Event* event, Entry* entry) {
 }
 
 void GroupTable::Sweep(Event* event) {
-  size_t looked_at = 0;
+  size_t scanned = 0;
   for (auto at = entries_.lower_bound(sweep_from_); at != entries_.end();) {
     Entry& entry = at->second;
     const bool through = entry.offsets.DropUnused(event, *entry.group);
-    if (!through || looked_at >= kSlice || event->IsNearlyFull()) {
+    if (!through || scanned >= kSlice || event->IsNearlyFull()) {
       sweep_from_ = at->first;
       next_sweep_ = event->now.time + kBackoff;
       Settle(event->now, at);
       return;
     }
-    looked_at += 1 + entry.offsets.size();
+    scanned += 1 + entry.offsets.size();
     const bool is_bare = entry.offsets.empty() && entry.deletions.empty();
     if (is_bare && IsForgotten(*event, *entry.group)) entry.group->Delete(event);
     at = Settle(event->now, at);

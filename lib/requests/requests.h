@@ -6,8 +6,8 @@
 // no leader, and whether the request may be retried. Kafka's protocol, gRPC and in-process calls share the rows.
 //
 //   controller::CreateTopicsRequest request = …;
-//   requests->Call(std::move(request), context, [](absl::StatusOr<controller::CreateTopicsResponse> answer) {
-//     // The whole request's error: KafkaErrorOf(answer.status()). Each topic's: answer->topics[i].status
+//   requests->Call(std::move(request), context, [](absl::StatusOr<controller::CreateTopicsResponse> response) {
+//     // The whole request's error: KafkaErrorOf(response.status()). Each topic's: response->topics[i].status
 //   });
 //
 //   requests->FreshImage(context, [](absl::StatusOr<requests::FreshImage> now) { … now->image->FindTopic(name) … });

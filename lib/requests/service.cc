@@ -149,7 +149,7 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
     }
   }
   if (row.serve != nullptr) {
-    Answer(row, std::move(request), timeout, std::move(reply));
+    ServeFromImage(row, std::move(request), timeout, std::move(reply));
     return;
   }
   if (!client.forwarded && row.awaits_image) {
@@ -207,7 +207,7 @@ void Service::AwaitImage(Instant deadline, ControllerResponse response, Controll
   });
 }
 
-void Service::Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply) {
+void Service::ServeFromImage(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply) {
   ReadFresh(timeout, [this, &row, request = std::move(request),
                       reply = std::move(reply)](absl::StatusOr<requests::FreshImage> now) mutable {
     if (now.ok()) {

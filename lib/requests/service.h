@@ -116,7 +116,7 @@ class Service final : public Requests {
   // Waits until this node has applied the change that `response` reports. Then passes `response` to `reply`.
   void AwaitImage(Instant deadline, ControllerResponse response, ControllerReply reply);
   // Serves the request from this node's image.
-  void Answer(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
+  void ServeFromImage(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
   // Runs Row::decide for the call. The forwarder calls this method if this node appears to lead.
   void Decide(ControllerCall call, ControllerReply reply);
   // Charges the call to the client's controller_mutation_rate quota. Wraps `done`, so that the charge for each failed

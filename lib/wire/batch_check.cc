@@ -105,7 +105,7 @@ BatchError CheckRecords(const BatchHeader& header, absl::string_view records, co
           std::move(findings->bad)};
 }
 
-BatchError FromUnpacking(const absl::Status& status) {
+BatchError DecompressionError(const absl::Status& status) {
   if (status.code() != absl::StatusCode::kResourceExhausted)
     return Error(kInvalidRecord, std::string(status.message()));
   return Error(kMessageTooLarge,
@@ -143,7 +143,7 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
     const size_t max =
         DecompressedBytesMax(plain.size(), rules.max_decompressed_message_bytes, rules.decompression_ratio_max);
     absl::StatusOr<std::string> result = Decompress(codec, plain, max);
-    if (!result.ok()) return FromUnpacking(result.status());
+    if (!result.ok()) return DecompressionError(result.status());
     decompressed = *std::move(result);
     plain = decompressed;
   }

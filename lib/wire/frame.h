@@ -4,7 +4,7 @@
 // version; a response's header holds only the request's correlation id.
 //
 //   absl::StatusOr<RequestFrame> frame = DecodeRequestFrame(bytes);           // a server
-//   std::vector<BufferSlice> answer = EncodeResponseFrame(frame->header, response);
+//   std::vector<BufferSlice> response = EncodeResponseFrame(frame->header, message);
 //
 //   std::vector<BufferSlice> request = EncodeRequestFrame(header, message);         // a client
 //   absl::StatusOr<ResponseFrame> frame = DecodeResponseFrame(bytes, header.api, header.api_version);

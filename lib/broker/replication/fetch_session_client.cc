@@ -97,7 +97,7 @@ FetchSessionClient::NumberedRequest FetchSessionClient::Next(const Limits& limit
     }
     next_epoch_ = next_epoch_ == INT32_MAX ? 1 : next_epoch_ + 1;
   }
-  unanswered_ += opening_ ? partitions_.size() : changed_.size();
+  partitions_in_flight_ += opening_ ? partitions_.size() : changed_.size();
   is_urgent_ = false;
   changed_.clear();
   forgotten_.clear();
@@ -109,7 +109,7 @@ FetchSessionClient::Verdict FetchSessionClient::OnResponse(uint64_t number, wire
   // A request from before the last full fetch belongs to a session that is gone.
   const bool is_old = number < opened_by_;
   if (number == opened_by_) opening_ = false;
-  if (number == last_number_) unanswered_ = 0;
+  if (number == last_number_) partitions_in_flight_ = 0;
   switch (error) {
     case wire::kNone:
       break;
@@ -139,7 +139,7 @@ FetchSessionClient::Verdict FetchSessionClient::OnResponse(uint64_t number, wire
 void FetchSessionClient::OnLost(uint64_t number) {
   if (number < opened_by_) return;
   opening_ = false;
-  unanswered_ = 0;
+  partitions_in_flight_ = 0;
   BeginAnew();
 }
 

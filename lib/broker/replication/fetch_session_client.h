@@ -69,7 +69,7 @@ class FetchSessionClient {
   [[nodiscard]] bool has_urgent_changes() const { return is_urgent_; }
   // The partitions listed since the newest request last got a response. The leader may have to read them all again if
   // another request supersedes that one.
-  [[nodiscard]] size_t unanswered() const { return unanswered_; }
+  [[nodiscard]] size_t partitions_in_flight() const { return partitions_in_flight_; }
   [[nodiscard]] size_t size() const { return partitions_.size(); }
   // Whether the next request is incremental.
   [[nodiscard]] bool is_open() const { return next_epoch_ != 0; }
@@ -106,7 +106,7 @@ class FetchSessionClient {
   bool opening_ = false;    // the last full fetch is still in flight
   bool refused_ = false;    // the leader's session cache was full
   bool is_urgent_ = false;
-  size_t unanswered_ = 0;
+  size_t partitions_in_flight_ = 0;
   int32_t id_ = 0;
   int32_t next_epoch_ = 0;  // if 0, the next request is a full fetch
 };

@@ -35,9 +35,9 @@ using partition::Replica;
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 // A new request supersedes the previous one, and the leader discards the records that it has read for the old request.
-// So a follower that is catching up delays the new request by this time for each unanswered partition. Otherwise a
+// So a follower that is catching up delays the new request by this time for each partition in flight. Otherwise a
 // returning broker would make the leader read the same backlog over and over.
-constexpr absl::Duration kGatherPerUnanswered = absl::Microseconds(20);
+constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
 // The request after a failure lists every partition. So the backoff is at least this time multiplied by the number of
 // partitions. Retries to a dead leader then take only a small share of a thread.
 constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
@@ -421,8 +421,8 @@ Instant Fetchers::NextRequestAt(const Leader& leader) const {
   if (must_wait || leader.session.empty() || leader.in_flight == kInFlightMax) return Instant::Infinite();
   if (leader.in_flight == 0 || !leader.session.is_open()) return leader.not_before;
   if (!leader.session.has_changes()) return Instant::Infinite();
-  const size_t unanswered = leader.session.has_urgent_changes() ? 0 : leader.session.unanswered();
-  const absl::Duration gather = std::max(GatherFor(leader.in_flight), kGatherPerUnanswered * unanswered);
+  const size_t partitions = leader.session.has_urgent_changes() ? 0 : leader.session.partitions_in_flight();
+  const absl::Duration gather = std::max(GatherFor(leader.in_flight), kGatherPerPartitionInFlight * partitions);
   return std::max(leader.not_before, leader.last_sent + gather);
 }
 

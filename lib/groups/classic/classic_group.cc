@@ -152,8 +152,8 @@ void ClassicJoin::Admit(Event* event, const Joining& joining, const std::string&
 void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember* member) {
   const bool same = IsSame(member->protocols, joining.request.protocols);
   // The leader of a stable group rejoins to request a rebalance, for example when topics have changed.
-  const bool asks = rebalance_.state() == ClassicState::kStable && member->id == members_.leader();
-  if (rebalance_.state() != ClassicState::kPreparing && same && !asks) {
+  const bool wants_rebalance = rebalance_.state() == ClassicState::kStable && member->id == members_.leader();
+  if (rebalance_.state() != ClassicState::kPreparing && same && !wants_rebalance) {
     members_.KeepAlive(event, member);
     return event->Respond(joining.token, rebalance_.Joined(*member));
   }

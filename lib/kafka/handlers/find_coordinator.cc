@@ -138,20 +138,22 @@ controller::CreateTopicsRequest TransactionsTopic(const config::Values& properti
 }
 
 void ServeFindCoordinator(const Backend& backend, ApiTable* table) {
-  table->Serve<FindCoordinatorRequest, FindCoordinatorResponse>({}, [backend](const Call& call,
-                                                                              FindCoordinatorRequest request,
-                                                                              Reply<FindCoordinatorResponse> reply) {
-    const MetadataImagePtr image = backend.requests->Image();
-    const bool asks = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
-    const absl::string_view topic = InternalTopicOf(request.key_type);
-    if (topic.empty() || !asks || image->FindTopic(topic).has_value() || !CheckLevel(*image, request.key_type).ok()) {
-      return std::move(reply)(MakeResponse(*image, call, request));
-    }
-    const auto make_topic = request.key_type == kGroup ? GroupsTopic : TransactionsTopic;
-    CreateTopicsAndThen(backend, call, make_topic(PropertiesOf(backend), *image),
-                        [&call, request = std::move(request), reply = std::move(reply)](
-                            const MetadataImage& now) mutable { std::move(reply)(MakeResponse(now, call, request)); });
-  });
+  table->Serve<FindCoordinatorRequest, FindCoordinatorResponse>(
+      {}, [backend](const Call& call, FindCoordinatorRequest request, Reply<FindCoordinatorResponse> reply) {
+        const MetadataImagePtr image = backend.requests->Image();
+        const bool has_keys = call.version() < kVersionWithSeveralKeys || !request.coordinator_keys.empty();
+        const absl::string_view topic = InternalTopicOf(request.key_type);
+        if (topic.empty() || !has_keys || image->FindTopic(topic).has_value() ||
+            !CheckLevel(*image, request.key_type).ok()) {
+          return std::move(reply)(MakeResponse(*image, call, request));
+        }
+        const auto make_topic = request.key_type == kGroup ? GroupsTopic : TransactionsTopic;
+        CreateTopicsAndThen(
+            backend, call, make_topic(PropertiesOf(backend), *image),
+            [&call, request = std::move(request), reply = std::move(reply)](const MetadataImage& now) mutable {
+              std::move(reply)(MakeResponse(now, call, request));
+            });
+      });
 }
 
 }  // namespace quorate::kafka
