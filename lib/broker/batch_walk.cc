@@ -128,14 +128,14 @@ bool BatchWalk::Next(wire::BatchHeader* header) {
 }
 
 absl::Status BatchWalk::ReadBatch(std::string* bytes) const {
-  if (!QUORATE_INVARIANT(size_ > 0 && in_slice_ < slices_.size(), "piece=", in_slice_, " of=", slices_.size())) {
+  if (!QUORATE_INVARIANT(size_ > 0 && in_slice_ < slices_.size(), "slice=", in_slice_, " of=", slices_.size())) {
     return absl::InternalError("no batch was found before it is read");
   }
   return ReadSlice(slices_[in_slice_], position_, size_, bytes);
 }
 
 void BatchWalk::TruncateBefore(const BatchWalk& at, std::vector<BufferSlice>* slices) {
-  if (!QUORATE_INVARIANT(at.in_slice_ < slices->size(), "piece=", at.in_slice_, " of=", slices->size())) return;
+  if (!QUORATE_INVARIANT(at.in_slice_ < slices->size(), "slice=", at.in_slice_, " of=", slices->size())) return;
   slices->resize(at.in_slice_ + 1);
   BufferSlice& last = slices->back();
   if (last.file == nullptr) {

@@ -193,7 +193,7 @@ class Replicas {
 // Collects the response to a request for several partitions, and sends it when the last partition is done:
 //
 //   auto pending = PendingResponse<Response>::Make(std::move(respond));
-//   for (…) { pending->Expect(); Ask(…, [pending, slot] { *slot = …; pending->Done(); }); }
+//   for (…) { pending->Expect(); Send(…, [pending, slot] { *slot = …; pending->Done(); }); }
 //   pending->Done();   // nothing more is expected
 //
 // Each partition has its own slot in the response, and all slots are created before any work starts. So threads can
@@ -209,7 +209,7 @@ class PendingResponse {
   void Expect() { expected_.fetch_add(1, std::memory_order_relaxed); }
   void Done() {
     const int left = expected_.fetch_sub(1, std::memory_order_acq_rel) - 1;
-    if (QUORATE_INVARIANT(left >= 0, "answered too often by=", -left) && left == 0) {
+    if (QUORATE_INVARIANT(left >= 0, "extra_responses=", -left) && left == 0) {
       std::move(respond_)(std::move(response));
     }
   }

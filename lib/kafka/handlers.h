@@ -100,7 +100,7 @@ class Reply {
     return *this;
   }
   ~Reply() {
-    if (exchange_ != nullptr) exchange_->Close("it got no answer");
+    if (exchange_ != nullptr) exchange_->Close("the handler sent no response");
   }
 
   // Encodes the response, and writes it as soon as the responses to earlier requests are written.

@@ -252,7 +252,8 @@ void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
 namespace {
 
 absl::Status Refusal(absl::string_view why) {
-  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("not answered: ", why));
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                   absl::StrCat("the broker refused the request: ", why));
 }
 
 class RpcExchange final : public kafka::Exchange {

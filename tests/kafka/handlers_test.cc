@@ -67,7 +67,7 @@ TEST_CASE("If a handler drops its Reply without responding, the connection close
   request.acks = -1;
   const Asked dropped = Ask(table, request, 9);
   CHECK(dropped.exchange->ends == 1);
-  CHECK(dropped.exchange->closed == "it got no answer");
+  CHECK(dropped.exchange->closed == "the handler sent no response");
   request.acks = 0;
   const Asked nothing = Ask(table, request, 9);
   CHECK(nothing.exchange->ends == 1);

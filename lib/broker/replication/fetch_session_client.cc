@@ -105,7 +105,7 @@ FetchSessionClient::NumberedRequest FetchSessionClient::Next(const Limits& limit
 }
 
 FetchSessionClient::Verdict FetchSessionClient::OnResponse(uint64_t number, wire::ErrorCode error, int32_t session_id) {
-  QUORATE_INVARIANT(number > 0 && number <= last_number_, "answered=", number, " last_asked=", last_number_);
+  QUORATE_INVARIANT(number > 0 && number <= last_number_, "response=", number, " last_request=", last_number_);
   // A request from before the last full fetch belongs to a session that is gone.
   const bool is_old = number < opened_by_;
   if (number == opened_by_) opening_ = false;

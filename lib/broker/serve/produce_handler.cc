@@ -175,7 +175,7 @@ struct ProduceHandler::Pending {
 
   void Done() {
     const int left = expected.fetch_sub(1, std::memory_order_acq_rel) - 1;
-    if (!QUORATE_INVARIANT(left >= 0, "answered too often by=", -left) || left > 0) return;
+    if (!QUORATE_INVARIANT(left >= 0, "extra_responses=", -left) || left > 0) return;
     Count();
     AddLeaderHints(*table, listener, &response);
     std::move(respond)(std::move(response));

@@ -202,7 +202,7 @@ int Alter(const ConfigsArgs& args, AdminClient& admin, const Context& context) {
   if (!changes.ok()) return FailConfigs(context, changes.status());
   const auto results = admin.AlterConfigs({{resource, *std::move(changes)}}, false);
   if (!results.ok()) return FailConfigs(context, results.status());
-  if (results->size() != 1) return Fail(context, "The cluster's answer doesn't match the question");
+  if (results->size() != 1) return Fail(context, "The cluster's response doesn't match the request");
   if (!results->front().status.ok()) return FailConfigs(context, results->front().status);
   const std::string shown = ShownResource(resource);
   if (args.format == OutputFormat::kJson) {

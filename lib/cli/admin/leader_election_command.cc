@@ -110,8 +110,8 @@ void AddLeaderElectionCommand(CLI::App* app, Context* context) {
   AddOutputOption(command, &args->format);
   AddChoice<Election>(command, "--election-type", &args->election,
                       {{"preferred", Election::kPreferred}, {"unclean", Election::kUnclean}},
-                      "preferred: the first replica shall lead; unclean: where nobody leads somebody shall, even if "
-                      "records are lost")
+                      "preferred: elect the first replica; unclean: elect a live replica of a leaderless partition, "
+                      "even if records are lost")
       ->type_name("TYPE")
       ->required();
   command->add_flag("--all-topic-partitions", args->all, "All partitions that need an election");

@@ -29,7 +29,7 @@ absl::StatusOr<TopicResult> CreateOnce(const NewTopic& topic, AdminClient& admin
   absl::StatusOr<std::vector<TopicResult>> results = admin.CreateTopics({topic}, false);
   if (!results.ok()) return results.status();
   if (results->size() == 1) return std::move(results->front());
-  return MakeError(Reason::kCorruption, Outcome::kUnknown, "The cluster's answer doesn't match the question");
+  return MakeError(Reason::kCorruption, Outcome::kUnknown, "The cluster's response doesn't match the request");
 }
 
 bool IsAsAsked(const NewTopic& requested, const TopicDescription& there) {

@@ -259,7 +259,7 @@ absl::Status KafkaClient::Unreachable() const {
                      absl::StrCat("can't log in at ", servers_, ": ", trouble_));
   }
   return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
-                   trouble_.empty() ? absl::StrCat("no answer in time from ", servers_)
+                   trouble_.empty() ? absl::StrCat("no response in time from ", servers_)
                                     : absl::StrCat("can't reach ", servers_, ": ", trouble_));
 }
 
