@@ -53,13 +53,13 @@ std::shared_ptr<const void> ResponseBudget::PinFile(std::shared_ptr<const void> 
 }
 
 void ResponseBudget::AddHolder(const std::shared_ptr<Holder>& holder) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   holders_[holder.get()] = holder;
 }
 
 void ResponseBudget::RemoveHolder(const Holder* holder) {
   decltype(holders_)::node_type removed;  // destroyed without the lock
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   removed = holders_.extract(holder);
 }
 
@@ -72,7 +72,7 @@ void ResponseBudget::Enforce(const Holder* spared) {
 }
 
 std::shared_ptr<ResponseBudget::Holder> ResponseBudget::TakeSlowestHolder(const Holder* spared) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const Holder* slowest = nullptr;
   for (const auto& [holder, owner] : holders_) {
     if (holder != spared && (slowest == nullptr || holder->last_progress() < slowest->last_progress())) {

@@ -17,9 +17,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <utility>
 
+#include "base/mutex.h"
 #include "quorate/environment.h"
 
 namespace quorate {
@@ -80,8 +80,8 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
   const int files_max_;
   std::atomic<uint64_t> used_{0};
   std::atomic<int> files_{0};
-  std::mutex mutex_;  // guards holders_
-  std::map<const Holder*, std::shared_ptr<Holder>> holders_;
+  Mutex mutex_;
+  std::map<const Holder*, std::shared_ptr<Holder>> holders_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate

@@ -1,15 +1,14 @@
 #include "client/client_connection.h"
 
 #include <algorithm>
-#include <condition_variable>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <utility>
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
+#include "base/mutex.h"
 #include "base/retry.h"
 #include "client/client_login.h"
 #include "net/dial.h"
@@ -87,44 +86,47 @@ class ConnectionImpl final : public ClientConnection,
   bool OnSetupResponse(absl::string_view frame);
   void CheckDeadlines();
 
-  absl::Status OnApiVersionsLocked(absl::string_view frame);
-  absl::Status OnLoginResponseLocked(absl::string_view frame);
-  void BeginLoginLocked();
-  void AwaitSetupResponseLocked();
-  void ConnectLocked();
-  void BackOffLocked();
+  absl::Status OnApiVersionsLocked(absl::string_view frame) QUORATE_REQUIRES(mutex_);
+  absl::Status OnLoginResponseLocked(absl::string_view frame) QUORATE_REQUIRES(mutex_);
+  void BeginLoginLocked() QUORATE_REQUIRES(mutex_);
+  void AwaitSetupResponseLocked() QUORATE_REQUIRES(mutex_);
+  void ConnectLocked() QUORATE_REQUIRES(mutex_);
+  void BackOffLocked() QUORATE_REQUIRES(mutex_);
   // Sends the request. On an error, hands `pending` back through `*back`. The caller must then release the lock, and
   // call `back->call.done` with the error.
-  absl::Status SendLocked(Pending pending, Pending* back);
-  void WatchLocked(Instant deadline);
+  absl::Status SendLocked(Pending pending, Pending* back) QUORATE_REQUIRES(mutex_);
+  void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);
   static void Fail(Calls calls, const absl::Status& why);
 
   net::IoThread* const thread_;
   const ClientConnectionOptions options_;
 
-  std::mutex mutex_;  // guards all fields below
-  State state_ = State::kIdle;
-  bool stopped_ = false;
-  std::shared_ptr<net::Dial> dial_;
-  std::shared_ptr<net::FrameStream> stream_;
-  std::map<int16_t, Range> ranges_;  // the peer's supported versions, by API
-  Calls waiting_;                    // calls that wait for a connection or a login
-  Calls in_flight_;                  // sent calls, in the order of their responses
-  int32_t last_correlation_id_ = 0;
-  Backoff backoff_;
-  std::unique_ptr<ClientLogin> login_;  // non-null during a login; new calls wait until the login ends
-  Instant login_due_ = Instant::Infinite();
-  absl::Status login_failure_;  // set if stream_ is closing because the login failed
-  Instant stands_since_;
-  bool lost_ = false;  // an established connection broke, and it isn't known yet whether the peer is down
-  Instant lost_at_;
-  bool gone_ = false;  // the peer refused the last connection attempt
-  Instant next_attempt_;
-  Executor::TimerId attempt_timer_ = Executor::kNoTimer;
-  Instant response_due_ = Instant::Infinite();  // the deadline for an ApiVersions or login response
-  Instant check_at_ = Instant::Infinite();
-  Executor::TimerId check_timer_ = Executor::kNoTimer;
-  std::condition_variable closed_;  // signalled when dial_ or stream_ becomes null
+  Mutex mutex_;
+  State state_ QUORATE_GUARDED_BY(mutex_) = State::kIdle;
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::shared_ptr<net::Dial> dial_ QUORATE_GUARDED_BY(mutex_);
+  std::shared_ptr<net::FrameStream> stream_ QUORATE_GUARDED_BY(mutex_);
+  std::map<int16_t, Range> ranges_ QUORATE_GUARDED_BY(mutex_);  // the peer's supported versions, by API
+  Calls waiting_ QUORATE_GUARDED_BY(mutex_);                    // calls that wait for a connection or a login
+  Calls in_flight_ QUORATE_GUARDED_BY(mutex_);                  // sent calls, in the order of their responses
+  int32_t last_correlation_id_ QUORATE_GUARDED_BY(mutex_) = 0;
+  Backoff backoff_ QUORATE_GUARDED_BY(mutex_);
+  // Non-null during a login. New calls wait until the login ends.
+  std::unique_ptr<ClientLogin> login_ QUORATE_GUARDED_BY(mutex_);
+  Instant login_due_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
+  absl::Status login_failure_ QUORATE_GUARDED_BY(mutex_);  // set if stream_ is closing because the login failed
+  Instant stands_since_ QUORATE_GUARDED_BY(mutex_);
+  // An established connection broke, and it isn't known yet whether the peer is down.
+  bool lost_ QUORATE_GUARDED_BY(mutex_) = false;
+  Instant lost_at_ QUORATE_GUARDED_BY(mutex_);
+  bool gone_ QUORATE_GUARDED_BY(mutex_) = false;  // the peer refused the last connection attempt
+  Instant next_attempt_ QUORATE_GUARDED_BY(mutex_);
+  Executor::TimerId attempt_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;
+  // The deadline for an ApiVersions or login response.
+  Instant response_due_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
+  Instant check_at_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
+  Executor::TimerId check_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;
+  CondVar closed_;  // signalled when dial_ or stream_ becomes null
 };
 
 // ---- Calls ---------------------------------------------------------------------------------------------------
@@ -139,7 +141,7 @@ void ConnectionImpl::Call(ClientCall call) {
   pending.call = std::move(call);
   absl::Status problem;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     WatchLocked(pending.deadline);
     if (!stopped_ && !login_due_.is_infinite() && net::MonotonicNow() >= login_due_) BeginLoginLocked();
     if (stopped_) {
@@ -179,7 +181,7 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
   Pending responded;
   absl::StatusOr<wire::ResponseFrame> response = absl::InternalError("");
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     // During reauthentication, the calls that were already in flight get their responses before the login does.
     if (state_ == State::kReady && (login_ == nullptr || !in_flight_.empty())) {
       if (!in_flight_.empty()) {
@@ -212,7 +214,7 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
 
 void ConnectionImpl::Connect(absl::Duration after) {
   thread_->PostAt(net::MonotonicNow() + after, [self = shared_from_this()] {
-    const std::lock_guard<std::mutex> lock(self->mutex_);
+    const MutexLock lock(self->mutex_);
     if (self->stopped_ || self->state_ == State::kReady) return;
     if (self->gone_ && !std::exchange(self->lost_, true)) self->lost_at_ = net::MonotonicNow();
     // The caller needs a fresh result now, so drop the backoff of earlier failures.
@@ -223,7 +225,7 @@ void ConnectionImpl::Connect(absl::Duration after) {
 }
 
 void ConnectionImpl::CheckAlive() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stopped_ || state_ == State::kReady) return;
   if (!std::exchange(lost_, true)) lost_at_ = net::MonotonicNow();
   if (state_ == State::kIdle) ConnectLocked();
@@ -243,13 +245,13 @@ void ConnectionImpl::BackOffLocked() { next_attempt_ = net::MonotonicNow() + bac
 
 void ConnectionImpl::Attempt() {
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     if (stopped_) return;
   }
   const std::optional<Endpoint> endpoint = options_.locate();
   if (!endpoint.has_value())
     return OnAttemptFailed(Unreachable(Outcome::kNotApplied, "no address of that broker is known"), false);
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stopped_) return;
   dial_ = net::Dial::Start(thread_, *endpoint, {.timeout = options_.connect_timeout, .tls = options_.credentials.tls},
                            [self = shared_from_this()](net::Dialled dialled) { self->OnDialled(std::move(dialled)); });
@@ -262,7 +264,7 @@ void ConnectionImpl::OnDialled(net::Dialled dialled) {
   options.frame_bytes_max = kFirstResponseBytesMax;
   const std::shared_ptr<net::FrameStream> stream =
       net::FrameStream::Make(thread_, std::move(dialled.connection), options);
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   dial_ = nullptr;
   stream_ = stream;
   stream->Start(shared_from_this(), "");
@@ -325,7 +327,7 @@ bool ConnectionImpl::OnSetupResponse(absl::string_view frame) {
   Calls refused;
   std::vector<absl::Status> problems;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const absl::Status status = login_ == nullptr ? OnApiVersionsLocked(frame) : OnLoginResponseLocked(frame);
     if (!status.ok()) {
       if (security::IsLoginFailure(status)) login_failure_ = status;
@@ -353,7 +355,7 @@ void ConnectionImpl::OnAttemptFailed(const absl::Status& why, bool refused) {
   Calls waiting;
   bool gone = false;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     dial_ = nullptr;
     state_ = State::kIdle;
     waiting.swap(waiting_);
@@ -366,7 +368,7 @@ void ConnectionImpl::OnAttemptFailed(const absl::Status& why, bool refused) {
       gone_ = gone;
     }
     if (lost_ && !stopped_) ConnectLocked();
-    closed_.notify_all();
+    closed_.NotifyAll();
   }
   if (gone && options_.on_gone != nullptr) options_.on_gone();
   Fail(std::move(waiting), why);
@@ -377,7 +379,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
   bool stood = false;
   absl::Status login_failure;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     stream_ = nullptr;
     response_due_ = Instant::Infinite();
     login_ = nullptr;
@@ -398,7 +400,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
       }
       if (!stopped_) ConnectLocked();
     }
-    closed_.notify_all();
+    closed_.NotifyAll();
   }
   const std::string text =
       absl::StrCat("the connection broke: ", why.ok() ? "the other side closed it" : why.message());
@@ -429,7 +431,7 @@ void ConnectionImpl::WatchLocked(Instant deadline) {
 void ConnectionImpl::CheckDeadlines() {
   Calls late;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     check_at_ = Instant::Infinite();
     const Instant now = net::MonotonicNow();
     Instant next = Instant::Infinite();
@@ -458,22 +460,22 @@ void ConnectionImpl::CheckDeadlines() {
 
 void ConnectionImpl::Stop() {
   Calls waiting;
-  std::unique_lock<std::mutex> lock(mutex_);
+  RelockableLock lock(mutex_);
   stopped_ = true;
   waiting.swap(waiting_);
   thread_->Cancel(check_timer_);
   if (dial_ != nullptr) dial_->Cancel();
   if (stream_ != nullptr) stream_->Close(absl::CancelledError("this node is stopping"));
-  closed_.wait(lock, [this] { return dial_ == nullptr && stream_ == nullptr; });
+  while (dial_ != nullptr || stream_ != nullptr) closed_.Wait(mutex_);
   // A callback may still be running on the I/O thread. Post a task behind that callback, and wait for the task.
   bool through = false;
   thread_->Post([this, &through] {
-    const std::lock_guard<std::mutex> inner(mutex_);
+    const MutexLock inner(mutex_);
     through = true;
-    closed_.notify_all();
+    closed_.NotifyAll();
   });
-  closed_.wait(lock, [&through] { return through; });
-  lock.unlock();
+  while (!through) closed_.Wait(mutex_);
+  lock.Unlock();
   Fail(std::move(waiting), MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping"));
 }
 

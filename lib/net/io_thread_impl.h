@@ -10,11 +10,11 @@
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
 
+#include "base/mutex.h"
 #include "net/io_threads.h"
 
 namespace quorate::net {
@@ -33,10 +33,10 @@ struct IoThread::Impl {
 
   asio::steady_timer alarm{context};  // fires at the earliest timer's deadline; only the I/O thread uses it
 
-  std::mutex mutex;  // guards what follows
-  std::map<std::pair<Instant, TimerId>, Task> timers;
-  std::map<TimerId, Instant> deadline_of;
-  TimerId last_timer = kNoTimer;
+  Mutex mutex;
+  std::map<std::pair<Instant, TimerId>, Task> timers QUORATE_GUARDED_BY(mutex);
+  std::map<TimerId, Instant> deadline_of QUORATE_GUARDED_BY(mutex);
+  TimerId last_timer QUORATE_GUARDED_BY(mutex) = kNoTimer;
 
   std::thread thread;
 

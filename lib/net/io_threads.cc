@@ -22,7 +22,7 @@ constexpr absl::Duration kAlarmMax = absl::Hours(1);
 void IoThread::Impl::SetAlarm() {
   Instant earliest;
   {
-    const std::lock_guard<std::mutex> lock(mutex);
+    const MutexLock lock(mutex);
     if (timers.empty()) return;
     earliest = timers.begin()->first.first;
   }
@@ -38,7 +38,7 @@ void IoThread::Impl::RunDueTimers() {
   while (true) {
     Task task;
     {
-      const std::lock_guard<std::mutex> lock(mutex);
+      const MutexLock lock(mutex);
       if (timers.empty() || timers.begin()->first.first > MonotonicNow()) break;
       task = std::move(timers.begin()->second);
       deadline_of.erase(timers.begin()->first.second);
@@ -69,7 +69,7 @@ IoThread::IoThread(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 IoThread::~IoThread() {
   Post([impl = impl_.get()] {
     {
-      const std::lock_guard<std::mutex> lock(impl->mutex);
+      const MutexLock lock(impl->mutex);
       impl->timers.clear();
       impl->deadline_of.clear();
     }
@@ -87,7 +87,7 @@ Executor::TimerId IoThread::PostAt(Instant when, Task task) {
   TimerId id;
   bool earliest;
   {
-    const std::lock_guard<std::mutex> lock(impl_->mutex);
+    const MutexLock lock(impl_->mutex);
     id = ++impl_->last_timer;
     earliest = impl_->timers.empty() || when < impl_->timers.begin()->first.first;
     impl_->deadline_of[id] = when;
@@ -99,7 +99,7 @@ Executor::TimerId IoThread::PostAt(Instant when, Task task) {
 
 bool IoThread::Cancel(TimerId id) {
   Task task;  // destroyed after the unlock, because destructors of its captures may call PostAt or Cancel
-  const std::lock_guard<std::mutex> lock(impl_->mutex);
+  const MutexLock lock(impl_->mutex);
   const auto deadline = impl_->deadline_of.find(id);
   if (deadline == impl_->deadline_of.end()) return false;
   const auto timer = impl_->timers.find({deadline->second, id});

@@ -32,12 +32,12 @@ BrokerWatch::BrokerWatch(NodeId self, absl::Duration session_timeout, Clock* clo
     : self_(self), session_timeout_(session_timeout), clock_(clock), requests_(requests) {}
 
 void BrokerWatch::SetClient(kafka::ReplicaClient* client) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   client_ = client;
 }
 
 void BrokerWatch::Watch(NodeId broker, absl::Duration after) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (client_ != nullptr) client_->Watch(broker, after);
 }
 
@@ -60,9 +60,10 @@ void BrokerWatch::OnDuplicateRegistration() {
   const BrokerInfo* former = image->FindBroker(self_);
   if (former == nullptr) return;
   epoch_ = former->epoch.value();
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (client_ == nullptr) return;
   image->ForEachBroker([this](const BrokerInfo& broker) {
+    mutex_.AssertHeld();
     if (broker.id != self_ && broker.active()) client_->CheckAlive(broker.id);
     return true;
   });
@@ -123,13 +124,13 @@ partition::SilenceBounds SilenceBoundsOf(const NodeOptions& options) {
 BrokerProbes::BrokerProbes(Parts parts) : parts_(std::move(parts)) {}
 
 void BrokerProbes::SetBrokerEpoch(BrokerEpoch epoch) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   epoch_ = epoch;
   if (!scheduled_ && !stopped_ && epoch != kNoBrokerEpoch) ScheduleCheck(parts_.clock->Now());
 }
 
 void BrokerProbes::Stop() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   stopped_ = true;
 }
 
@@ -183,7 +184,7 @@ void BrokerProbes::Check(Instant due) {
   std::vector<const BrokerInfo*> chosen = ChooseTargets(*image);
   // Check the disk before taking `mutex_`, because the check calls into the Raft engine's serial executor.
   if (!CheckOwnDisk(!chosen.empty())) chosen.clear();
-  std::unique_lock<std::mutex> lock(mutex_);
+  RelockableLock lock(mutex_);
   scheduled_ = false;
   if (stopped_ || epoch_ == kNoBrokerEpoch) return parts_.contact->SetIsolated(false);
   const Instant now = parts_.clock->Now();
@@ -220,7 +221,7 @@ void BrokerProbes::Check(Instant due) {
   lonely_checks_ = is_lonely ? std::min(lonely_checks_ + 1, kLonelyChecksUntilIsolated) : 0;
   parts_.contact->SetIsolated(lonely_checks_ == kLonelyChecksUntilIsolated);
   const BrokerEpoch own_epoch = epoch_;
-  lock.unlock();
+  lock.Unlock();
   for (const NodeId id : to_log) {
     if (parts_.log_sink == nullptr) break;
     parts_.log_sink->Write(LogLevel::kWarning, "broker", absl::StrCat("event=broker_silent broker=", id.value()));
@@ -239,7 +240,7 @@ void BrokerProbes::SendProbe(const BrokerInfo& broker) {
 }
 
 void BrokerProbes::OnProbed(NodeId broker, Instant sent_at, bool responded) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = targets_.find(broker);
   if (stopped_ || found == targets_.end()) return;
   Target& target = found->second;
@@ -268,7 +269,7 @@ void BrokerProbes::SendReport(const BrokerInfo& broker, BrokerEpoch own_epoch) {
       [weak = weak_from_this(), id = broker.id](const absl::StatusOr<controller::BrokerGoneResponse>& response) {
         const auto self = weak.lock();
         if (self == nullptr) return;
-        const std::lock_guard<std::mutex> lock(self->mutex_);
+        const MutexLock lock(self->mutex_);
         if (response.ok()) self->lonely_checks_ = 0;
         if (const auto found = self->targets_.find(id); found != self->targets_.end()) found->second.reporting = false;
       });

@@ -9,10 +9,10 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <vector>
 
 #include "absl/time/time.h"
+#include "base/mutex.h"
 #include "broker/broker_context.h"
 #include "broker/replication/replica_channel.h"
 #include "kafka/replica_client.h"
@@ -71,8 +71,8 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   Clock* const clock_;
   requests::Requests* const requests_;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};
-  std::mutex mutex_;  // guards client_
-  kafka::ReplicaClient* client_ = nullptr;
+  Mutex mutex_;
+  kafka::ReplicaClient* client_ QUORATE_GUARDED_BY(mutex_) = nullptr;
 };
 
 // ---- Broker probes --------------------------------------------------------------------------------------------------
@@ -129,7 +129,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   [[nodiscard]] std::vector<const BrokerInfo*> ChooseTargets(const MetadataImage& image) const;
   [[nodiscard]] bool IsLeftToLagTimeout(NodeId broker, Instant now) const;
   bool CheckOwnDisk(bool has_witnesses);  // returns false if this broker's disk hangs
-  void ScheduleCheck(Instant now);        // the caller must hold mutex_
+  void ScheduleCheck(Instant now) QUORATE_REQUIRES(mutex_);
   void Check(Instant due);
   void SendProbe(const BrokerInfo& broker);
   void OnProbed(NodeId broker, Instant sent_at, bool responded);
@@ -137,14 +137,14 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
 
   const Parts parts_;
 
-  std::mutex mutex_;  // guards what follows
-  BrokerEpoch epoch_ = kNoBrokerEpoch;
-  bool scheduled_ = false;
-  bool stopped_ = false;
+  Mutex mutex_;
+  BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
+  bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
   // The number of consecutive checks in which neither a probed broker nor the controller responded.
-  int lonely_checks_ = 0;
-  partition::AdaptiveTimeout own_timeout_;  // grows when this node itself is paused
-  std::map<NodeId, Target> targets_;
+  int lonely_checks_ QUORATE_GUARDED_BY(mutex_) = 0;
+  partition::AdaptiveTimeout own_timeout_ QUORATE_GUARDED_BY(mutex_);  // grows when this node itself is paused
+  std::map<NodeId, Target> targets_ QUORATE_GUARDED_BY(mutex_);
 };
 
 }  // namespace quorate::node

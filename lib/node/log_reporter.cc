@@ -48,7 +48,7 @@ LogReporter::LogReporter(NodeId self, Clock* clock, Executor* executor, journal:
 
 void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) {
   const metadata::TopicsState& topics = image->state().topics();
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   // A new epoch of the metadata log means a new active controller, which hasn't received the earlier reports.
   bool changed = delta.everything || delta.features_changed || !delta.brokers.empty() ||
                  image->provenance().epoch != image_->provenance().epoch;
@@ -57,6 +57,7 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
     watched_ = offline_;
     if (const metadata::Holdings* held = topics.holdings.Find(self_); held != nullptr) {
       held->replicates.ForEachFrom(0, [&](metadata::Slot slot) {
+        mutex_.AssertHeld();
         if (NeedsLogReport(topics.partitions[slot], self_)) watched_.insert(topics.IdOf(topics.partitions[slot]));
         return true;
       });
@@ -85,17 +86,17 @@ void LogReporter::OnMetadata(const MetadataImagePtr& image, const MetadataDelta&
 }
 
 void LogReporter::SetBrokerEpoch(BrokerEpoch epoch) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (std::exchange(epoch_, epoch) != epoch) ReportSoonLocked();
 }
 
 void LogReporter::OnDirectoryFailed() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!stopped_) executor_->Post([self = shared_from_this()] { self->WatchOfflineReplicas(); });
 }
 
 void LogReporter::WatchOfflineReplicas() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stopped_) return;
   for (const journal::DirectoryState& directory : journal_->Directories()) {
     // Skip a directory that merely hangs, because it may come back.
@@ -109,7 +110,7 @@ void LogReporter::WatchOfflineReplicas() {
 }
 
 void LogReporter::Stop() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (std::exchange(stopped_, true)) return;
   if (timer_ != Executor::kNoTimer) executor_->Cancel(timer_);
 }
@@ -123,7 +124,7 @@ void LogReporter::ScheduleRoundLocked(absl::Duration delay) {
   if (stopped_ || watched_.empty()) return;
   if (timer_ != Executor::kNoTimer) executor_->Cancel(timer_);
   timer_ = executor_->PostAt(clock_->Now() + delay, [self = shared_from_this()] {
-    const std::lock_guard<std::mutex> lock(self->mutex_);
+    const MutexLock lock(self->mutex_);
     if (self->stopped_ || self->batch_.has_value()) return;
     self->ReadBatchLocked(PartitionId());
   });
@@ -159,7 +160,7 @@ void LogReporter::ReadBatchLocked(const PartitionId& from) {
 
 void LogReporter::OnLogRead(const PartitionId& id, const PartitionInfo& partition,
                             const absl::StatusOr<journal::PartitionState>& state) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stopped_) return;
   // Don't report a log that can't be read. If it were reported as empty, the controller could elect a worse replica.
   if (state.ok()) {
@@ -175,10 +176,10 @@ void LogReporter::FinishReadLocked() {
 }
 
 void LogReporter::Send() {
-  std::unique_lock<std::mutex> lock(mutex_);
+  RelockableLock lock(mutex_);
   if (stopped_) return;
   controller::ReportLogsRequest request = std::move(batch_->request);
-  lock.unlock();
+  lock.Unlock();
   if (request.partitions.empty()) return OnSent(true);
   CallContext context;
   context.as_node = true;
@@ -190,11 +191,11 @@ void LogReporter::Send() {
 }
 
 void LogReporter::OnSent(bool ok) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stopped_) return;
   if (ok && batch_->next.has_value()) {
     executor_->Post([self = shared_from_this(), next = *batch_->next] {
-      const std::lock_guard<std::mutex> again(self->mutex_);
+      const MutexLock again(self->mutex_);
       if (!self->stopped_) self->ReadBatchLocked(next);
     });
     return;

@@ -15,11 +15,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 
 #include "absl/container/btree_set.h"
 #include "absl/time/time.h"
+#include "base/mutex.h"
 #include "base/retry.h"
 #include "controller/requests.h"
 #include "journal/journal.h"
@@ -50,12 +50,12 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   };
 
   void WatchOfflineReplicas();
-  void ReportSoonLocked();
-  void ScheduleRoundLocked(absl::Duration delay);
-  void ReadBatchLocked(const PartitionId& from);
+  void ReportSoonLocked() QUORATE_REQUIRES(mutex_);
+  void ScheduleRoundLocked(absl::Duration delay) QUORATE_REQUIRES(mutex_);
+  void ReadBatchLocked(const PartitionId& from) QUORATE_REQUIRES(mutex_);
   void OnLogRead(const PartitionId& id, const PartitionInfo& partition,
                  const absl::StatusOr<journal::PartitionState>& state);
-  void FinishReadLocked();
+  void FinishReadLocked() QUORATE_REQUIRES(mutex_);
   void Send();
   void OnSent(bool ok);
 
@@ -65,18 +65,18 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   journal::Journal* const journal_;
   requests::Requests* const requests_;
 
-  std::mutex mutex_;  // guards all below
-  MetadataImagePtr image_ = MetadataImage::Empty();
-  BrokerEpoch epoch_ = kNoBrokerEpoch;
+  Mutex mutex_;
+  MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();
+  BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   // A partition may need a report if it has no leader, is in a failed directory, or has this broker in its ELR. This
   // set holds those partitions.
-  absl::btree_set<PartitionId> watched_;
+  absl::btree_set<PartitionId> watched_ QUORATE_GUARDED_BY(mutex_);
   // The replicas in failed directories. They stay in watched_, because each new controller needs the report again.
-  absl::btree_set<PartitionId> offline_;
-  std::optional<Batch> batch_;  // set during a round
-  Backoff backoff_{absl::Milliseconds(100), absl::Seconds(8)};
-  Executor::TimerId timer_ = Executor::kNoTimer;
-  bool stopped_ = false;
+  absl::btree_set<PartitionId> offline_ QUORATE_GUARDED_BY(mutex_);
+  std::optional<Batch> batch_ QUORATE_GUARDED_BY(mutex_);  // set during a round
+  Backoff backoff_ QUORATE_GUARDED_BY(mutex_){absl::Milliseconds(100), absl::Seconds(8)};
+  Executor::TimerId timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace quorate::node

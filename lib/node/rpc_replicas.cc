@@ -113,22 +113,22 @@ void RpcReplicaChannel::Call(NodeId broker, absl::StatusOr<std::string> payload,
                                      absl::StrCat("broker ", broker.value(), " has no listener ", listener_)));
   }
   if (!payload.ok()) return std::move(done)(payload.status());
-  std::unique_lock<std::mutex> lock(mutex_);
+  RelockableLock lock(mutex_);
   if (stopped_) {
-    lock.unlock();
+    lock.Unlock();
     return std::move(done)(MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "this node is stopping"));
   }
   ++callers_;
-  lock.unlock();
+  lock.Unlock();
   client_->Call(*to, kKafkaCall, *std::move(payload), timeout, std::move(done));
-  lock.lock();
-  if (--callers_ == 0) client_unused_.notify_all();
+  lock.Lock();
+  if (--callers_ == 0) client_unused_.NotifyAll();
 }
 
 void RpcReplicaChannel::Stop() {
-  std::unique_lock<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   stopped_ = true;
-  client_unused_.wait(lock, [this] { return callers_ == 0; });
+  while (callers_ != 0) client_unused_.Wait(mutex_);
 }
 
 template <typename Request, typename Response>

@@ -8,15 +8,14 @@
 #ifndef QUORATE_NODE_RPC_REPLICAS_H_
 #define QUORATE_NODE_RPC_REPLICAS_H_
 
-#include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "base/buffer_slice.h"
+#include "base/mutex.h"
 #include "broker/replicas.h"
 #include "broker/replication/replica_channel.h"
 #include "kafka/handlers.h"
@@ -80,10 +79,10 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
   const std::string listener_;
   const std::function<MetadataImagePtr()> image_;
 
-  std::mutex mutex_;  // guards what follows
-  bool stopped_ = false;
-  int callers_ = 0;  // threads inside a call of client_
-  std::condition_variable client_unused_;
+  Mutex mutex_;
+  bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
+  int callers_ QUORATE_GUARDED_BY(mutex_) = 0;  // threads inside a call of client_
+  CondVar client_unused_;
 };
 
 // Concatenates buffer slices, and reads from disk the slices that refer to a file.
