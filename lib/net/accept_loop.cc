@@ -86,7 +86,7 @@ AcceptLoop::AcceptLoop(AcceptLoopOptions options, int listen_fd, platform::Wakeu
       listen_fd_(listen_fd),
       wakeup_(wakeup),
       port_(port),
-      accept_backoff_(kAcceptBackoffMin),
+      accept_backoff_(kAcceptBackoffMin, kAcceptBackoffMax),
       registry_(options_.connections_max, options_.connections_per_address_max),
       overflow_max_(DescriptorBudget::OfProcess().unidentified_connections()) {
   gate_->loop = this;
@@ -204,7 +204,7 @@ void AcceptLoop::AcceptSome() {
     socklen_t length = sizeof(address);
     const int fd = options_.accept(listen_fd_, reinterpret_cast<sockaddr*>(&address), &length);
     if (fd >= 0) {
-      accept_backoff_ = kAcceptBackoffMin;
+      accept_backoff_.Reset();
       OnAccepted(fd, reinterpret_cast<const sockaddr*>(&address));
       continue;
     }
@@ -300,10 +300,10 @@ void AcceptLoop::OnAcceptFailure(int error) {
     if (fd >= 0) ::close(fd);
     TakeReserve();
   }
-  accept_again_ = MonotonicNow() + accept_backoff_;
+  const absl::Duration delay = accept_backoff_.Next();
+  accept_again_ = MonotonicNow() + delay;
   Log("accept_failed", absl::StrCat("event=accept_failed port=", port_, " error=\"", std::strerror(error),
-                                    "\" retry_in=", absl::FormatDuration(accept_backoff_)));
-  accept_backoff_ = std::min(accept_backoff_ * 2, kAcceptBackoffMax);
+                                    "\" retry_in=", absl::FormatDuration(delay)));
 }
 
 bool AcceptLoop::Advance(Pending* pending) {

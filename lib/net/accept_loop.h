@@ -35,6 +35,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/platform.h"
+#include "base/retry.h"
 #include "net/connection.h"
 #include "net/connection_registry.h"
 #include "net/log_throttle.h"
@@ -187,7 +188,7 @@ class AcceptLoop {
   const uint16_t port_;
   int reserve_fd_ = -1;
   Instant accept_again_;
-  absl::Duration accept_backoff_;
+  Backoff accept_backoff_;
   Instant next_tick_;
   LogThrottle throttle_{absl::Seconds(10)};
   PendingList pending_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/retry.h"
 #include "base/simulation.h"
 #include "quorate/status.h"
 
@@ -85,7 +86,7 @@ void SnapshotSchedule::Succeed(Instant now, LogPosition position) {
 void SnapshotSchedule::Fail(Instant now, const absl::Status& why) {
   running_ = false;
   bytes_in_capture_ = 0;
-  retry_at_ = now + std::min(kRetryMax, kRetryMin * (1 << std::min(failures_, 16)));
+  retry_at_ = now + ExponentialBackoff(kRetryMin, kRetryMax, failures_);
   ++failures_;
   Answer(std::exchange(current_, {}), why);
 }

@@ -151,10 +151,10 @@ void Forwarder::OnAnswer(const PendingPtr& pending, uint64_t generation, absl::S
     if (pending_.count(pending->id) == 0) return;
     pending->last_error = answer.status();
     pending->may_have_arrived |= OutcomeOf(answer.status()) == Outcome::kUnknown;
-    pending->pause = pending->pause == absl::ZeroDuration() ? kPauseMin : std::min(pending->pause * 2, kPauseMax);
+    const absl::Duration backoff = ExponentialBackoff(kPauseMin, kPauseMax, pending->failures++);
     // Whom we asked is no longer whom we would ask: go on at once.
     try_now = generation != generation_;
-    if (!try_now && WaitLocked(pending, pending->pause)) return;
+    if (!try_now && WaitLocked(pending, backoff)) return;
   }
   if (try_now) {
     executor_->Post([self = shared_from_this(), pending] { self->Try(pending); });

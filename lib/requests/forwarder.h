@@ -93,7 +93,7 @@ class Forwarder : public std::enable_shared_from_this<Forwarder> {
     uint64_t wait_round = 0;
     uint64_t attempt = 0;      // responses to earlier ones are ignored
     NodeId sent_to = kNoNode;  // while it is in flight to another node
-    absl::Duration pause = absl::ZeroDuration();
+    int failures = 0;
     absl::Status last_error;        // why it waits
     bool may_have_arrived = false;  // an earlier try, whose answer was lost
   };

@@ -395,7 +395,7 @@ void ProposalClientImpl::OnFailure(const CallPtr& call, uint64_t generation, con
   const bool elsewhere = ReasonOf(error) != Reason::kOverloaded && Redirect(generation, error);
   absl::Duration pause;
   if (!elsewhere || ++call->hops % kHopsMax == 0) {
-    pause = std::min(kPauseMin * (int64_t{1} << std::min(call->attempts, 6)), kPauseMax);
+    pause = ExponentialBackoff(kPauseMin, kPauseMax, call->attempts);
     if (const auto detail = DetailOf(error); detail.has_value()) pause = std::max(pause, detail->retry_after);
   }
   executor_->PostAt(std::min(options_.clock->Now() + pause, call->deadline), [this, call] { Attempt(call); });
