@@ -4,6 +4,6 @@ quorate_room(node
   COLD_SOURCES broker_role.cc failure_detection.cc networks.cc node.cc node_impl.cc node_ports.cc partition_import.cc
           status_board.cc stored_metadata.cc test_cluster.cc test_security.cc topic_settings.cc
           cluster_faults.cc leader_mover.cc log_dirs.cc log_reporter.cc access_control.cc
-          kafka_partition.cc scram_users.cc monitor.cc node_tls.cc
+          scram_users.cc monitor.cc node_tls.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::controller quorate::groups quorate::grpc quorate::journal
           quorate::http quorate::kafka quorate::metadata quorate::quorum quorate::requests quorate::storage)
