@@ -6,8 +6,8 @@ quorate_room(testing
           simulator/network.cc simulator/referee.cc simulator/scheduler.cc simulator/state_table.cc
           simulator/store_workload.cc
   COLD_SOURCES election_state_conformance.cc simulator/disk_faults.cc simulator/disk_rot.cc
-          simulator/failure_report.cc simulator/judge.cc simulator/lasting_trouble.cc
-          simulator/nemesis.cc simulator/plan_draw.cc simulator/plan_settings.cc
+          simulator/failure_report.cc simulator/judge.cc
+          simulator/nemesis.cc simulator/plan_draw.cc
           simulator/plan_text.cc simulator/quorum_faults.cc simulator/run.cc
           simulator/run_simulation.cc simulator/shrink.cc snapshot_conformance.cc storage_conformance.cc
           transport_conformance.cc

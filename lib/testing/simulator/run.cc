@@ -1,16 +1,18 @@
 #include "testing/simulator/run.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/xoshiro.h"
 #include "quorate/testing/manual_executor.h"
 #include "testing/simulator/clients.h"
 #include "testing/simulator/cluster.h"
 #include "testing/simulator/hooks.h"
 #include "testing/simulator/judge.h"
-#include "testing/simulator/lasting_trouble.h"
 #include "testing/simulator/nemesis.h"
 #include "testing/simulator/referee.h"
 #include "testing/simulator/store_workload.h"
@@ -70,6 +72,125 @@ namespace {
 
 // More tasks and timers on a machine where nothing happens are a leak (I-25).
 constexpr size_t kIdleTasksMax = 100;
+
+// Faults that are never repaired. Normally a simulation repairs every fault before it checks that the quorum is live.
+// But a real quorum must stay live while faults persist: disks stay slow for weeks, a machine never comes back, or a
+// link drops packets in one direction. So some simulations make the same liveness checks with faults still in place.
+// They keep only faults that a healthy majority must tolerate.
+//
+// A fully connected majority of the voters always remains, with equally fast disks. A node that is cut off from the
+// leader doesn't have to know the leader or serve clients. It must not disrupt the leader, though.
+// Calls must all come from one thread.
+class LastingTrouble {
+ public:
+  LastingTrouble(Cluster* cluster, const SimulationPlan& plan)
+      : cluster_(cluster), plan_(plan), random_(plan.seed * 31 + 6) {}
+
+  // Removes a minority of the machines permanently. Call it while faults are still being injected.
+  void BuryAMinority();
+  // Call when all other faults have been repaired.
+  void Begin();
+
+  // Returns true if `node` is up and connected to `leader` in both directions. Only such a node is required to know the
+  // leader and serve clients.
+  [[nodiscard]] bool TakesPart(int node, int leader) const;
+  // The extra time that liveness checks must allow for the slow disks.
+  [[nodiscard]] absl::Duration Delay() const;
+  // The names of the lasting faults in this run.
+  [[nodiscard]] const std::set<std::string>& kinds() const { return kinds_; }
+
+ private:
+  void CutSomeLinks();
+  void RaiseFirewalls();
+  // Voters that the quorum can lose all at once.
+  std::vector<int> Dispensable();
+
+  Cluster* const cluster_;
+  const SimulationPlan& plan_;
+  Xoshiro random_;
+  std::set<std::string> kinds_;
+};
+
+std::vector<int> LastingTrouble::Dispensable() {
+  std::vector<int> nodes;
+  const int leader = cluster_->Leader();
+  // A node is dispensable only with respect to the current voter set. Return no nodes if there is no leader, or if the
+  // leader is changing the voters.
+  if (leader < 0 || cluster_->At(leader).process == nullptr ||
+      cluster_->At(leader).process->Describe().voter_change.has_value()) {
+    return nodes;
+  }
+  std::set<ReplicaKey> keys;
+  for (int i = 0; i < cluster_->size(); ++i) {
+    if (cluster_->At(i).gone) keys.insert(cluster_->At(i).key);
+  }
+  const int first = static_cast<int>(random_.Below(static_cast<uint64_t>(cluster_->size())));
+  for (int i = 0; i < cluster_->size(); ++i) {
+    const int index = (first + i) % cluster_->size();
+    const Cluster::Node& node = cluster_->At(index);
+    if (!node.up || !keys.insert(node.key).second) continue;
+    if (cluster_->referee().CommittedIsSafeWithout(keys)) {
+      nodes.push_back(index);
+    } else {
+      keys.erase(node.key);
+    }
+  }
+  return nodes;
+}
+
+void LastingTrouble::BuryAMinority() {
+  if (plan_.config.minority_dead == 0) return;
+  for (const int index : Dispensable()) {
+    cluster_->LoseForGood(index, /*announced=*/random_.Below(2) == 0);
+    kinds_.insert("a minority is dead");
+  }
+}
+
+void LastingTrouble::Begin() {
+  if (plan_.config.lasting_cuts == 1) CutSomeLinks();
+  if (plan_.config.lasting_cuts == 2) RaiseFirewalls();
+  if (plan_.config.lasting_disk_ms != 0) {
+    for (int i = 0; i < cluster_->size(); ++i) {
+      cluster_->At(i).machine.SlowDisk(absl::Milliseconds(plan_.config.lasting_disk_ms));
+    }
+    kinds_.insert("all disks are slow");
+  }
+  if (plan_.config.event_us != 0) kinds_.insert("the processors are slow");
+}
+
+// Each link is cut in one direction only, so its two ends disagree about whether the other is alive.
+void LastingTrouble::CutSomeLinks() {
+  SimNetwork& network = cluster_->network();
+  for (const int index : Dispensable()) {
+    for (int other = 0; other < cluster_->size(); ++other) {
+      const uint64_t way = random_.Below(3);
+      if (other == index || way == 0) continue;
+      network.Cut(way == 1 ? index : other, way == 1 ? other : index, true);
+      kinds_.insert("links lose what goes one way");
+    }
+  }
+  if (random_.Below(2) == 0) network.BreakCutConnections();
+}
+
+void LastingTrouble::RaiseFirewalls() {
+  for (const int index : Dispensable()) {
+    cluster_->network().RaiseFirewall(index, /*noticed=*/random_.Below(2) == 0);
+    kinds_.insert("nobody can connect to a minority");
+  }
+}
+
+bool LastingTrouble::TakesPart(int node, int leader) const {
+  const Cluster::Node& one = cluster_->At(node);
+  if (one.lost || one.gone) return false;
+  const SimNetwork& network = cluster_->network();
+  return node == leader || leader < 0 || (!network.IsCut(node, leader) && !network.IsCut(leader, node));
+}
+
+absl::Duration LastingTrouble::Delay() const {
+  // Starting a node, electing a leader and committing a record each need a few fsyncs in a row, on several nodes. The
+  // factor leaves time for all of them.
+  return 100 * absl::Milliseconds(plan_.config.lasting_disk_ms);
+}
 
 class OneRun {
  public:
