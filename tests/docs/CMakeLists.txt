@@ -1,10 +1,11 @@
-# The documentation agrees with the code: its links, its C++ snippets and its tables.
+# The documentation agrees with the code: its links, its C++ snippets and its tables. It also stays short.
 function(docs_test name)
   add_test(NAME docs_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_${name}.py ${ARGN})
   set_tests_properties(docs_${name} PROPERTIES LABELS tidy)
   quorate_timeout(docs_${name} 120)
 endfunction()
 
+docs_test(length)
 docs_test(links)
 docs_test(tables)
 docs_test(snippets ${CMAKE_CXX_COMPILER} "$<TARGET_PROPERTY:absl::status,INTERFACE_INCLUDE_DIRECTORIES>")
