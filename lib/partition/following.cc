@@ -30,8 +30,10 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
                          .request_offsets = request_offsets_,
                          .in_isr = Contains(assignment_.isr, options_.self)};
   const std::optional<OffsetRange> repair = NextRepair();
-  // Omit the log start offset. Without that offset, the leader doesn't admit this follower to the ISR.
-  if (repair.has_value() || MayHideRecords()) position.start = kNoOffset;
+  // Omit the log start offset. Without that offset, the leader doesn't admit this follower to the ISR, and
+  // doesn't wait for it if it is a member.
+  const bool cannot_append = position.in_isr && log_.end() < unstored_end_;
+  if (repair.has_value() || MayHideRecords() || cannot_append) position.start = kNoOffset;
   if (repair.has_value() && history_matches_) {
     position.from = repair->begin;
     position.last_epoch = kRepairEpoch;

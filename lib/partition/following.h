@@ -31,9 +31,10 @@ namespace quorate::partition {
 
 class Following {
  public:
-  // The arguments belong to the replica, and must outlive this object.
-  Following(const ReplicaOptions& options, const PartitionInfo& assignment, LogState* log)
-      : options_(options), assignment_(assignment), log_(*log) {}
+  // The first three arguments belong to the replica, and must outlive this object. `unstored_end` is the end of this
+  // leader's records that the log has failed to store, or kNoOffset.
+  Following(const ReplicaOptions& options, const PartitionInfo& assignment, LogState* log, Offset unstored_end)
+      : options_(options), assignment_(assignment), log_(*log), unstored_end_(unstored_end) {}
 
   [[nodiscard]] std::optional<FetchPosition> NextFetch(Instant now) const;
   size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
@@ -64,6 +65,7 @@ class Following {
   const ReplicaOptions& options_;
   const PartitionInfo& assignment_;
   LogState& log_;
+  const Offset unstored_end_;
   bool history_matches_ = false;  // the leader has accepted this log's end and last epoch
   bool refusal_reported_ = false;
   bool repair_reported_ = false;

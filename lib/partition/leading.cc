@@ -282,6 +282,7 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   AdvanceWatermark(now, out);
   FinishDeletions(out);
   if (Contains(assignment_.isr, fetch.replica)) {
+    if (fetch.start == kNoOffset && round_.has_value() && round_->others_done) ScheduleCheck(now);
     if (fetch.from >= log_.high_watermark()) return;
     followers_.MarkBehind(fetch.replica);  // it lacks committed records, and must not be elected
     out->isr = true;
@@ -474,8 +475,9 @@ bool Leading::MayStall(const Follower& follower, Instant now, const RoundProgres
 }
 
 // Divides `time` by four for each of the follower's stalls. The timeouts of all partitions then add up to little more
-// than one timeout.
+// than one timeout. A follower that omits its log start offset says that it can't append, and gets no time.
 absl::Duration Leading::Shortened(absl::Duration time, const Follower& follower) const {
+  if (follower.end != kNoOffset && follower.start == kNoOffset) return absl::ZeroDuration();
   const int stalls = options_.stalls == nullptr ? 0 : options_.stalls->StallsOf(follower.id);
   return stalls == 0 ? time : time / (int64_t{1} << (2 * std::min(stalls, kStallsCountedMax)));
 }

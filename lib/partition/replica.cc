@@ -78,7 +78,8 @@ void Replica::BeginRole(Instant now, Effects* out) {
     if (!resumes && !Leading::MayBegin(log_, assignment())) return;
     role_.emplace<Leading>(options_, placement_, &log_, &refusal_).Begin(now, std::exchange(inherited_, {}), out);
   } else if (leader != kNoNode) {
-    role_.emplace<Following>(options_, assignment(), &log_);
+    const Offset unstored_end = unstored_.epoch == assignment().leader_epoch ? unstored_.end : kNoOffset;
+    role_.emplace<Following>(options_, assignment(), &log_, unstored_end);
     out->fetch = true;
   }
 }
@@ -108,6 +109,7 @@ void Replica::OnFailed(Instant now, Effects* out) {
     inherited_ = leading()->ProposeIsr(now, false, out);  // a proposal in flight may still be committed
     refusal_.Remember(now, wire::kKafkaStorageError);
   }
+  if (following() != nullptr && log_.durable() < log_.end()) unstored_ = {assignment().leader_epoch, log_.end()};
   if (!std::exchange(failed_, true)) failed_at_ = now;
   log_.Close();
   EndRole(wire::kKafkaStorageError, out);

@@ -196,8 +196,9 @@ class Replica {
   int hand_overs_ = 0;                      // number of recent hand-overs; each doubles the backoff
   wire::ErrorCode closed_with_ = wire::kNone;
   LastRefusal refusal_;
-  std::optional<int32_t> resigns_from_;                    // the leader epoch in which this replica is resigning
-  std::optional<IsrProposal> inherited_;                   // handed to the next leader role
+  std::optional<int32_t> resigns_from_;   // the leader epoch in which this replica is resigning
+  std::optional<IsrProposal> inherited_;  // handed to the next leader role
+  EpochEnd unstored_ = {};                // the leader epoch and log end at which a follower's append last failed
   std::variant<std::monostate, Leading, Following> role_;  // in the order of Role
 };
 

@@ -246,6 +246,42 @@ TEST_CASE("a follower whose disk is full costs each leader about one timeout, ho
   }
 }
 
+TEST_CASE("a follower that can't append to some partitions costs no timeout, although it keeps up with others") {
+  constexpr uint64_t kReserve = 1u << 20;
+  constexpr int kPartitions = 30;
+  constexpr int kRoomy = 3;  // these partitions, one for each leader, stand for a second directory that has space
+  constexpr absl::Duration kTimeout = absl::Milliseconds(400);
+  ReplicasCluster cluster({.partitions = kPartitions,
+                           .producers = kPartitions,
+                           .lag_time_max = absl::Seconds(30),
+                           .reserve_bytes = kReserve,
+                           .silence = {kTimeout, absl::Seconds(5)}});
+  const auto write_to = [&](int partition) {
+    const int64_t acknowledged = cluster.totals().acknowledged;
+    const Instant began = cluster.clock().Now();
+    cluster.clients().Produce(partition);
+    REQUIRE(cluster.RunUntil([&] { return cluster.totals().acknowledged > acknowledged; }, absl::Seconds(10)));
+    return cluster.clock().Now() - began;
+  };
+  for (int partition = 0; partition < kPartitions; ++partition) write_to(partition);
+  REQUIRE(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(20)));
+  ClusterNode& full = cluster.node(3);
+  for (const journal::KnownPartition& known : full.journal->Partitions()) {
+    if (known.key.partition < kRoomy) full.journal->AllowReserve(known.key);
+  }
+  full.files.SetQuotaBytes(full.files.TotalBytes() + kReserve * 9 / 20);
+  cluster.RunFor(absl::Seconds(1));
+  for (int partition = kRoomy; partition < kPartitions; ++partition) {
+    if (cluster.controller().Partition(partition).leader == NodeId(3)) continue;
+    for (int roomy = 0; roomy < kRoomy; ++roomy) write_to(roomy);
+    CHECK(write_to(partition) < kTimeout / 2);
+    CHECK(cluster.controller().Partition(partition).isr.size() == 2);
+  }
+  for (int roomy = 0; roomy < kRoomy; ++roomy) CHECK(cluster.controller().Partition(roomy).isr.size() == 3);
+  full.files.SetQuotaBytes(UINT64_MAX);
+  CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(20)));
+}
+
 TEST_CASE("a leader whose last batch is damaged sends its follower an empty batch instead") {
   OneBroker broker;
   broker.Stop();
