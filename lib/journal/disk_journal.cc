@@ -438,7 +438,8 @@ Compactor::Hooks DiskJournal::CompactorHooks() {
   hooks.want_catalogs = [this] { settler_->WantCatalogs(); };
   hooks.segment_limits = [this](const PartitionKey& key) { return settler_->LimitsOf(key); };
   hooks.has_free_space = [this](uint64_t bytes) { return space_->HasFreeSpaceFor(bytes); };
-  hooks.borrow_space = [this](uint64_t bytes) { return space_->Borrow(bytes); };
+  hooks.space = [this] { return space_->SpaceForCompaction(); };
+  hooks.borrow_space = [this](uint64_t bytes, uint64_t floor) { return space_->Borrow(bytes, floor); };
   hooks.give_space_back = [this](uint64_t bytes) { space_->GiveBack(bytes); };
   hooks.is_disk_full = [this] { return space_->Check() != FreeSpace::State::kEnough; };
   hooks.is_settling = [this](const PartitionKey& key) { return settler_->IsSettling(key); };

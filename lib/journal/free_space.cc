@@ -50,8 +50,7 @@ FreeSpace::State FreeSpace::Check() {
   if (options_.reserve_bytes == 0) return State::kEnough;
   Refresh();
   RelockableLock lock(mutex_);
-  // Hysteresis: after a shortage, require a little more than the reserve, so that the state doesn't flap.
-  const uint64_t wanted = options_.reserve_bytes + (state_ == State::kEnough ? 0 : options_.reserve_bytes / 8);
+  const uint64_t wanted = state_ == State::kEnough ? options_.reserve_bytes : ResumeBytes(options_.reserve_bytes);
   const uint64_t expected = Expected();
   const State state = free_ < expected + options_.reserve_bytes / 2 ? State::kNone
                       : free_ < expected + wanted                   ? State::kShort
@@ -78,10 +77,24 @@ bool FreeSpace::HasFreeSpaceFor(uint64_t bytes) {
   return free_ >= Expected() + options_.reserve_bytes + bytes;
 }
 
-bool FreeSpace::Borrow(uint64_t bytes) {
+CompactionSpace FreeSpace::SpaceForCompaction() {
+  const bool takes_records = Check() == State::kEnough;
+  Refresh();
+  const uint64_t last = LastReserve(options_);
+  const MutexLock lock(mutex_);
+  const uint64_t available = free_ - std::min(free_, Expected());
+  CompactionSpace space;
+  space.floor = takes_records               ? ResumeBytes(options_.reserve_bytes)
+                : available >= last / 2 * 3 ? ResumeBytes(last)
+                                            : last / 2;
+  space.room = available - std::min(available, space.floor);
+  return space;
+}
+
+bool FreeSpace::Borrow(uint64_t bytes, uint64_t floor) {
   Refresh();
   const MutexLock lock(mutex_);
-  if (free_ < Expected() + LastReserve(options_) / 2 + bytes) return false;
+  if (free_ < Expected() + floor + bytes) return false;
   taken_ += bytes / kCopies;  // Expected() multiplies taken_ by kCopies, but compaction writes its output only once
   return true;
 }

@@ -23,6 +23,15 @@
 
 namespace quorate::journal {
 
+// After a shortage, records are accepted again at this much free space. The margin keeps the state from flapping.
+inline uint64_t ResumeBytes(uint64_t reserve_bytes) { return reserve_bytes + reserve_bytes / 8; }
+
+// The disk space that one compaction pass may use.
+struct CompactionSpace {
+  uint64_t floor = 0;  // the free space that the pass must leave
+  uint64_t room = 0;   // the free space above the floor when the pass begins
+};
+
 class FreeSpace {
  public:
   enum class State {
@@ -38,9 +47,11 @@ class FreeSpace {
   void Take(uint64_t bytes);
   // Whether `bytes` can be written in addition to the accepted records, without using the reserve.
   bool HasFreeSpaceFor(uint64_t bytes);
-  // Sets space aside for a compaction's output. Compaction may use more of the reserve than any append,
+  // A pass leaves enough space for the writers that still work. It may use the space of those that have stopped,
   // because it frees more than it borrows and may be the only way out of a full disk.
-  bool Borrow(uint64_t bytes);
+  CompactionSpace SpaceForCompaction();
+  // Sets space aside for a compaction's output. Fails if less than `floor` would stay free.
+  bool Borrow(uint64_t bytes, uint64_t floor);
   void GiveBack(uint64_t bytes);  // call after deleting the files that used the borrowed bytes
 
   void AllowReserve(const PartitionKey& key);

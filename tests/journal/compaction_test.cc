@@ -402,6 +402,49 @@ TEST_CASE("On a full disk, the newest segment is compacted too, and records are 
   CHECK(std::ssize(log.Records()) == unique + 3);
 }
 
+TEST_CASE("A compaction whose output doesn't fit stops no writer, and waits for more space", "[journal]") {
+  constexpr uint64_t kReserve = 2u << 20;
+  Compacted log;
+  log.machine.Stop();
+  log.machine.options.reserve_bytes = kReserve;
+  REQUIRE(log.machine.Start() == absl::OkStatus());
+  log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 3'000'000});
+  for (int i = 0; i < 150; ++i)
+    log.Append({}, {{kNow, absl::StrCat("key ", std::max(i, 1)), std::string(20'000, 'v')}});
+  log.machine.Settle();
+  REQUIRE(log.machine.Create(Key(1)) == absl::OkStatus());
+  const bool is_full = GENERATE(false, true);
+  if (is_full) log.machine.journal->AllowReserve(Key(1));
+  log.machine.files.SetQuotaBytes(log.machine.files.TotalBytes() + (is_full ? kReserve * 9 / 10 : kReserve * 7 / 4));
+  log.machine.RunFor(absl::Seconds(1));
+  log.limits.last_stable = Offset(log.end);
+  const auto compact = [&] {
+    std::optional<absl::Status> done;
+    log.machine.journal->Compact(Key(0), log.limits, [&](absl::Status status) { done = std::move(status); });
+    log.machine.RunFor(absl::Seconds(10));
+    return done.value();
+  };
+  const uint64_t before = log.machine.files.TotalBytes();
+  uint64_t written = 0;
+  log.machine.files.SetHook([&](const testing::FileCallInfo& call) {
+    if (call.call == testing::FileCall::kWrite && call.path.find("orders-0") != std::string::npos)
+      written += call.length;
+    return absl::OkStatus();
+  });
+  CHECK(ReasonOf(compact()) == Reason::kDiskFull);
+  CHECK(written > 0);
+  CHECK(written <= (is_full ? kReserve * 9 / 10 - kReserve / 4 : kReserve * 3 / 4));
+  written = 0;
+  CHECK(ReasonOf(compact()) == Reason::kDiskFull);
+  CHECK(written == 0);
+  CHECK(log.machine.journal->CheckAppendTo(Key(1)) == absl::OkStatus());
+  log.machine.files.SetHook(nullptr);
+  log.machine.files.SetQuotaBytes(before + 4 * kReserve);
+  log.machine.RunFor(absl::Seconds(1));
+  CHECK(compact() == absl::OkStatus());
+  CHECK(std::ssize(log.Records()) == 149);
+}
+
 TEST_CASE("No kind of append takes the space that compaction needs", "[journal]") {
   constexpr uint64_t kReserve = 16u << 20;
   Compacted log;

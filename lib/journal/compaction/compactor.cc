@@ -11,7 +11,9 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kRetry = absl::Seconds(1);
-constexpr absl::Duration kReportInterval = absl::Minutes(1);
+// A pass that ran out of space is repeated when there is clearly more. It is also repeated after this time, because
+// newer records may have made its output smaller.
+constexpr absl::Duration kPostponeTime = absl::Minutes(2);
 
 bool IsLastSegmentClosed(const PartitionLog& log) {
   return log.roll && !log.segments.empty() && log.segments.back().complete_at != UINT64_MAX;
@@ -129,6 +131,12 @@ void Compactor::CloseLastSegment(const PartitionKey& key) {
 
 void Compactor::Begin() {
   const bool is_disk_full = hooks_.is_disk_full();
+  const CompactionSpace space = hooks_.space();
+  const Instant now = options_.clock->Now();
+  std::erase_if(postponed_, [&](const auto& entry) {
+    return now >= entry.second.until || space.room - space.room / 8 > entry.second.room;
+  });
+  for (const auto& [key, postponed] : postponed_) Complete(key, postponed.cause);
   std::optional<Candidate> best;
   bool waits = false;
   std::vector<PartitionKey> clean;
@@ -161,7 +169,9 @@ void Compactor::Begin() {
   best->job.number = number_;
   best->job.segment_limits = hooks_.segment_limits(key_);
   best->job.keys_bytes_max = options_.compaction_bytes;
-  best->job.borrow_space = hooks_.borrow_space;
+  room_ = space.room;
+  has_replaced_ = false;
+  best->job.borrow_space = [this, floor = space.floor](uint64_t bytes) { return hooks_.borrow_space(bytes, floor); };
   best->job.give_space_back = hooks_.give_space_back;
   pass_ = std::make_unique<CompactionPass>(std::move(best->job));
 }
@@ -185,6 +195,7 @@ void Compactor::WriteChange() {
 void Compactor::OnWritten(const absl::Status& status) {
   if (pass_ == nullptr) return;
   if (!status.ok()) return Finish(status);
+  has_replaced_ = has_replaced_ || pass_->change().offset > pass_->change().segment.base;
   Schedule(absl::ZeroDuration());
 }
 
@@ -202,13 +213,18 @@ void Compactor::Finish(const absl::Status& status) {
   // A cancelled pass may have failed only because its segments were deleted, so report success.
   const absl::Status result = current ? status : absl::OkStatus();
   if (ReasonOf(result) == Reason::kCorruption) hooks_.damaged(key_, generation, damaged, result);
-  if (ReasonOf(result) == Reason::kDiskFull && options_.clock->Now() >= next_report_) {
-    next_report_ = options_.clock->Now() + kReportInterval;
-    options_.log_sink->Write(LogLevel::kWarning, "journal",
-                             absl::StrCat("event=compaction_postponed cause=\"", result.message(), "\""));
-  }
+  if (ReasonOf(result) == Reason::kDiskFull && !has_replaced_) Postpone(result);
   Complete(key_, result);
   if (!requests_.empty()) Schedule(absl::ZeroDuration());
+}
+
+void Compactor::Postpone(const absl::Status& cause) {
+  const Instant now = options_.clock->Now();
+  postponed_[key_] = {cause, room_, now + kPostponeTime};
+  if (now < next_report_) return;
+  next_report_ = now + kPostponeTime;
+  options_.log_sink->Write(LogLevel::kWarning, "journal",
+                           absl::StrCat("event=compaction_postponed cause=\"", cause.message(), "\""));
 }
 
 void Compactor::Complete(const PartitionKey& key, const absl::Status& status) {

@@ -26,6 +26,7 @@
 
 #include "journal/catalog/catalog.h"
 #include "journal/compaction/compaction_pass.h"
+#include "journal/free_space.h"
 #include "journal/journal.h"
 
 namespace quorate::journal {
@@ -37,7 +38,8 @@ class Compactor {
     std::function<void()> want_catalogs;                               // requests two new catalogs soon
     std::function<SegmentLimits(const PartitionKey&)> segment_limits;  // as set by SetSegmentLimits
     std::function<bool(uint64_t bytes)> has_free_space;                // whether the disk has `bytes` to spare
-    std::function<bool(uint64_t bytes)> borrow_space;                  // reserves disk space for a pass's output
+    std::function<CompactionSpace()> space;                            // the space for a pass that begins now
+    std::function<bool(uint64_t bytes, uint64_t floor)> borrow_space;  // reserves disk space for a pass's output
     std::function<void(uint64_t bytes)> give_space_back;
     std::function<bool()> is_disk_full;  // whether appends are refused for lack of space
     std::function<bool(const PartitionKey&)> is_settling;
@@ -66,6 +68,14 @@ class Compactor {
     bool known = false;  // both catalog files on disk list the job's dirty segments
   };
 
+  // A partition whose last pass ran out of space and replaced nothing. A new pass would only write and discard the same
+  // bytes.
+  struct Postponed {
+    absl::Status cause;
+    uint64_t room = 0;  // the space that wasn't enough
+    Instant until;
+  };
+
   void Schedule(absl::Duration delay);
   void Step();
   void Begin();
@@ -76,6 +86,7 @@ class Compactor {
   void OnWritten(const absl::Status& status);
   [[nodiscard]] bool IsCurrent() const;
   void Finish(const absl::Status& status);
+  void Postpone(const absl::Status& cause);
   void Complete(const PartitionKey& key, const absl::Status& status);
 
   const JournalOptions& options_;
@@ -86,10 +97,13 @@ class Compactor {
 
   // Only the executor's thread uses the members below.
   std::map<PartitionKey, Request> requests_;
+  std::map<PartitionKey, Postponed> postponed_;
   Instant next_report_;  // the earliest time to log another lack of space
   bool scheduled_ = false;
   PartitionKey key_;                      // the partition of the running pass
   uint64_t number_ = 0;                   // the number of the running pass
+  uint64_t room_ = 0;                     // the disk space that the running pass may use
+  bool has_replaced_ = false;             // the running pass has replaced a segment, so the next one gets further
   std::function<bool()> permitted_;       // CompactionLimits::permitted of the running pass
   std::unique_ptr<CompactionPass> pass_;  // null if no pass is running
 };
