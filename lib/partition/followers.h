@@ -43,6 +43,8 @@ struct Follower {
   int stalls = 0;          // number of recent stalls; each doubles the backoff
   Instant rejoin_at;       // it may not rejoin the ISR before this time
 
+  // A follower omits its log start offset while it repairs its log, and after a failed append.
+  [[nodiscard]] bool CannotAppend() const { return end != kNoOffset && start == kNoOffset; }
   [[nodiscard]] bool IsCaughtUp(Offset leader_end, Instant now, absl::Duration lag_time_max) const {
     return end == leader_end || (caught_up.has_value() && now - *caught_up <= lag_time_max);
   }

@@ -144,6 +144,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   }
   if (write.acks == -1 && !HasMinIsr()) return {.error = refusal_.Remember(now, wire::kNotEnoughReplicas)};
   if (write.acks == -1 && IsCutOff(now)) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
+  if (disk_stalled_) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
   if (write.refused == wire::kKafkaStorageError || write.refused == wire::kNotEnoughReplicas) {
     return {.error = refusal_.Remember(now, write.refused)};
   }
@@ -282,7 +283,7 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   AdvanceWatermark(now, out);
   FinishDeletions(out);
   if (Contains(assignment_.isr, fetch.replica)) {
-    if (fetch.start == kNoOffset && round_.has_value() && round_->others_done) ScheduleCheck(now);
+    if (follower->CannotAppend() && round_.has_value() && round_->others_done) ScheduleCheck(now);
     if (fetch.from >= log_.high_watermark()) return;
     followers_.MarkBehind(fetch.replica);  // it lacks committed records, and must not be elected
     out->isr = true;
@@ -475,9 +476,9 @@ bool Leading::MayStall(const Follower& follower, Instant now, const RoundProgres
 }
 
 // Divides `time` by four for each of the follower's stalls. The timeouts of all partitions then add up to little more
-// than one timeout. A follower that omits its log start offset says that it can't append, and gets no time.
+// than one timeout.
 absl::Duration Leading::Shortened(absl::Duration time, const Follower& follower) const {
-  if (follower.end != kNoOffset && follower.start == kNoOffset) return absl::ZeroDuration();
+  if (follower.CannotAppend()) return absl::ZeroDuration();
   const int stalls = options_.stalls == nullptr ? 0 : options_.stalls->StallsOf(follower.id);
   return stalls == 0 ? time : time / (int64_t{1} << (2 * std::min(stalls, kStallsCountedMax)));
 }
@@ -532,6 +533,13 @@ void Leading::CheckRound(Instant now, Effects* out) {
     // replica.lag.time.max.ms.
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
+    // The metadata log may hang on the same disk, and this leader then never learns of its successor. So it sends its
+    // producers away now.
+    if (disk_stalled_) {
+      const wire::ErrorCode error = refusal_.Remember(now, wire::kNotLeaderOrFollower);
+      committed_writes_.FailAll(error, &out->finished);
+      durable_writes_.FailAll(error, &out->finished);
+    }
   }
   // If no producer waits, a lagging follower is only working through a backlog, and gets the longest timeout.
   const absl::Duration allowed = committed_writes_.size() > 0 ? timeout : options_.silence.max;
@@ -541,7 +549,7 @@ void Leading::CheckRound(Instant now, Effects* out) {
     const absl::Duration limit = follower.end == kNoOffset ? std::min(2 * allowed, options_.silence.max) : allowed;
     if (round_->waited < Shortened(limit, follower)) continue;
     followers_.MarkStalled(now, follower.id);
-    if (options_.stalls != nullptr) options_.stalls->OnStall(follower.id);
+    if (options_.stalls != nullptr && !follower.CannotAppend()) options_.stalls->OnStall(follower.id);
     round_->found_stall = true;
     backoff_end_ = std::min(backoff_end_, follower.rejoin_at);
     out->isr = true;
@@ -574,8 +582,7 @@ void Leading::FinishDeletions(Effects* out) {
     const bool may_lead = Contains(assignment_.isr, follower.id) || Contains(assignment_.elr, follower.id);
     // Don't wait for a follower that is repairing its log, because it may report no log start offset for hours. Such a
     // follower can't rejoin the ISR until it has the new log start offset.
-    const bool repairs = follower.end != kNoOffset && follower.start == kNoOffset;
-    if ((is_live && !repairs) || may_lead) everywhere = std::min(everywhere, follower.start);
+    if ((is_live && !follower.CannotAppend()) || may_lead) everywhere = std::min(everywhere, follower.start);
   }
   deletions_.Reach(everywhere, &out->finished);
 }

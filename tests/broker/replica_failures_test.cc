@@ -1,12 +1,14 @@
 // Tests how replicas behave when a disk is full or damaged, and when a partition has no traffic. The replicas write to
 // real journals (write-ahead logs) on simulated disks.
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_format.h"
+#include "base/file_errors.h"
 #include "broker/replicas_cluster.h"
 #include "broker/replicas_fixture.h"
 #include "support/catch.h"
@@ -212,14 +214,12 @@ TEST_CASE("a leader whose disk is nearly full gives up leadership, and rejoins t
   CHECK(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(10)));
 }
 
-TEST_CASE("a follower whose disk is full costs each leader about one timeout, however many partitions it has") {
-  constexpr uint64_t kReserve = 1u << 20;
+TEST_CASE("a follower whose writes wait for space costs each leader about one timeout, however many partitions") {
   constexpr int kPartitions = 30;
   static constexpr absl::Duration kTimeout = absl::Milliseconds(400);
   ReplicasCluster cluster({.partitions = kPartitions,
                            .producers = kPartitions,
                            .lag_time_max = absl::Seconds(30),
-                           .reserve_bytes = kReserve,
                            .silence = {kTimeout, absl::Seconds(5)}});
   const auto write_to_each = [&] {
     std::vector<absl::Duration> waits;
@@ -237,17 +237,19 @@ TEST_CASE("a follower whose disk is full costs each leader about one timeout, ho
   testing::SimFileSystem& files = cluster.node(3).files;
   for (int outage = 0; outage < 2; ++outage) {
     REQUIRE(cluster.RunUntil([&] { return cluster.Settled(); }, absl::Seconds(20)));
-    files.SetQuotaBytes(files.TotalBytes() + kReserve / 4);
+    files.SetHook([](const testing::FileCallInfo& call) {
+      return call.call == testing::FileCall::kWrite ? ErrnoError("write", call.path, ENOSPC) : absl::OkStatus();
+    });
     cluster.RunFor(absl::Seconds(1));
     const std::vector<absl::Duration> waits = write_to_each();
     REQUIRE(waits.size() == 20);
     CHECK(std::ranges::count_if(waits, [](absl::Duration wait) { return wait >= kTimeout; }) == 2);
-    files.SetQuotaBytes(UINT64_MAX);
+    files.SetHook(nullptr);
   }
 }
 
 TEST_CASE("a follower that can't append to some partitions costs no timeout, although it keeps up with others") {
-  constexpr uint64_t kReserve = 1u << 20;
+  constexpr uint64_t kReserve = 8u << 20;
   constexpr int kPartitions = 30;
   constexpr int kRoomy = 3;  // these partitions, one for each leader, stand for a second directory that has space
   constexpr absl::Duration kTimeout = absl::Milliseconds(400);

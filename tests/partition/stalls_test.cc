@@ -98,6 +98,25 @@ TEST_CASE("a leader whose disk hangs hands over within a second", "[stalls]") {
   CHECK(leader.Pass(absl::Seconds(1)) == Ids{2, 3});
 }
 
+TEST_CASE("a leader whose disk hangs sends its producers away, even if it never learns of a successor", "[stalls]") {
+  LeaderOfThree leader;
+  const int16_t acks = GENERATE(int16_t{-1}, int16_t{1});
+  leader.Append(acks);
+  leader.Catch({2, 3});
+  for (const Instant end = leader.now + absl::Seconds(1); leader.replica.next_deadline() <= end;) {
+    leader.now = leader.replica.next_deadline();
+    leader.replica.OnTime(leader.now, &leader.effects);
+  }
+  REQUIRE(leader.effects.finished.size() == 1);
+  CHECK(leader.effects.finished.front().error == wire::kNotLeaderOrFollower);
+  BatchInfo batch;
+  batch.last_delta = 0;
+  CHECK(leader.replica.Append(leader.now, batch, {.token = 9, .acks = acks}, &leader.effects).error ==
+        wire::kNotLeaderOrFollower);
+  leader.Catch({1});
+  leader.Append(acks);
+}
+
 TEST_CASE("no follower leaves the ISR early if too few replicas would remain", "[stalls]") {
   const auto [min_isr, healthy] = GENERATE(std::pair(1, Ids{}), std::pair(1, Ids{1}), std::pair(1, Ids{2}),
                                            std::pair(3, Ids{1, 2}), std::pair(3, Ids{2, 3}));
