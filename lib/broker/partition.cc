@@ -272,6 +272,7 @@ void Partition::ArmTimer() {
     self->Notify([&partition = *self, due](Replica& replica, Effects* out) {
       if (partition.timer_at_ == due) partition.timer_at_ = Instant::Infinite();
       replica.SetIsolated(partition.context_->contact->isolated());
+      replica.SetDiskHangs(partition.context_->contact->disk_hangs());
       replica.OnTime(partition.context_->clock->Now(), out);
     });
   });

@@ -16,7 +16,6 @@
 #include "config/listener_security.h"
 #include "config/options_check.h"
 #include "groups/coordinator.h"
-#include "journal/free_space.h"
 #include "journal/journal.h"
 #include "kafka/handlers/backend.h"
 #include "metadata/version_gate.h"
@@ -364,17 +363,9 @@ std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
   for (const LogDirs::Directory& directory : directories_) {
     http::DiskFacts& disk = disks.emplace_back(DescribeDisk(directory.path));
     disk.reserve_bytes = static_cast<int64_t>(std::max(given_.options->broker.reserve_bytes, config::kReserveBytesMin));
-    const auto state = std::ranges::find(states, directory.path, &journal::DirectoryState::path);
-    if (state != states.end()) disk.status.Update(state->status);
-    // A directory that was full needs more than the reserve before it takes records again.
-    const auto resume_bytes = static_cast<int64_t>(journal::ResumeBytes(static_cast<uint64_t>(disk.reserve_bytes)));
-    if (disk.free_bytes <= disk.reserve_bytes || disk.free_bytes > resume_bytes) continue;
-    const auto is_refused = [this](const journal::KnownPartition& known) {
-      return ReasonOf(journal_->CheckAppendTo(known.key)) == Reason::kDiskFull;
-    };
-    const bool is_full = state == states.end() ? ReasonOf(journal_->CheckAppend()) == Reason::kDiskFull
-                                               : std::ranges::any_of(state->partitions, is_refused);
-    if (is_full) disk.reserve_bytes = resume_bytes;
+    for (const journal::DirectoryState& state : states) {
+      if (state.path == directory.path) disk.status.Update(state.status);
+    }
   }
   if (std::none_of(disks.begin(), disks.end(), [&](const http::DiskFacts& disk) { return disk.path == metadata; })) {
     disks.push_back(DescribeDisk(metadata));

@@ -30,6 +30,7 @@ struct ReplicaOptions {
   bool knows_lossy_elections = false;  // the metadata keeps PartitionInfo::lossy_leader_epoch
   bool isolated = false;               // this broker can't reach other brokers or the controller
   StallCounts* stalls = nullptr;       // outlives the replica; if null, each partition waits for the whole timeout
+  bool disk_hangs = false;             // a write to one of this broker's disks has taken longer than silence.max
 };
 
 struct OffsetRange {

@@ -144,7 +144,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   }
   if (write.acks == -1 && !HasMinIsr()) return {.error = refusal_.Remember(now, wire::kNotEnoughReplicas)};
   if (write.acks == -1 && IsCutOff(now)) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
-  if (disk_stalled_) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
+  if (DoesOwnDiskHang(now)) return {.error = refusal_.Remember(now, wire::kNotLeaderOrFollower)};
   if (write.refused == wire::kKafkaStorageError || write.refused == wire::kNotEnoughReplicas) {
     return {.error = refusal_.Remember(now, write.refused)};
   }
@@ -469,6 +469,12 @@ bool Leading::IsCutOff(Instant now) const {
   });
 }
 
+// A leader whose disk hangs sends its producers away, because its metadata log may hang too, and it then never learns
+// of its successor. Followers that have left for that successor acknowledge nothing, so `disk_stalled_` isn't enough.
+bool Leading::DoesOwnDiskHang(Instant now) const {
+  return disk_stalled_ || (options_.disk_hangs && assignment_.isr.size() > 1 && IsOwnDiskLate(now));
+}
+
 // Returns whether the round waits for this follower, and may go on without it after the timeout.
 bool Leading::MayStall(const Follower& follower, Instant now, const RoundProgress& progress) const {
   if (follower.stalled || HasRound(follower) || !CountsForWatermark(follower, now)) return false;
@@ -533,13 +539,11 @@ void Leading::CheckRound(Instant now, Effects* out) {
     // replica.lag.time.max.ms.
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
-    // The metadata log may hang on the same disk, and this leader then never learns of its successor. So it sends its
-    // producers away now.
-    if (disk_stalled_) {
-      const wire::ErrorCode error = refusal_.Remember(now, wire::kNotLeaderOrFollower);
-      committed_writes_.FailAll(error, &out->finished);
-      durable_writes_.FailAll(error, &out->finished);
-    }
+  }
+  if (DoesOwnDiskHang(now)) {
+    const wire::ErrorCode error = refusal_.Remember(now, wire::kNotLeaderOrFollower);
+    committed_writes_.FailAll(error, &out->finished);
+    durable_writes_.FailAll(error, &out->finished);
   }
   // If no producer waits, a lagging follower is only working through a backlog, and gets the longest timeout.
   const absl::Duration allowed = committed_writes_.size() > 0 ? timeout : options_.silence.max;

@@ -113,6 +113,7 @@ class Leading {
   [[nodiscard]] bool IsOwnDiskLate(Instant now) const;
   [[nodiscard]] RoundProgress ProgressOfRound(Instant now) const;
   [[nodiscard]] bool IsCutOff(Instant now) const;
+  [[nodiscard]] bool DoesOwnDiskHang(Instant now) const;
   [[nodiscard]] bool MayStall(const Follower& follower, Instant now, const RoundProgress& progress) const;
   [[nodiscard]] absl::Duration Shortened(absl::Duration time, const Follower& follower) const;
   void ScheduleCheck(Instant now);

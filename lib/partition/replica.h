@@ -46,6 +46,7 @@ class Replica {
   void SetMinInsyncReplicas(Instant now, int32_t min, Effects* out);
   void SetCompacted(bool compacted) { options_.compacted = compacted; }
   void SetIsolated(bool isolated) { options_.isolated = isolated; }
+  void SetDiskHangs(bool hangs) { options_.disk_hangs = hangs; }
   void SetKnowsLossyElections(bool knows) { options_.knows_lossy_elections = knows; }
   // Reports that the log has failed. Pending and later requests fail with KAFKA_STORAGE_ERROR until OnOpened, and a
   // leader resigns. If no other replica takes over, the leader resumes its epoch at OnOpened. The reopened log must

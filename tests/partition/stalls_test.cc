@@ -101,8 +101,10 @@ TEST_CASE("a leader whose disk hangs hands over within a second", "[stalls]") {
 TEST_CASE("a leader whose disk hangs sends its producers away, even if it never learns of a successor", "[stalls]") {
   LeaderOfThree leader;
   const int16_t acks = GENERATE(int16_t{-1}, int16_t{1});
+  const bool have_followers_left = GENERATE(false, true);
+  leader.replica.SetDiskHangs(have_followers_left);
   leader.Append(acks);
-  leader.Catch({2, 3});
+  if (!have_followers_left) leader.Catch({2, 3});
   for (const Instant end = leader.now + absl::Seconds(1); leader.replica.next_deadline() <= end;) {
     leader.now = leader.replica.next_deadline();
     leader.replica.OnTime(leader.now, &leader.effects);
