@@ -94,9 +94,11 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
       problems->push_back({"disk_offline", absl::StrCat(name, " is offline: ", Cause(disk.status)),
                            "Repair or replace the disk, and restart the node"});
     } else if (disk.space() == DiskFacts::Space::kFull) {
+      const char* const effect =
+          disk.free_bytes > disk.reserve_bytes ? " may take no records: " : " takes no records: ";
       problems->push_back({"disk_full",
-                           absl::StrCat(name, " takes no records: ", ShownBytes(disk.free_bytes),
-                                        " are free, and its reserve is ", ShownBytes(disk.reserve_bytes)),
+                           absl::StrCat(name, effect, ShownBytes(disk.free_bytes), " are free, and its reserve is ",
+                                        ShownBytes(disk.reserve_bytes)),
                            remedy});
     } else if (disk.space() == DiskFacts::Space::kLow) {
       problems->push_back(
@@ -232,7 +234,8 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
 
 DiskFacts::Space DiskFacts::space() const {
   if (free_bytes < 0) return Space::kEnough;
-  if (free_bytes <= reserve_bytes) return Space::kFull;
+  // A journal that has run short goes on refusing records until an eighth more than the reserve is free.
+  if (free_bytes - reserve_bytes <= reserve_bytes / 8) return Space::kFull;
   const int64_t margin = total_bytes > 0 ? total_bytes / 100 * kLowDiskPercent : reserve_bytes;
   return free_bytes - reserve_bytes < margin ? Space::kLow : Space::kEnough;
 }

@@ -26,6 +26,9 @@ uint64_t LastReserve(const JournalOptions& options) {
   return std::min(options.reserve_bytes / 4, kLastReserveBytesMax);
 }
 
+// After a shortage, records are accepted again at this much free space. The margin keeps the state from flapping.
+uint64_t ResumeBytes(uint64_t reserve_bytes) { return reserve_bytes + reserve_bytes / 8; }
+
 }  // namespace
 
 void FreeSpace::Refresh() {

@@ -23,9 +23,6 @@
 
 namespace quorate::journal {
 
-// After a shortage, records are accepted again at this much free space. The margin keeps the state from flapping.
-inline uint64_t ResumeBytes(uint64_t reserve_bytes) { return reserve_bytes + reserve_bytes / 8; }
-
 // The disk space that one compaction pass may use.
 struct CompactionSpace {
   uint64_t floor = 0;  // the free space that the pass must leave

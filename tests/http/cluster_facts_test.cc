@@ -119,6 +119,8 @@ TEST_CASE("A disk is low if free space is under the reserve plus 5 % of the disk
   };
   CHECK(kinds(600, 10'000).empty());
   CHECK(kinds(599, 10'000) == Kinds{"disk_low"});
+  CHECK(kinds(113, 10'000) == Kinds{"disk_low"});
+  CHECK(kinds(112, 10'000) == Kinds{"disk_full"});
   CHECK(kinds(100, 10'000) == Kinds{"disk_full"});
   CHECK(kinds(199, -1) == Kinds{"disk_low"});
   CHECK(kinds(-1, -1).empty());
