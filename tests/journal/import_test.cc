@@ -89,6 +89,19 @@ TEST_CASE("Preallocated zeros after a log's last batch aren't imported", "[journ
   CHECK(ReasonOf(CopyLog(JobFor(&machine.files)).status()) == Reason::kCorruption);
 }
 
+TEST_CASE("A copied segment's time index ends with its largest timestamp", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.files.CreateDirectories(kTheirs) == absl::OkStatus());
+  WriteFile(&machine.files, JoinPath(kTheirs, OffsetFileName(Offset(0), kLogSuffix)),
+            MakeBatch(0, 1, 1, 5000, 100) + MakeBatch(1, 1, 1, 10, 900) + MakeBatch(2, 1, 1, 10, 800));
+  const CopiedLog copy = CopyLog(JobFor(&machine.files)).value();
+  std::string entries;
+  AppendTimeIndexEntry(100, 0, &entries);
+  AppendTimeIndexEntry(900, 1, &entries);
+  CHECK(machine.files.Contents(JoinPath(copy.directory, CleanedFileName(Offset(0), kTimeIndexSuffix, kImportPass))) ==
+        entries);
+}
+
 TEST_CASE("Imported producers get ids that this cluster never hands out", "[journal]") {
   Machine machine;
   REQUIRE(machine.Start() == absl::OkStatus());

@@ -1,5 +1,6 @@
 // A lookup by timestamp needs only a few reads, regardless of the log's length.
 #include "journal/fixtures.h"
+#include "journal/segments/log_segment.h"
 
 namespace quorate::journal {
 namespace {
@@ -47,6 +48,24 @@ TEST_CASE("A search by timestamp picks a LogPart by its newest timestamp, and th
     CHECK(from <= Offset(2 * wanted));
     CHECK(from >= Offset(2 * wanted - 20));  // the index has an entry about every 4 KiB
   }
+}
+
+TEST_CASE("A closed segment's time index ends with its largest timestamp", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 10'000});
+  REQUIRE(machine.Append(Key(0), MakeBatch(0, 1, 1, 10, kBegin)) == absl::OkStatus());
+  REQUIRE(machine.Append(Key(0), MakeBatch(1, 1, 1, 10, kBegin + 7)) == absl::OkStatus());
+  const bool rolls_later = GENERATE(false, true);
+  if (rolls_later) machine.Settle();
+  REQUIRE(machine.Append(Key(0), MakeBatch(2, 1, 1, 9'900, kBegin + 9)) == absl::OkStatus());
+  machine.Settle();
+  std::string entry;
+  AppendTimeIndexEntry(kBegin + 7, 1, &entry);
+  const std::string path = "/data/orders-0/00000000000000000000.timeindex";
+  REQUIRE(machine.files.Exists(path).value());
+  CHECK(machine.files.Contents(path) == entry);
 }
 
 TEST_CASE("A corrupt time index is ignored", "[journal]") {

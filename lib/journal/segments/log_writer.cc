@@ -136,6 +136,13 @@ absl::Status LogWriter::BeginSegment(Offset base) {
     if (absl::Status status = FlushLog(); !status.ok()) return status;
     if (absl::Status status = StopDirectIo(); !status.ok()) return status;
     if (absl::Status status = FlushIndexes(); !status.ok()) return status;
+  } else if (!log_.empty() && !lost_last_segment_ && log_.back().max_timestamp_offset < base) {
+    // An earlier writer filled the segment that closes here. A failure must not prevent the roll, which is the way out
+    // of a damaged segment.
+    const size_t open_files = written_.size();
+    AddTimeEntry();
+    if (!FlushIndexes().ok()) written_.resize(open_files);
+    time_index_.clear();
   }
   // Limit the open files, because with a short segment.ms each batch may roll a segment.
   if (written_.size() >= kWrittenFilesMax) {
@@ -250,6 +257,9 @@ absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes,
 }
 
 absl::Status LogWriter::Finish() {
+  // A pass writes whole segments. Kafka takes a closed segment's largest timestamp from its last time index entry, and
+  // deletes the segment by that timestamp (K-L23).
+  if (options_.pass != 0 && file_ != nullptr) AddTimeEntry();
   if (absl::Status status = FlushLog(); !status.ok()) return status;
   return FlushIndexes();
 }
