@@ -50,6 +50,7 @@ struct ImportedPartition {
   uint64_t batches = 0;
   uint64_t bytes = 0;
   std::vector<NodeId> other_replicas;
+  std::vector<std::string> warnings = {};  // reasons why the records may differ from those that Kafka served
 };
 
 // Blocks until everything is on disk. `options` are the node's options. Fails with kInUse if the node is running. Fails

@@ -263,6 +263,7 @@ class Transfer {
   absl::Status CloseRecords();
   absl::Status CopyAndImport();
   absl::Status CheckRoom() const;
+  void AddWarnings(const journal::CopiedLog& copy);
 
   NodeOptions options_;
   PartitionImport import_;
@@ -416,7 +417,17 @@ absl::Status Transfer::CopyAndImport() {
   result_.end = copy->end;
   result_.batches = copy->batches;
   result_.bytes = copy->bytes;
+  AddWarnings(*copy);
   return CloseRecords();
+}
+
+void Transfer::AddWarnings(const journal::CopiedLog& copy) {
+  if (!copy.is_start_known) {
+    result_.warnings.push_back(absl::StrCat(
+        "Kafka's log start offset is unknown, so deleted records may have returned. The import needs the directory "
+        "under its name TOPIC-PARTITION, beside Kafka's file log-start-offset-checkpoint. If the log began above ",
+        copy.start.value(), ", run quorate delete-records"));
+  }
 }
 
 absl::Status Transfer::CloseRecords() {

@@ -132,6 +132,7 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
   };
   node.Create("theirs");
   node.Create("ours");
+  for (const char* topic : {"dot", "link"}) node.Create(topic);
   shell(absl::StrCat("seq 1 5000 | kcat -P -b ", node.server(), " -t theirs -z lz4"));
   const std::string sent = read("theirs", "%o %T %s\\n");
   const CommandOutput while_it_runs = node.Import(node.Directory("theirs"), "ours");
@@ -168,6 +169,12 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
   INFO(imported.text);
   REQUIRE(imported.exit_code == 0);
   CHECK(absl::StrContains(imported.text, "into ours-0: offsets 0 to 5000."));
+  using Catch::Matchers::Contains;
+  CHECK_THAT(imported.text, Contains("warning: Kafka's log start offset is unknown"));
+  std::ofstream(elsewhere + "/log-start-offset-checkpoint") << "0\n1\ntheirs 0 777\n";
+  std::filesystem::create_directory_symlink(elsewhere + "/theirs-0", elsewhere + "/link-0");
+  CHECK_THAT(node.Import(elsewhere + "/theirs-0/.", "dot").text, Contains("777 to 5000.") && !Contains("warning"));
+  CHECK_THAT(node.Import(elsewhere + "/link-0", "link").text, Contains("777 to 5000.") && !Contains("warning"));
   node.Start();
   CHECK(read("ours", "%o %T %s\\n") == sent);
   shell(absl::StrCat("echo next | kcat -P -b ", node.server(), " -t ours"));

@@ -264,6 +264,7 @@ int RunStorageImport(const ImportArgs& args, const Context& context) {
   const std::string name = absl::StrCat(args.topic, "-", args.partition);
   *context.out << "Imported " << done->batches << " batches, " << done->bytes << " bytes, into " << name << ": offsets "
                << done->start.value() << " to " << done->end.value() << ".\n";
+  for (const std::string& warning : done->warnings) Warn(context, warning);
   if (done->other_replicas.empty()) return kExitOk;
   const std::string brokers =
       absl::StrJoin(done->other_replicas, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });

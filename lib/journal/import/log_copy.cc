@@ -180,16 +180,19 @@ absl::Status Copier::FindFiles() {
   return absl::OkStatus();  // List() sorts the zero-padded names, so sources_ is in offset order
 }
 
-// Returns this partition's offset in Kafka's checkpoint file `name`, or 0 if there is no entry. Kafka keeps these files
-// in the parent of the partition's directory.
-absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
-  absl::string_view directory = job_.from;
+// Returns the offset of the partition in `directory` from Kafka's checkpoint file `name`, or 0 if there is no entry.
+// Kafka keeps these files in the directory's parent. Returns kNoOffset if the file is missing, or if the directory
+// isn't named TOPIC-PARTITION.
+absl::StatusOr<Offset> ReadCheckpointOf(FileSystem* files, absl::string_view directory, absl::string_view name) {
   while (absl::EndsWith(directory, "/")) directory.remove_suffix(1);
   const size_t slash = directory.rfind('/');
   const absl::string_view partition = slash == absl::string_view::npos ? directory : directory.substr(slash + 1);
   const absl::string_view parent = slash == absl::string_view::npos ? "." : directory.substr(0, slash);
-  const absl::StatusOr<std::unique_ptr<File>> file = job_.files->Open(JoinPath(parent, name), OpenMode::kRead);
-  if (absl::IsNotFound(file.status())) return Offset(0);
+  const size_t dash = partition.rfind('-');
+  uint32_t index = 0;
+  if (dash == absl::string_view::npos || !absl::SimpleAtoi(partition.substr(dash + 1), &index)) return kNoOffset;
+  const absl::StatusOr<std::unique_ptr<File>> file = files->Open(JoinPath(parent, name), OpenMode::kRead);
+  if (absl::IsNotFound(file.status())) return kNoOffset;
   if (!file.ok()) return file.status();
   std::string text;
   if (absl::Status status = (*file)->ReadAt(0, kCheckpointBytesMax, &text); !status.ok()) return status;
@@ -202,10 +205,23 @@ absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
   return Offset(0);
 }
 
+// Tries the source's path as it is given, because Kafka's directory may be a symbolic link to another disk. Then tries
+// the resolved path, because the given one may be "." or a link to Kafka's directory.
+absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
+  absl::StatusOr<Offset> given = ReadCheckpointOf(job_.files, job_.from, name);
+  if (!given.ok() || *given > Offset(0)) return given;
+  const absl::StatusOr<std::string> path = job_.files->AbsolutePath(job_.from);
+  if (!path.ok()) return path.status();
+  absl::StatusOr<Offset> resolved = ReadCheckpointOf(job_.files, *path, name);
+  if (!resolved.ok()) return resolved;
+  return std::max(*given, *resolved);
+}
+
 // Takes the log start offset from Kafka's checkpoint file, because the log may start in the middle of a segment.
 absl::Status Copier::FindStart() {
   const absl::StatusOr<Offset> start = ReadCheckpoint(kStartsName);
   if (!start.ok()) return start.status();
+  out_.is_start_known = *start != kNoOffset;
   out_.start = std::max(sources_.front().base, *start);
   return absl::OkStatus();
 }

@@ -48,6 +48,7 @@ struct CopiedLog {
   Offset end;
   uint64_t batches = 0;
   uint64_t bytes = 0;
+  bool is_start_known = false;  // false if Kafka's checkpoint wasn't found; `start` is then the first segment's base
 };
 
 // Fails with kInvalidArgument if the source isn't a partition's directory, or wasn't shut down cleanly. A kCorruption
