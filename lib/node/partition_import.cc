@@ -268,7 +268,8 @@ class Transfer {
   NodeOptions options_;
   PartitionImport import_;
   bool is_export_ = false;
-  std::string name_;  // topic-partition
+  bool is_compacted_ = false;  // by the topic's own configuration
+  std::string name_;           // topic-partition
   std::unique_ptr<DataDirectory> directory_;
   journal::PartitionKey key_;
   node::RecordsDirectory records_;
@@ -316,6 +317,9 @@ absl::Status Transfer::FindPartition() {
     return Bad(absl::StrCat(name_, " is on other brokers (", brokers, "): run the command there"));
   }
   key_ = {topic->id.value(), import_.partition};
+  const ConfigMap& configs = (*image)->TopicConfigs(topic->id);
+  const auto policy = configs.find("cleanup.policy");
+  is_compacted_ = policy != configs.end() && absl::StrContains(policy->second, "compact");
   for (const NodeId id : partition->replicas) {
     if (id != options_.id) result_.other_replicas.push_back(id);
   }
@@ -427,6 +431,12 @@ void Transfer::AddWarnings(const journal::CopiedLog& copy) {
         "Kafka's log start offset is unknown, so deleted records may have returned. The import needs the directory "
         "under its name TOPIC-PARTITION, beside Kafka's file log-start-offset-checkpoint. If the log began above ",
         copy.start.value(), ", run quorate delete-records"));
+  }
+  if (copy.offsets_between_segments > 0 && !is_compacted_) {
+    result_.warnings.push_back(
+        absl::StrCat(copy.offsets_between_segments, " offsets are missing between the segments of ", import_.directory,
+                     ". Unless Kafka compacted the topic, a .log file is missing: create the topic anew, and import "
+                     "a complete replica"));
   }
 }
 

@@ -132,7 +132,8 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
   };
   node.Create("theirs");
   node.Create("ours");
-  for (const char* topic : {"dot", "link"}) node.Create(topic);
+  for (const char* topic : {"dot", "link", "gap"}) node.Create(topic);
+  node.Create("table", {"cleanup.policy=compact"});
   shell(absl::StrCat("seq 1 5000 | kcat -P -b ", node.server(), " -t theirs -z lz4"));
   const std::string sent = read("theirs", "%o %T %s\\n");
   const CommandOutput while_it_runs = node.Import(node.Directory("theirs"), "ours");
@@ -175,6 +176,9 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
   std::filesystem::create_directory_symlink(elsewhere + "/theirs-0", elsewhere + "/link-0");
   CHECK_THAT(node.Import(elsewhere + "/theirs-0/.", "dot").text, Contains("777 to 5000.") && !Contains("warning"));
   CHECK_THAT(node.Import(elsewhere + "/link-0", "link").text, Contains("777 to 5000.") && !Contains("warning"));
+  std::ofstream(elsewhere + "/theirs-0/00000000000000005634.log") << "";
+  CHECK_THAT(node.Import(elsewhere + "/theirs-0", "gap").text, Contains("warning: 634 offsets are missing"));
+  CHECK_THAT(node.Import(elsewhere + "/theirs-0", "table").text, Contains("777 to 5634.") && !Contains("warning"));
   node.Start();
   CHECK(read("ours", "%o %T %s\\n") == sent);
   shell(absl::StrCat("echo next | kcat -P -b ", node.server(), " -t ours"));

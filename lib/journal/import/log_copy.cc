@@ -261,6 +261,8 @@ absl::Status Copier::CopySegment(const LogSegment& source) {
   if (source.base < end_) {
     return CorruptionError(path, 0, absl::StrCat("the file before it ends at offset ", end_.value()));
   }
+  const Offset expected = std::max(end_, out_.start);
+  if (source.base > expected) out_.offsets_between_segments += static_cast<uint64_t>(source.base - expected);
   absl::StatusOr<std::unique_ptr<File>> file = job_.files->Open(path, OpenMode::kRead);
   if (!file.ok()) return file.status();
   LogScanner scanner(*std::move(file), path, source);

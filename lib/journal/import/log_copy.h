@@ -49,6 +49,7 @@ struct CopiedLog {
   uint64_t batches = 0;
   uint64_t bytes = 0;
   bool is_start_known = false;  // false if Kafka's checkpoint wasn't found; `start` is then the first segment's base
+  uint64_t offsets_between_segments = 0;  // offsets that no batch has, after a compaction or the loss of a segment
 };
 
 // Fails with kInvalidArgument if the source isn't a partition's directory, or wasn't shut down cleanly. A kCorruption
