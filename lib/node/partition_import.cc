@@ -1,5 +1,7 @@
 #include "quorate/partition_import.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
 #include <array>
 #include <future>
@@ -44,6 +46,17 @@ absl::Status Wait(Call call) {
   const auto response = std::make_shared<std::promise<absl::Status>>();
   call([response](absl::Status status) { response->set_value(std::move(status)); });
   return response->get_future().get();
+}
+
+// Returns true if a Kafka broker runs on the parent of `directory`. Java locks the file .lock there with fcntl(2), and
+// File::TryLock doesn't see such a lock.
+bool IsKafkaRunning(FileSystem* files, const std::string& directory) {
+  const absl::StatusOr<std::unique_ptr<File>> file =
+      files->Open(journal::JoinPath(directory, "../.lock"), OpenMode::kRead);
+  struct flock lock = {};
+  lock.l_type = F_WRLCK;
+  lock.l_whence = SEEK_SET;
+  return file.ok() && ::fcntl((*file)->descriptor(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
 // ---- Writing Kafka's files ------------------------------------------------------------------------------------------
@@ -121,6 +134,13 @@ absl::Status ReplaceKafkaFile(FileSystem* files, const std::string& path, absl::
   if (status.ok()) status = (*file)->WriteAt(0, {bytes});
   if (status.ok()) status = (*file)->Sync();
   return status.ok() ? files->Rename(draft, path) : status;
+}
+
+// A running broker would keep appending to the segment that the export removes, and would lose those records.
+absl::Status CheckKafkaStopped(const PartitionExport& job) {
+  if (!IsKafkaRunning(job.files, job.directory)) return absl::OkStatus();
+  return MakeError(Reason::kInUse, Outcome::kNotApplied,
+                   absl::StrCat("a Kafka broker is running on ", job.directory, ": stop it first"));
 }
 
 // Returns the files that the copy replaces: the files of empty segments, and the leftovers of an interrupted export.
@@ -208,6 +228,7 @@ absl::Status PlaceKafkaFiles(FileSystem* files, const std::string& directory, co
 // destination's absolute path.
 absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, const journal::KnownPartition& partition,
                                                       const PartitionExport& job) {
+  if (absl::Status stopped = CheckKafkaStopped(job); !stopped.ok()) return stopped;
   const absl::StatusOr<std::vector<std::string>> replaced = FilesToReplace(job.files, job.directory);
   if (!replaced.ok()) return replaced.status();
   KafkaTransactionFiles transactions;
@@ -221,6 +242,7 @@ absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, c
                                                 " instead of ", partition.start.value(), " to ", partition.end.value(),
                                                 ": start the node, and shut it down gracefully"));
   }
+  if (status.ok()) status = CheckKafkaStopped(job);  // Kafka may have started during the copy
   for (const std::string& path : *replaced) {
     if (status.ok()) status = job.files->Remove(path);
   }
@@ -426,6 +448,10 @@ absl::Status Transfer::CopyAndImport() {
 }
 
 void Transfer::AddWarnings(const journal::CopiedLog& copy) {
+  if (IsKafkaRunning(import_.files, import_.directory)) {
+    result_.warnings.push_back(absl::StrCat("a Kafka broker is running on ", import_.directory,
+                                            ", so the import may lack its latest records and deletions"));
+  }
   if (!copy.is_start_known) {
     result_.warnings.push_back(absl::StrCat(
         "Kafka's log start offset is unknown, so deleted records may have returned. The import needs the directory "

@@ -1,4 +1,7 @@
 // A partition's files have Kafka's format: Kafka's tools read quorate's files, and quorate imports Kafka's.
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -58,6 +61,15 @@ class OneNode {
 
   Cluster cluster;
 };
+
+// Locks a log directory as a running Kafka broker does. Closing the returned descriptor releases the lock.
+int LockAsKafka(const std::string& log_dir) {
+  const int descriptor = ::open((log_dir + "/.lock").c_str(), O_CREAT | O_RDWR | O_CLOEXEC, 0600);
+  struct flock lock = {};
+  lock.l_type = F_WRLCK;
+  REQUIRE(::fcntl(descriptor, F_SETLK, &lock) == 0);
+  return descriptor;
+}
 
 // Returns kafka-dump-log's output for these files, and checks that it reports no problem.
 std::string Dump(const std::vector<std::string>& files, std::vector<std::string> flags) {
@@ -177,7 +189,10 @@ TEST_CASE("A partition's directory is imported, whole or not at all", "[clients]
   CHECK_THAT(node.Import(elsewhere + "/theirs-0/.", "dot").text, Contains("777 to 5000.") && !Contains("warning"));
   CHECK_THAT(node.Import(elsewhere + "/link-0", "link").text, Contains("777 to 5000.") && !Contains("warning"));
   std::ofstream(elsewhere + "/theirs-0/00000000000000005634.log") << "";
-  CHECK_THAT(node.Import(elsewhere + "/theirs-0", "gap").text, Contains("warning: 634 offsets are missing"));
+  const int lock = LockAsKafka(elsewhere);
+  CHECK_THAT(node.Import(elsewhere + "/theirs-0", "gap").text,
+             Contains("warning: 634 offsets are missing") && Contains("warning: a Kafka broker is running"));
+  ::close(lock);
   CHECK_THAT(node.Import(elsewhere + "/theirs-0", "table").text, Contains("777 to 5634.") && !Contains("warning"));
   node.Start();
   CHECK(read("ours", "%o %T %s\\n") == sent);
@@ -251,6 +266,9 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
   std::ofstream(kafka + "/log-start-offset-checkpoint") << "0\n2\nnew-orders 0 0\nother 3 7\n";
   CHECK_THAT(run(directory, "unused"), Contains("nothing to export"));
   CHECK_THAT(run(node.Directory("orders"), "orders"), Contains("is this node's own"));
+  const int lock = LockAsKafka(kafka);
+  CHECK_THAT(run(directory, "orders"), Contains("error: a Kafka broker is running"));
+  ::close(lock);
   CHECK_THAT(run(directory + "/", "orders"),
              Contains("offsets 1 to 10. Aborted transactions: 3.") && Contains("open transactions: 1."));
   CHECK_THAT(run(directory, "orders"), Contains("has records"));
