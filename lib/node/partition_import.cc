@@ -232,9 +232,12 @@ absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, c
   const absl::StatusOr<std::vector<std::string>> replaced = FilesToReplace(job.files, job.directory);
   if (!replaced.ok()) return replaced.status();
   KafkaTransactionFiles transactions;
-  const absl::StatusOr<journal::CopiedLog> log =
-      journal::CopyLog({job.files, from, job.directory, [&](const wire::Batch& batch) { transactions.Observe(batch); },
-                        job.on_progress});
+  // A log whose records are all deleted may have no segment. Kafka still needs its end offset, to continue from there.
+  absl::StatusOr<journal::CopiedLog> log = journal::CopiedLog{{}, {}, partition.start, partition.end};
+  if (partition.start < partition.end) {
+    log = journal::CopyLog({job.files, from, job.directory,
+                            [&](const wire::Batch& batch) { transactions.Observe(batch); }, job.on_progress});
+  }
   absl::Status status = log.status();
   // The copy may start above partition.start, because a compacted log may begin with a gap.
   if (status.ok() && (log->start < partition.start || log->end != partition.end)) {
@@ -496,7 +499,7 @@ absl::StatusOr<ExportedPartition> Transfer::Export() {
   if (!status.ok()) return status;
   for (const journal::DirectoryState& directory : directories) {
     const auto known = std::ranges::find(directory.partitions, key_, &journal::KnownPartition::key);
-    if (known == directory.partitions.end() || known->end == known->start) continue;
+    if (known == directory.partitions.end() || known->end == Offset(0)) continue;
     if (known->damaged) {
       return MakeError(Reason::kCorruption, Outcome::kNotApplied,
                        absl::StrCat(name_, " is damaged here: export another replica, or let this one be repaired"));

@@ -305,5 +305,24 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
                  Contains("currentTxnFirstOffset: OptionalLong[9]"));
 }
 
+TEST_CASE("An export of a partition whose records are all deleted gives Kafka its end offset", "[clients]") {
+  OneNode node;
+  node.Create("orders");
+  node.Stop();
+  const std::string kafka = node.cluster.path("kafka");
+  std::filesystem::create_directories(kafka + "/old-0");
+  std::ofstream(kafka + "/old-0/00000000000000002000.log") << "";
+  REQUIRE(node.Import(kafka + "/old-0", "orders").exit_code == 0);
+  const std::string directory = kafka + "/orders-0";
+  std::filesystem::create_directories(directory);
+  std::ofstream(directory + "/partition.metadata") << "theirs";
+  std::ofstream(directory + "/00000000000000000000.log") << "";
+  const CommandOutput output = RunCommand({Program(), "storage", "export-partition", directory, "-c",
+                                           node.cluster.config(1), "--topic", "orders", "--partition", "0"});
+  CHECK_THAT(output.text, Catch::Matchers::Contains("offsets 2000 to 2000."));
+  CHECK(std::filesystem::exists(directory + "/00000000000000002000.log"));
+  CHECK_FALSE(std::filesystem::exists(directory + "/00000000000000000000.log"));
+}
+
 }  // namespace
 }  // namespace quorate::testing
