@@ -170,6 +170,7 @@ class FakeAdmin final : public AdminClient {
   }
   absl::StatusOr<std::vector<ReassignmentResult>> AlterReassignments(const std::vector<NewReassignment>& moves,
                                                                      bool) override {
+    if (!cluster_->refusal.ok()) return cluster_->refusal;
     for (const auto& [name, replicas] : moves) {
       cluster_->topics.at(name.topic).partitions.at(name.partition).replicas = replicas.value_or(std::vector<NodeId>());
     }

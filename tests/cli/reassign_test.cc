@@ -187,5 +187,21 @@ TEST_CASE("a change of the replication factor fails if the topic is deleted mean
   CHECK_THAT(result.out + result.err, Catch::Contains(cluster.moves_delete_topic ? "deleted meanwhile" : "of t is 2"));
 }
 
+TEST_CASE("a cluster that is too old for reassignments gets no advice about voters or resuming", "[cli]") {
+  FakeCluster cluster;
+  cluster.brokers_run = true;
+  cluster.topics["t"].name = "t";
+  cluster.topics["t"].partitions = {{0, NodeId(1), 0, 0, {NodeId(1)}, {NodeId(1)}}};
+  const auto alter = [&](const absl::Status& refusal) {
+    cluster.refusal = refusal;
+    return Run(&cluster, {"quorate", "topics", "--bootstrap-server", "h:1", "--alter", "--topic", "t",
+                          "--replication-factor", "2"})
+        .err;
+  };
+  CHECK(alter(MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied, "no such API")) ==
+        "error: no such API. Upgrade the nodes that run an older release.\n");
+  CHECK(alter(MakeKafkaError(35, "it needs level 4")) == "error: it needs level 4.\n");
+}
+
 }  // namespace
 }  // namespace quorate::cli

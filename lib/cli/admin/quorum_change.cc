@@ -57,6 +57,13 @@ void SayWhatTwoNeed(AdminClient& admin, bool dry_run, size_t before, const Conte
                << ": both must be alive from then on. A third one lets it survive the loss of any.\n";
 }
 
+int FailVoterChange(const Context& context, const QuorumChangeArgs& args, const absl::Status& status) {
+  if (ReasonOf(status) != Reason::kUnsupportedVersion) return Fail(context, args.dry_run ? OfRead(status) : status);
+  return Fail(context, status,
+              "Run the same version of quorate on all controllers, with a quorum that was not formatted for "
+              "controller.quorum.voters");
+}
+
 }  // namespace
 
 int RunAddController(const ConnectionArgs& connection, const QuorumChangeArgs& args, const Context& context) {
@@ -70,7 +77,7 @@ int RunAddController(const ConnectionArgs& connection, const QuorumChangeArgs& a
   absl::StatusOr<Connected> connected = ConnectForChange(patient, args, context);
   if (!connected.ok()) return Fail(context, connected.status());
   if (absl::Status added = connected->admin->AddController(*voter, connected->options); !added.ok()) {
-    return Fail(context, args.dry_run ? OfRead(added) : added);
+    return FailVoterChange(context, args, added);
   }
   if (args.format == OutputFormat::kJson) {
     Json endpoints = Json::array();
@@ -103,7 +110,7 @@ int RunRemoveController(const ConnectionArgs& connection, const QuorumChangeArgs
   absl::StatusOr<Connected> connected = ConnectForChange(connection, args, context);
   if (!connected.ok()) return Fail(context, connected.status());
   if (absl::Status removed = connected->admin->RemoveController(key, connected->options); !removed.ok()) {
-    return Fail(context, args.dry_run ? OfRead(removed) : removed);
+    return FailVoterChange(context, args, removed);
   }
   if (args.format == OutputFormat::kJson) {
     Json done{{"operation", "remove-controller"},

@@ -123,6 +123,10 @@ class ReplicaMover {
     if (options_.throttle.has_value())
       status = SetThrottles(admin_, context_, placement_, targets_, *options_.throttle);
     if (status.ok()) status = StartReassignments(admin_, new_targets_, true);
+    // A cluster that is too old for reassignments has no moves to resume.
+    if (ReasonOf(status) == Reason::kUnsupportedVersion || KafkaErrorOf(status) == kafka_errors::kUnsupportedVersion) {
+      return Fail(context_, status);
+    }
     if (status.ok() && !targets_.empty()) {
       if (status = Wait(); absl::IsAborted(status)) return Fail(context_, status.message());
     }

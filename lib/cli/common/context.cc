@@ -116,8 +116,7 @@ std::string RemedyFor(const absl::Status& status) {
       return "Check that the node runs and fetches (metadata-quorum describe --replication lists it as Observer), then "
              "repeat this, with a longer --timeout-ms if it has much to fetch";
     case Reason::kUnsupportedVersion:
-      return "Run the same version of quorate on all controllers, with a quorum that was not formatted for "
-             "controller.quorum.voters";
+      return "Upgrade the nodes that run an older release";
     case Reason::kUnsafeChange:
       return "Start the controllers that are down, and wait until they have caught up (metadata-quorum describe "
              "--replication)";
