@@ -11,6 +11,10 @@ namespace {
 
 using RequestedFeature = UpdateFeaturesRequest::Feature;
 
+// ApiVersions derives this feature from quorate.version, so the metadata log has no record for it.
+constexpr absl::string_view kTransactionFeature = "transaction.version";
+constexpr int16_t kTransactionLevel = 2;
+
 std::string Levels(int16_t min, int16_t max) {
   return min == max ? absl::StrCat("level ", min) : absl::StrCat("levels ", min, " to ", max);
 }
@@ -19,6 +23,11 @@ std::string Levels(int16_t min, int16_t max) {
 std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage& image) {
   const int16_t present = image.FeatureLevel(requested.name);
   if (requested.level < 0) return "A feature version cannot be less than 0.";
+  if (requested.name == kTransactionFeature) {
+    if (image.quorate_version() >= kQuorateVersionTransactions && requested.level == kTransactionLevel) return {};
+    return absl::StrCat("It can't be changed: it is ", kTransactionLevel, " from level ", kQuorateVersionTransactions,
+                        " of quorate.version on.");
+  }
   if (requested.name != kMetadataVersionFeature && requested.name != kQuorateVersionFeature) {
     return "The controller does not support this feature.";
   }
@@ -75,7 +84,7 @@ absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesReques
       return MakeKafkaError(kInvalidUpdateVersion, absl::StrCat("Invalid update version ", requested.level,
                                                                 " for feature ", requested.name, ". ", against));
     }
-    if (requested.level != image.FeatureLevel(requested.name)) {
+    if (requested.name != kTransactionFeature && requested.level != image.FeatureLevel(requested.name)) {
       draft.Add(metadata::FeatureLevelRecord{requested.name, requested.level});
     }
   }

@@ -21,6 +21,7 @@ TEST_CASE("updating a feature to its current level changes nothing, and other up
   const size_t logged = cluster.log().size();
   CHECK(Update(cluster, {metadata, kMetadataVersionMax}).ok());
   CHECK(Update(cluster, {quorate, kQuorateVersionMax}).ok());
+  CHECK(Update(cluster, {"transaction.version", 2}).ok());
   struct Case {
     UpdateFeaturesRequest::Feature feature;
     const char* why;
@@ -33,6 +34,7 @@ TEST_CASE("updating a feature to its current level changes nothing, and other up
       {{metadata, -1}, "cannot be less than 0"},
       {{quorate, kQuorateVersionMax + 1}, "rises by itself"},
       {{quorate, 0, true}, "never falls"},
+      {{"transaction.version", 1, true}, "can't be changed"},
       {{"group.version", 1}, "does not support this feature"},
   };
   for (const Case& c : cases) {
