@@ -63,6 +63,14 @@ TEST_CASE("configs addresses a single broker, the defaults of all brokers, and e
              Contains("  ssl.key.password=null sensitive=true synonyms={}\n"));
 }
 
+TEST_CASE("configs accepts a broker id with leading zeros", "[cli]") {
+  FakeCluster cluster;
+  cluster.brokers_run = true;
+  Configs(&cluster, {"--alter", "--broker", "01", "--add-config", "a=b"});
+  Configs(&cluster, {"--alter", "--entity-type", "brokers", "--entity-name", "001", "--add-config", "c=d"});
+  CHECK(cluster.configs[{ConfigResource::Type::kBroker, "1"}].size() == 2);
+}
+
 TEST_CASE("configs skips a fenced broker, and fails only for one that should have responded", "[cli]") {
   FakeCluster cluster;
   cluster.brokers_run = true;

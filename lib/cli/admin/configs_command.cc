@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cli/admin/client_configs.h"
 #include "cli/admin/configs_text.h"
@@ -112,13 +113,19 @@ std::string Misuse(const ConfigsArgs& args) {
   return "";
 }
 
+// The cluster knows broker 1 only as "1", whereas Kafka's tool also accepts "01".
+ConfigResource BrokerNamed(const std::string& name) {
+  int32_t id = 0;
+  return {ConfigResource::Type::kBroker, absl::SimpleAtoi(name, &id) ? absl::StrCat(id) : name};
+}
+
 // Returns nullopt if the arguments select all resources of the type.
 std::optional<ConfigResource> ResourceOf(const ConfigsArgs& args) {
   using Type = ConfigResource::Type;
   if (args.topic) return ConfigResource{Type::kTopic, *args.topic};
-  if (args.broker) return ConfigResource{Type::kBroker, *args.broker};
+  if (args.broker) return BrokerNamed(*args.broker);
   if (args.broker_defaults || args.entity_default) return ConfigResource{Type::kBroker, ""};
-  if (args.name) return ConfigResource{*args.type, *args.name};
+  if (args.name) return args.type == Type::kBroker ? BrokerNamed(*args.name) : ConfigResource{*args.type, *args.name};
   return std::nullopt;
 }
 
