@@ -127,6 +127,22 @@ TEST_CASE("DescribeTopics combines Apache Kafka's paginated responses with the t
   CHECK(KafkaErrorOf(topics->back().status) == wire::kUnknownTopicOrPartition);
 }
 
+TEST_CASE("At Apache Kafka, an empty topic name doesn't fail the other names", "[client]") {
+  using Page = wire::DescribeTopicPartitionsResponse;
+  ScriptedBroker broker;
+  broker.Serve<wire::DescribeTopicPartitionsRequest, Page>([](const wire::DescribeTopicPartitionsRequest& request) {
+    const wire::ErrorCode error = request.topics.size() == 1 ? wire::kNone : wire::kUnknownServerError;
+    Page page;
+    for (const auto& topic : request.topics) page.topics.push_back({error, topic.name, Uuid(), false, {}});
+    return page;
+  });
+  const auto topics = broker.Start()->DescribeTopics(std::vector<std::string>{"mail", ""});
+  REQUIRE(topics.ok());
+  REQUIRE(topics->size() == 2);
+  CHECK(topics->front().status.ok());
+  CHECK(KafkaErrorOf(topics->back().status) == wire::kUnknownTopicOrPartition);
+}
+
 TEST_CASE("A change is retried only if the response header says that the first attempt had no effect", "[client]") {
   const Outcome outcome = GENERATE(Outcome::kNotApplied, Outcome::kUnknown);
   std::atomic<int> requests = 0;

@@ -83,7 +83,14 @@ absl::StatusOr<TopicsByName> DescribeKafkaPartitions(ClusterClient& cluster, con
                                                      const std::optional<std::vector<std::string>>& names) {
   TopicsByName topics;
   wire::DescribeTopicPartitionsRequest request;
-  for (const std::string& name : names.value_or(std::vector<std::string>())) request.topics.push_back({name});
+  for (const std::string& name : names.value_or(std::vector<std::string>())) {
+    if (!name.empty()) {
+      request.topics.push_back({name});
+    } else {  // an empty name makes Kafka fail the whole request
+      topics[name].status = MakeKafkaError(wire::kUnknownTopicOrPartition, "there is no topic ''");
+    }
+  }
+  if (names.has_value() && request.topics.empty()) return topics;  // an empty request would ask for all topics
   while (true) {
     const auto page = cluster.connections().Exchange<wire::DescribeTopicPartitionsResponse>(server, request);
     if (ReasonOf(page.status()) == Reason::kUnsupportedVersion) break;
