@@ -122,6 +122,16 @@ std::map<int32_t, std::pair<int32_t, int32_t>> LeadersOf(const wire::MetadataRes
   return leaders;
 }
 
+// Returns false only if the response proves that `broker` leads no partition of the response's only topic.
+bool MayLead(const wire::MetadataResponse& metadata, NodeId broker) {
+  if (metadata.topics.empty()) return true;
+  const wire::MetadataResponse::Topic& topic = metadata.topics.front();
+  if (topic.error_code != wire::kNone) return topic.error_code != wire::kUnknownTopicOrPartition;
+  return std::ranges::any_of(topic.partitions, [broker](const wire::MetadataResponse::Partition& partition) {
+    return partition.leader_id < 0 || partition.leader_id == broker.value();
+  });
+}
+
 template <typename Key>
 absl::StatusOr<Server> OnlyLocation(const absl::StatusOr<std::map<Key, absl::StatusOr<Server>>>& locations) {
   if (!locations.ok()) return locations.status();
@@ -306,13 +316,29 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
                                                                           : "__transaction_state"};
   const absl::StatusOr<wire::MetadataResponse> before = FetchMetadata(bootstrap, topic);
   if (!before.ok()) return before.status();
+  const auto check_unmoved = [&] {
+    const absl::StatusOr<wire::MetadataResponse> after = FetchMetadata(bootstrap, topic);
+    if (!after.ok()) return after.status();
+    if (LeadersOf(*before) == LeadersOf(*after)) return absl::OkStatus();
+    return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
+  };
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
-    if (absl::Status failed = list(broker); !failed.ok()) return failed;
+    // A hung broker loses its partitions long before it is fenced, so it must not use up the call's time. A broker that
+    // leads nothing is asked too, because the bootstrap server's metadata may lag.
+    const bool may_lead = MayLead(*before, id);
+    Server hurried = broker;
+    const absl::Duration share = may_lead ? timeout_ / 3 : std::min(timeout_ / 3, kFirstProbeMax);
+    hurried.deadline = std::min(broker.deadline, SystemClock()->Now() + share);
+    absl::Status status = list(hurried);
+    const bool timed_out = ReasonOf(status) == Reason::kDeadlineExceeded;
+    if (!may_lead && (timed_out || WasNotReached(status)) && hurried.deadline < broker.deadline) continue;
+    if (timed_out && hurried.deadline < broker.deadline) {
+      status = check_unmoved();
+      if (status.ok()) status = list(broker);  // it may just be slow
+    }
+    if (!status.ok()) return status;
   }
-  const absl::StatusOr<wire::MetadataResponse> after = FetchMetadata(bootstrap, topic);
-  if (!after.ok()) return after.status();
-  if (LeadersOf(*before) == LeadersOf(*after)) return absl::OkStatus();
-  return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
+  return check_unmoved();
 }
 
 // ---- Routes --------------------------------------------------------------------------------------------

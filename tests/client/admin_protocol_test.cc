@@ -42,6 +42,10 @@ class ScriptedBroker {
         {}, [this](const kafka::Call&, const wire::MetadataRequest&, kafka::Reply<wire::MetadataResponse> reply) {
           wire::MetadataResponse response;
           response.brokers.push_back({1, "127.0.0.1", port_number_, std::nullopt});
+          if (second_port > 0) {
+            response.brokers.push_back({2, "127.0.0.1", second_port, std::nullopt});
+            response.topics.emplace_back().partitions.emplace_back().leader_id = 1;
+          }
           if (leader_epoch >= 0) response.topics.emplace_back().partitions.emplace_back().leader_epoch = leader_epoch;
           std::move(reply)(std::move(response));
         });
@@ -51,6 +55,8 @@ class ScriptedBroker {
   }
 
   std::atomic<int32_t> leader_epoch = -1;  // of the only partition in Metadata; -1: there is none
+  // If set, Metadata lists a broker 2, and a partition that broker 1 leads.
+  std::atomic<int32_t> second_port = 0;
 
  private:
   kafka::ApiTable table_;
@@ -197,6 +203,18 @@ TEST_CASE("Frozen bootstrap servers don't use up a call's time", "[client]") {
   const auto admin =
       *AdminClient::Create({.servers = {one.endpoint, two.endpoint, broker.endpoint()}, .timeout = absl::Seconds(12)});
   CHECK(admin->ListTopics().status() == absl::OkStatus());
+}
+
+TEST_CASE("ListGroups doesn't fail for a frozen broker that coordinates nothing", "[client]") {
+  const SilentPort frozen;
+  ScriptedBroker broker;
+  broker.second_port = frozen.endpoint.port;
+  broker.Serve<wire::ListGroupsRequest, wire::ListGroupsResponse>([](const wire::ListGroupsRequest&) {
+    wire::ListGroupsResponse response;
+    response.groups.push_back({"g", "", "Empty", "classic"});
+    return response;
+  });
+  CHECK(broker.Start()->ListGroups().value_or(std::vector<GroupListing>()).size() == 1);
 }
 
 TEST_CASE("At Apache Kafka, a change to a stopped broker fails alone, and isn't sent to another broker", "[client]") {
