@@ -44,6 +44,7 @@ struct FakeCluster {
   int offline_lookups = 0;  // the ListOffsets calls that had to wait for a partition without a leader
   std::vector<TransactionDescription> transactions;
   std::vector<ProducerDescription> producers;  // of every partition
+  std::string offline_topic;                   // DescribeProducers fails for its partitions
 };
 
 class FakeAdmin final : public AdminClient {
@@ -244,6 +245,9 @@ class FakeAdmin final : public AdminClient {
   absl::StatusOr<std::vector<PartitionProducers>> DescribeProducers(const std::vector<TopicPartition>& asked) override {
     std::vector<PartitionProducers> results;
     for (const TopicPartition& partition : asked) results.push_back({partition, {}, cluster_->producers});
+    for (PartitionProducers& result : results) {
+      if (result.partition.topic == cluster_->offline_topic) result.status = MakeKafkaError(5, "it has no leader");
+    }
     return results;
   }
   absl::Status AbortTransaction(const TopicPartition&, const ProducerDescription& producer) override {

@@ -42,5 +42,19 @@ TEST_CASE("A hanging transaction is found and aborted", "[cli]") {
   CHECK(hanging().empty());
 }
 
+TEST_CASE("find-hanging names an offline partition, and still searches the others", "[cli]") {
+  FakeCluster cluster;
+  for (const char* name : {"down", "up"}) {
+    cluster.topics[name].name = name;
+    cluster.topics[name].partitions.resize(1);
+  }
+  cluster.offline_topic = "down";
+  cluster.producers = {{.producer_id = 2, .transaction_start = 4711}};
+  const CommandResult result = RunTransactions(&cluster, {"find-hanging"});
+  CHECK(result.exit_code == 1);
+  CHECK_THAT(result.out, Catch::Matchers::Contains("4711"));
+  CHECK(result.err == "error: down-0 wasn't searched: it has no leader.\n");
+}
+
 }  // namespace
 }  // namespace quorate::cli

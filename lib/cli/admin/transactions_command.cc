@@ -37,6 +37,7 @@ struct TransactionsArgs {
 struct TransactionsTable {
   std::vector<std::string> columns = {};
   std::vector<std::vector<nlohmann::ordered_json>> rows = {};
+  std::vector<std::string> failures = {};  // one for each partition that the rows don't cover
 };
 using TableOrError = absl::StatusOr<TransactionsTable>;
 
@@ -169,7 +170,10 @@ TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs&
   TransactionsTable table{{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset",
                            "LastTimestamp", "Duration(min)"}};
   for (const PartitionProducers& result : *results) {
-    if (!result.status.ok()) return OfRead(result.status);
+    if (!result.status.ok()) {
+      table.failures.push_back(absl::StrCat(ToText(result.partition), " wasn't searched: ", result.status.message()));
+      continue;
+    }
     for (const ProducerDescription& one : result.producers) {
       const absl::Duration age = args.now - one.last_write;
       if (one.transaction_start < 0 || age < absl::Minutes(args.timeout_max_minutes)) continue;
@@ -199,6 +203,8 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
       const TableOrError table = admin.ok() ? run(**admin, *args) : admin.status();
       context->exit_code = table.ok() ? kExitOk : Fail(*context, table.status());
       if (table.ok() && !table->columns.empty()) PrintTransactionsTable(*table, args->format, *context->out);
+      if (!table.ok()) return;
+      for (const std::string& failure : table->failures) context->exit_code = Fail(*context, failure);
     });
   };
   const auto add_partition = [&](CLI::App* subcommand, bool required) {
