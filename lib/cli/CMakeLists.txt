@@ -48,7 +48,7 @@ target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)
 target_compile_definitions(quorate_cli PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(quorate_cli
   PUBLIC quorate::node quorate::storage quorate::system
-  PRIVATE CLI11::CLI11 spdlog::spdlog nlohmann_json::nlohmann_json quorate_build_flags)
+  PRIVATE CLI11::CLI11 spdlog::spdlog nlohmann_json::nlohmann_json PkgConfig::LIBRE2 quorate_build_flags)
 if(RDKAFKA_FOUND)
   target_compile_definitions(quorate_cli PUBLIC QUORATE_CLI_HAS_KAFKA_CLIENT)
   target_link_libraries(quorate_cli PRIVATE PkgConfig::RDKAFKA)

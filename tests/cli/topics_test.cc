@@ -384,6 +384,15 @@ TEST_CASE("A regular expression that can't be handled is refused", "[cli]") {
   CHECK_THAT(list("\\Qt\\E").err, Contains("isn't supported"));
 }
 
+TEST_CASE("A regular expression may have nested repetition or a lookahead", "[cli]") {
+  FakeCluster cluster;
+  Create(&cluster, "orders-eu-west-1-payments-settlement-events-v2");
+  Create(&cluster, "orders-dlq");
+  for (const char* pattern : {"([a-z0-9]+-?)+-dlq", "(.*-?)*dlq", "(?!.*v2).*"}) {
+    CHECK(Topics(&cluster, {"--list", "--topic", pattern}).out == "orders-dlq\n");
+  }
+}
+
 TEST_CASE("topics --alter splits a change that is too large for one request", "[cli]") {
   FakeCluster cluster;
   for (const char* name : {"a", "b", "c"}) Create(&cluster, name);

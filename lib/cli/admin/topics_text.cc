@@ -1,5 +1,7 @@
 #include "cli/admin/topics_text.h"
 
+#include <re2/re2.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -184,9 +186,16 @@ absl::StatusOr<TopicSelection> MatchTopics(const std::vector<std::string>& piece
       return Bad(absl::StrCat("--topic: '", piece, "' is neither a topic name nor a regular expression; names have ",
                               "letters, digits, '.', '_' and '-', and '.*' matches any text"));
     }
+    // RE2 matches in linear time. std::regex backtracks, so it only serves what RE2 lacks, such as lookaheads.
+    std::optional<RE2> linear;
+    if (expression) linear.emplace(piece, RE2::Quiet);
+    const auto matches = [&](const std::string& name) {
+      if (!expression) return name == piece;
+      return linear->ok() ? RE2::FullMatch(name, *linear) : std::regex_match(name, *expression);
+    };
     const size_t before = selection.names.size();
     for (const std::string& name : existing) {
-      if (expression ? std::regex_match(name, *expression) : name == piece) selection.names.push_back(name);
+      if (matches(name)) selection.names.push_back(name);
     }
     if (selection.names.size() == before) selection.missing.push_back(piece);
   }
