@@ -393,6 +393,12 @@ TEST_CASE("A regular expression may have nested repetition or a lookahead", "[cl
   }
 }
 
+TEST_CASE("topics --create doesn't advise the brackets of --add-config", "[cli]") {
+  FakeCluster cluster;
+  CHECK_THAT(Topics(&cluster, {"--create", "--topic", "t", "--config", "retention.ms"}).err,
+             Contains("isn't KEY=VALUE") && !Contains("[a,b]"));
+}
+
 TEST_CASE("topics --alter splits a change that is too large for one request", "[cli]") {
   FakeCluster cluster;
   for (const char* name : {"a", "b", "c"}) Create(&cluster, name);
