@@ -203,5 +203,16 @@ TEST_CASE("a cluster that is too old for reassignments gets no advice about vote
   CHECK(alter(MakeKafkaError(35, "it needs level 4")) == "error: it needs level 4.\n");
 }
 
+TEST_CASE("a low replication factor for an internal topic comes with a warning", "[cli]") {
+  const std::string name = "__consumer_offsets";
+  FakeCluster cluster;
+  cluster.brokers_run = true;
+  cluster.topics[name].name = name;
+  cluster.topics[name].partitions = {{0, NodeId(1), 0, 0, {NodeId(1), NodeId(2)}, {NodeId(1), NodeId(2)}}};
+  const CommandResult result = Run(&cluster, {"quorate", "topics", "--bootstrap-server", "h:1", "--alter", "--topic",
+                                              name, "--replication-factor", "1"});
+  CHECK_THAT(result.err, Catch::Contains("warning: the controller may add replicas"));
+}
+
 }  // namespace
 }  // namespace quorate::cli

@@ -23,6 +23,7 @@ namespace {
 constexpr absl::Duration kMovePollInterval = absl::Milliseconds(250);
 // The command tolerates an outage of this length, enough for a restart of the whole cluster.
 constexpr absl::Duration kMoveOutageMax = absl::Minutes(10);
+constexpr size_t kInternalReplicasMax = 3;  // by default, the controller grows an internal topic to this many replicas
 constexpr absl::string_view kResumeHint = "Moves that have started go on; run the same command again to resume";
 
 // Shows the progress of the moves. On a terminal it redraws a progress bar. Otherwise it prints a line when the
@@ -409,6 +410,9 @@ int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t facto
     return Fail(context, absl::StrCat("the topic ", topic.name, " was deleted meanwhile"));
   }
   mover.Say(absl::StrCat("The replication factor of ", ListSome(topics), " is ", factor, "."));
+  if (factor < kInternalReplicasMax && std::ranges::any_of(topics, IsInternalTopic)) {
+    Warn(context, "the controller may add replicas to an internal topic again; check with topics --describe");
+  }
   return kExitOk;
 }
 
