@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/server/heap_trimmer.h"
 #include "cli/server/summarizing_log.h"
 #include "cli/server/variables.h"
 #include "quorate/system.h"
@@ -104,6 +105,23 @@ TEST_CASE("A repeated log event is summarised, and other events are still logged
   log.Write(LogLevel::kWarning, "broker", "event=noisy n=101");
   for (int i = 0; i < 30; ++i) log.Write(LogLevel::kInfo, "admin", "event=topic_deleted");
   CHECK(world->lines.size() == 53);
+}
+
+TEST_CASE("the server trims its heap once after each period of work, and only when it is idle", "[cli]") {
+  HeapTrimmer heap;
+  Instant now;
+  absl::Duration cpu;
+  const auto second_with = [&](int cpu_ms) {
+    now = now + absl::Seconds(1);
+    cpu += absl::Milliseconds(cpu_ms);
+    return heap.IsDue(now, cpu);
+  };
+  CHECK_FALSE(second_with(1));
+  for (int period = 0; period < 2; ++period) {
+    for (int i = 0; i < 5; ++i) CHECK_FALSE(second_with(300));
+    CHECK(second_with(10));
+    CHECK_FALSE(second_with(10));
+  }
 }
 
 }  // namespace

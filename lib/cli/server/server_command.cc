@@ -20,6 +20,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/signals.h"
+#include "cli/server/heap_trimmer.h"
 #include "cli/server/spdlog_sink.h"
 #include "cli/server/summarizing_log.h"
 #include "cli/server/systemd.h"
@@ -148,12 +149,14 @@ class Server {
     }
     if (!WaitUntilReady(began)) return kExitFailure;
     CompareVoters();
+    HeapTrimmer heap;
     while (!stopping_ && node_->status().fault.ok()) {
       if (systemd_->watchdog_interval() != absl::InfiniteDuration()) {
         static_cast<void>(node_->DescribeQuorum());  // doesn't return if the node hangs
         systemd_->PingWatchdog();
       }
       log_->Flush();
+      heap.Check(context_.clock->Now());
       stopping_ = signals_->Wait(std::min(systemd_->watchdog_interval(), kFlushInterval)) == Signals::Event::kStop;
     }
     return stopping_ ? Stop() : Halted();
