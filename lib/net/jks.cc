@@ -122,7 +122,8 @@ absl::StatusOr<std::string> DecryptJksKey(absl::string_view protected_key, absl:
   std::string pad(bytes.substr(0, kSha1Bytes));
   for (size_t i = 0; i < key.size(); ++i) {
     if (i % kSha1Bytes == 0) pad = Sha1Of({wide, pad});
-    if (pad.empty()) return absl::InvalidArgumentError("is a JKS file, which needs SHA-1, and OpenSSL refuses that");
+    if (pad.empty())
+      return absl::InvalidArgumentError("is a JKS file, and this OpenSSL doesn't allow the SHA-1 that JKS needs");
     key[i] = static_cast<char>(key[i] ^ pad[i % kSha1Bytes]);
   }
   if (!IsSameDigest(bytes.substr(bytes.size() - kSha1Bytes), Sha1Of({wide, key}))) {

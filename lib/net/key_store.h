@@ -1,7 +1,7 @@
 // File: net/key_store.h
 //
-// Reads the keys and certificates that a TlsOptions names. The format (PEM, PKCS12, JKS or a single DER certificate) is
-// detected from the content. Only this module's .cc files may include this header.
+// Reads the keys and certificates configured in TlsOptions. The format (PEM, PKCS12, JKS or a single DER certificate)
+// is detected from the content. Only this module's .cc files may include this header.
 //
 // The functions read files, and any thread may call them. Errors name the file and the cause, and never show a secret.
 #ifndef QUORATE_NET_KEY_STORE_H_

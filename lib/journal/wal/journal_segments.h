@@ -26,8 +26,10 @@ namespace quorate::journal {
 struct JournalSegment {
   uint64_t position = 0;  // journal position of the first byte
   uint64_t capacity = 0;
-  uint64_t filled = 0;      // bytes of the file whose blocks are allocated
-  uint64_t generation = 0;  // the number of Retire calls before the file was created; unchanged by recycling
+  uint64_t filled = 0;  // bytes of the file whose blocks are allocated
+  // The journal's generation when this file was created. Retire starts a new one, and a recycled file keeps its old
+  // one.
+  uint64_t generation = 0;
   std::string path;
   std::shared_ptr<File> file;
   [[nodiscard]] uint64_t end() const { return position + capacity; }
