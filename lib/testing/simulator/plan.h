@@ -45,7 +45,7 @@ struct SimulationConfig {
   int64_t static_voters = 0;   // 1: every disk is configured with the voters' ids, as by controller.quorum.voters
   int64_t priorities = 0;      // 1: node 0 is a last resort, the others like to lead more or less
   int64_t unnamed_voters = 0;  // 1: the first voter set has endpoints without the listener's name
-  // What stays while the quorum is asked whether it lives (LastingTrouble in run.cc).
+  // These faults last through the liveness check (LastingTrouble in run.cc).
   int64_t minority_dead = 0;    // 1: a minority of the voters is gone for good
   int64_t lasting_cuts = 0;     // 1: links of a minority lose what goes one way; 2: nobody can connect to it
   int64_t lasting_disk_ms = 0;  // a disk's write and sync take half to one and a half times this, everywhere
