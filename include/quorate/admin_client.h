@@ -407,6 +407,7 @@ class AdminClient {
   virtual absl::StatusOr<std::vector<TopicResult>> CreatePartitions(std::vector<NewPartitions> topics,
                                                                     bool validate_only);
   // All that is in force, in the order of `resources`. What a single broker goes by is asked of that broker.
+  // Each such request has its own timeout, so hung brokers can make the whole call take longer than `timeout`.
   virtual absl::StatusOr<std::vector<ResourceDescription>> DescribeConfigs(std::vector<ConfigResource> resources);
   virtual absl::StatusOr<std::vector<ResourceResult>> AlterConfigs(std::vector<ResourceChange> changes,
                                                                    bool validate_only);
