@@ -14,8 +14,8 @@ namespace quorate::broker {
 namespace {
 
 // Finds the commit or abort marker of each transaction in a Fetch response. The search replays the response's batches
-// into a new producer state. For transactions that are still open after that, it also replays later batches from the
-// log.
+// into a new producer state. If transactions are still open at the end of the response, the search goes on with the
+// log's later batches.
 struct MarkerSearch {
   void Observe(const partition::BatchInfo& batch) {
     producers.Observe(batch, 0);

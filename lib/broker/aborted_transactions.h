@@ -50,13 +50,13 @@ class AbortedInResponse {
 [[nodiscard]] int32_t LeaderEpochAt(const partition::Replica& replica, Offset offset);
 
 // Builds the markers of the aborted transactions that end in `range`. If all replicas have lost that range, the leader
-// sends these markers instead of the lost batches. Without them, a follower would end the aborted transaction at the
-// producer's next marker. If that marker is a commit, the aborted records would count as committed.
+// sends these markers instead of the lost batches. Without these markers, a follower would end the aborted transaction
+// at the producer's next marker. If that marker is a commit, the aborted records would count as committed.
 std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range);
-// Adjusts the `batches` that a leader sent to repair this replica's damaged `range`. Replicas compact independently, so
-// the repaired log could otherwise hold aborted records without their marker. The function adds the abort markers that
-// compaction has removed on the leader. It also drops aborted records if compaction may have removed their marker on
-// this replica.
+// Adjusts the `batches` that a leader sent to repair this replica's damaged `range`, so that the repaired log never
+// holds aborted records without their marker. Replicas compact independently, so either side may have removed a marker.
+// If the leader has removed an abort marker, the function adds that marker. If this replica may have removed a marker
+// after `range`, the function drops that transaction's records from `batches`.
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches);
 

@@ -155,7 +155,8 @@ size_t AffectedPartitions::ContinueSweep(size_t checks, std::vector<PartitionId>
   const metadata::TopicsState& topics = image->state().topics();
   PartitionSieve sieve(*image, self_, is_used_);
   const auto is_concerned = [&](const metadata::PartitionState& partition) {
-    // Only a leader depends on the other brokers' states. A replica that is elected later gets them with that change.
+    // Only a leader needs the other brokers' states. If this replica is elected later, it gets those states with its
+    // new assignment.
     if (!sweep.everything && partition.leader() != self_) return false;
     if (!sieve.Matters(partition)) return false;
     // A healthy partition with a single replica has nothing to replicate, so it stays unopened until a request arrives

@@ -1,8 +1,8 @@
 // File: broker/affected_partitions.h
 //
 // Finds the local partitions that a metadata change affects. The whole scan can be long. A change may list thousands of
-// partitions, and a deleted topic may have had a hundred thousand. A broker that joins or leaves affects each of its
-// partitions that this node leads. The thread that applies metadata therefore only queues the old and the new
+// partitions, and a deleted topic may have had a hundred thousand. When a broker joins or leaves, it affects every
+// partition that it follows from this node. The thread that applies metadata therefore only queues the old and the new
 // metadata image, by calling Add. The thread that acts on the change calls Take, which compares the images a few
 // thousand partitions at a time.
 //
@@ -10,9 +10,9 @@
 // topics come next. Partitions that are shared with a broker that joined or left are scanned last. A partition may be
 // found more than once.
 //
-// If this node has opened no partition of a topic, the scan doesn't report that topic's partitions. Skipping a
-// partition takes only nanoseconds. The scan still reports a partition of such a topic if the partition must be opened
-// (see MayBeDormant), or if this node leads the partition and must expand its ISR.
+// The scan skips the partitions of a topic that this node hasn't used (see IsUsed), at a few nanoseconds each. There
+// are two exceptions: a partition that must be opened (see MayBeDormant), and a partition whose ISR this node must
+// expand as the leader.
 //
 // Any thread may call Add and empty(). Only one thread at a time may call Take.
 #ifndef QUORATE_BROKER_AFFECTED_PARTITIONS_H_

@@ -32,8 +32,7 @@ class BatchWalk {
   absl::Status ReadBatch(std::string* bytes) const;
   // Whether the batch that Next returned last is an LZ4 frame with linked blocks, which Kafka's Java client refuses.
   [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
-  // Drops one batch and all later batches from `slices`. The first to go is the batch that `at.Next` last returned or
-  // failed to read.
+  // Truncates `slices` just before the batch that `at.Next` last returned or failed to read.
   static void TruncateBefore(const BatchWalk& at, std::vector<BufferSlice>* slices);
 
  private:

@@ -65,6 +65,7 @@ class PeerContact {
   std::map<NodeId, Instant> probed_at_ QUORATE_GUARDED_BY(mutex_);
 };
 
+// Counts how often each follower has held up a high watermark since it last made progress. Thread-safe.
 class FollowerStalls final : public partition::StallCounts {
  public:
   void OnStall(NodeId follower) override {
@@ -87,7 +88,7 @@ class FollowerStalls final : public partition::StallCounts {
   }
 
  private:
-  std::atomic<bool> has_any_{false};  // spares all partitions the shared lock while no follower stalls
+  std::atomic<bool> has_any_{false};  // false while `counts_` is empty, so that callers can skip the lock
   mutable Mutex mutex_;
   std::map<NodeId, int> counts_ QUORATE_GUARDED_BY(mutex_);
 };
@@ -103,7 +104,7 @@ struct PartitionHooks {
   std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_fetch;
   // Runs on the partition's strand when a leader may have an ISR to propose.
   std::function<void(const std::shared_ptr<Partition>&)> on_isr;
-  // Runs on the partition's strand when a leader may have followers to wake.
+  // Runs on the partition's strand when a leader may have to tell its followers to open the partition.
   std::function<void(const std::shared_ptr<Partition>&, const partition::Replica&)> on_followers;
   // Runs on BrokerContext::executor when dormant (not yet opened) partitions may have ISR changes to propose.
   std::function<void()> on_dormant_isrs;

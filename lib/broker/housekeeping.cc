@@ -68,9 +68,9 @@ void Housekeeping::Check(const MetadataImage& image, const journal::KnownPartiti
   if (settings.compact && partition == nullptr) Compact(known.key, settings, known.high_watermark);
 }
 
-// Retention and compaction stop at the stored high watermark, which lags after a crash. A sole replica has committed
-// its whole log, so its watermark can rise without the cost of opening the partition. Compaction sees the new value in
-// the next pass, once it is on disk.
+// Retention and compaction stop at the stored high watermark, which may be too low after a crash. If a partition has
+// only one replica, its whole log is committed. So this function raises the stored value to the log end offset, without
+// the cost of opening the partition. Compaction uses the new value in a later pass, once the value is on disk.
 void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal::KnownPartition& known) {
   if (known.high_watermark >= known.end) return;
   const std::optional<PartitionInfo> info = image.FindPartition(TopicId(known.key.topic), known.key.partition);
@@ -78,8 +78,8 @@ void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal:
   context_->journal->RaiseWatermark(known.key, known.end);
 }
 
-// Do also opens the log, which raises a sole replica's high watermark. A refused request may have made the Partition
-// without opening its log.
+// A refused request may have created the Partition without opening its log. Partition::Do opens the log, which also
+// raises the high watermark of a partition with only one replica.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
   partition->Do(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
@@ -139,8 +139,9 @@ void Housekeeping::CompactAll() {
     if (!settings.has_value() || !settings->compact) continue;
     one.partition->Notify([self = shared_from_this(), key = one.partition->key(), settings = *settings](
                               partition::Replica& replica, partition::Effects* /*out*/) {
-      // A follower on a full disk is rarely open, because each append fails. The journal then stops at its stored high
-      // watermark, and finds the open transactions in the segments.
+      // Compact even if the log is closed: on a full disk, each failed append closes a follower's log again. A closed
+      // replica has no last stable offset, so compaction stops at the stored high watermark, and finds the open
+      // transactions by reading the segments.
       self->Compact(key, settings, replica.open() ? replica.last_stable() : Offset(INT64_MAX));
     });
   }

@@ -34,8 +34,8 @@ namespace {
 
 // Confirms with the quorum that this broker still leads a partition. A leader that was paused or cut off may have been
 // deposed without knowing it. Some errors make clients give up or reset their position. The broker confirms its
-// leadership before it returns such an error. A lease isn't enough, because elections don't wait for the old leader's
-// lease to expire.
+// leadership before it returns such an error. The MetadataLease can't replace this check, because elections don't wait
+// for the old leader's lease to expire.
 //
 // Thread-safe.
 class LeaderCheck {
@@ -92,7 +92,7 @@ class LentExecutor final : public Executor {
     return executor_ != nullptr && executor_->Cancel(id);
   }
 
-  // Returns when the posted tasks have run. Don't call it from one of them.
+  // Blocks until the posted tasks have run. Don't call it from a posted task.
   void End() {
     std::unique_ptr<Executor> ended;
     {

@@ -293,8 +293,8 @@ void Partition::AppendNow(NewBatch batch, partition::Write write, Finish finish,
   if (write.refused == wire::kKafkaStorageError) replica_.HandOver(context_->clock->Now(), out);
   replica_.SetIsolated(context_->contact->isolated());
   const partition::Admission admission = replica_.Append(context_->clock->Now(), batch.info, write, out);
-  // Appends by a group or transaction coordinator skip ConfirmError. That call is asynchronous, and would let the
-  // coordinator get its results out of order.
+  // A group or transaction coordinator must get the results of its appends in order. ConfirmError is asynchronous and
+  // could reorder the results, so a coordinator's appends skip it.
   if (FollowsFromProducerState(admission.error) && !write.coordinator_of_epoch.has_value()) {
     ConfirmError(admission.error,
                  [finish = std::move(finish)](wire::ErrorCode error) mutable { std::move(finish)(error, kNoOffset); });

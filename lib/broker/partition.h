@@ -83,8 +83,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers);
   void SetMinInsyncReplicas(int32_t min);
   void SetCompacted(bool compacted);
-  // The replication throttles that apply to this replica, in bytes per second, or partition::kUnthrottled. A follower
-  // notices a change with its next response, or after Throttle::kWaitMax.
+  // The replication throttles that apply to this replica, in bytes per second, or partition::kUnthrottled. A new
+  // rate takes effect with a follower's next fetch response, or after Throttle::kWaitMax.
   void SetThrottles(const partition::Settings& settings) {
     leader_rate_ = settings.leader_throttle.RateOf(id_.partition);
     follower_rate_ = settings.follower_throttle.RateOf(id_.partition);
@@ -112,8 +112,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
               std::vector<BufferSlice> batches);
 
   // Call it inside an action. Checks with the quorum that this broker still leads the partition. If so, `done` gets
-  // `error`; otherwise it gets NOT_LEADER_OR_FOLLOWER. Use it before returning a non-retriable error, which could come
-  // from a stale log if this broker has been deposed. `done` runs on any thread.
+  // `error`; otherwise it gets NOT_LEADER_OR_FOLLOWER. Use it before returning a non-retriable error, because a
+  // deposed leader could derive a wrong error from its stale log. `done` runs on any thread.
   void ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done);
 
   // Call these inside an action. Each method registers a callback and returns a token that identifies it. `finish` runs
@@ -121,10 +121,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   uint64_t WaitForFinish(Finish finish);
   uint64_t WaitForData(partition::ReadLimit limit, Offset after, Task wake);
   void ForgetWait(uint64_t token);
-  // Like ForgetWait, from any thread.
+  // Like ForgetWait, but any thread may call it.
   void StopWaiting(uint64_t token);
 
-  // The log start offset, for responses. From any thread.
+  // The log start offset, for responses. Any thread may call it.
   [[nodiscard]] Offset log_start() const { return Offset(log_start_.load(std::memory_order_relaxed)); }
 
   // Pending and later requests fail with `error`. If `remove` is set, the log is deleted as well.

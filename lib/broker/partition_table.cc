@@ -313,11 +313,11 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
          !context_->journal->Has({id.topic.value(), id.partition});
 }
 
-// A starting broker replays old metadata, so it must not lead until the image shows its new registration. Old metadata
-// may name this broker as the leader in an outdated epoch. The partition's log may not reveal the later epochs, because
-// a dormant (unopened) partition writes nothing. Without the wait, the replica would lead in the outdated epoch again
-// (K-R6), and acknowledge writes based on an outdated, smaller ISR. A sole replica also waits if the partition may have
-// been reassigned in the meantime.
+// A starting broker must not lead until the metadata image shows its new registration. Until then, the broker replays
+// old metadata, which may name it as the leader in an outdated epoch. The partition's log might not reveal the later
+// epochs, because a dormant (unopened) partition writes nothing. Without the wait, the replica would lead in the
+// outdated epoch again (K-R6), and acknowledge writes based on an outdated, smaller ISR. A partition with only one
+// replica also waits if it may have been reassigned while this broker was down.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
   const bool waits = !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self &&
@@ -379,7 +379,7 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     // Drop deleted topics from names_ at once: a new topic may have the name already.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
       // Until the strays are set aside, this broker may store partitions that the previous image didn't assign to it.
-      // So RemoveStoredOf must search the stored partitions for this topic.
+      // A comparison of the two images would miss those partitions, so RemoveStoredOf looks for them in the journal.
       if (!stored_names_.empty()) {
         deleted.push_back(gone.id);
       } else if (stored_topics_.contains(gone.id)) {
@@ -612,8 +612,9 @@ void PartitionTable::SetStoredSegmentLimits(const TopicId& id) {
   }
 }
 
-// Lets the journal write segments. An image from before this broker's registration may lack a topic or its latest
-// settings, so the limits count as set only after a pass over all topics that follows the registration.
+// Tells the journal that all segment limits are set, so that it may begin to write segments. A metadata image from
+// before this broker's registration may lack a topic or its latest settings. So the report waits until the broker has
+// registered and has then read every topic's settings again.
 void PartitionTable::ReportSegmentLimitsSet() {
   {
     const MutexLock lock(mutex_);

@@ -5,9 +5,9 @@
 //
 // A partition is dormant, and costs nothing, until the first request for it creates its Partition object. That request
 // may come from a client, from a follower, or from the leader (wakeups.h). There is one exception. A replicated
-// partition that already has a log here must lead or follow, so it is opened as soon as the metadata list it. Such
-// partitions are opened, and deleted partitions are removed, in the background, a few at a time. Lookups don't wait for
-// that work: they always find exactly the topics of the newest metadata.
+// partition that already has a log here must lead or follow, so it is opened as soon as it appears in the metadata. A
+// background task opens these partitions and removes deleted ones, a few at a time. Lookups don't wait for that task:
+// they always find exactly the topics of the newest metadata.
 //
 // Thread-safe. Partitions are called without the lock held.
 #ifndef QUORATE_BROKER_PARTITION_TABLE_H_
@@ -40,9 +40,9 @@
 
 namespace quorate::broker {
 
-// Proposes the ISRs of dormant partitions that this broker leads (docs/internals/data-path.md). Their logs are empty,
-// so every active replica is in sync and is proposed without having fetched. This lets a returning broker rejoin these
-// ISRs without opening any partition.
+// Proposes the ISRs of dormant partitions that this broker leads (docs/internals/data-path.md). A dormant partition's
+// log is empty, so every active replica is in sync and can join the ISR without fetching. This lets a returning broker
+// rejoin these ISRs without opening any partition.
 //
 // A partition may wake (be opened) while its proposal is in flight. Its high watermark must then wait for the proposed
 // members (K-R22). So each proposal is kept until newer metadata supersede it. If the partition wakes earlier, its
@@ -66,8 +66,8 @@ class DormantIsrs {
   // requests it again.
   std::vector<Entry> Take(const MetadataImage& image, size_t checks,
                           absl::FunctionRef<bool(const PartitionId&)> is_awake);
-  // Queues the partition again after a failed proposal. Set `is_void` if that proposal can't be applied any more, so
-  // that a new one may replace it.
+  // Queues the partition again after a failed proposal. Set `is_void` if the controller can't apply that proposal any
+  // more. Take then builds a new proposal instead of repeating the old one.
   void Repeat(const PartitionId& id, bool is_void);
   // Call it when the partition wakes. Returns any proposal that may still be in flight, for the replica to take over.
   std::optional<Proposal> HandOver(const PartitionId& id);
@@ -141,11 +141,11 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // The settings that `image` gives the topic; RulesOf may lag behind them. Returns nullopt if `image` has no such
   // topic.
   [[nodiscard]] std::optional<partition::Settings> SettingsIn(const MetadataImage& image, const TopicId& topic) const;
-  // The newest image, if it shows this broker unfenced under its present registration; else null.
+  // The newest image, if it shows this broker as unfenced in its current broker epoch; otherwise null.
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
 
-  // Returns true if the partition is a stray. A stray is a partition whose log is stored but unused, although this
-  // broker never saw the topic's deletion. The caller will move that log aside. So the partition can't be opened until
+  // Claims the partition and returns true if it is a stray: its log is stored here but unused, and this broker never
+  // saw its topic being deleted. The caller then moves that log aside. A claimed partition can't be opened until
   // ReleaseStrays, even if it is assigned to this broker again.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
   // Releases the partitions that ClaimStray claimed. `are_set_aside` means that their logs have been moved. A new topic
@@ -154,7 +154,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
 
   // Whether the journal still has the log of a replica that a reassignment has removed (lifecycle/strays.h).
   [[nodiscard]] bool HasRemoved(const PartitionId& id) const;
-  // Deletes that log, unless the partition has changed since `partition_epoch`. Returns whether it did.
+  // Deletes the log of a removed replica, unless the partition has changed since `partition_epoch`. Returns whether the
+  // log is deleted.
   bool DeleteRemoved(const PartitionId& id, int32_t partition_epoch);
 
   // These forward to DormantIsrs::has_due, Take and Repeat, with the lock held.
@@ -162,7 +163,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   std::vector<DormantIsrs::Entry> TakeDormantIsrs(size_t checks);
   void RepeatDormantIsr(const PartitionId& id, bool is_void);
 
-  // Runs on the strand that applies metadata. Work on many partitions is left to the background.
+  // Runs on the serial executor that applies metadata. The affected partitions are updated later, in the background.
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta);
   void OnSettingsChanged();
   // Sets the epoch of this broker's registration. An image that shows the broker unfenced in this epoch has caught up
@@ -229,7 +230,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
-  // True once image_ has shown this process's broker registration.
+  // True once image_ has contained the broker registration of this process.
   bool registered_ QUORATE_GUARDED_BY(mutex_) = false;
   bool waited_to_lead_ QUORATE_GUARDED_BY(mutex_) = false;  // some partition has waited for that registration
   // Replicas that a reassignment has removed, but whose logs still exist. They have no Partition object.

@@ -25,9 +25,9 @@ class ProducerSnapshots {
 
   void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
-  // Saves the state if it has changed since the newest snapshot. Rebuilding the state needs the batches after that
-  // snapshot, so call Flush before they can be deleted. Call it before the log start offset advances. Also call it
-  // before the replica closes, because retention still runs on a closed log.
+  // Saves the state if it has changed since the newest snapshot. Without a new snapshot, the state can be rebuilt
+  // only while the later batches exist. So call Flush before the log start offset advances. Also call it before the
+  // replica closes, because retention still runs on a closed log.
   void Flush(const partition::Replica& replica);
 
  private:

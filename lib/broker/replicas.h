@@ -149,12 +149,12 @@ class Replicas {
   static std::unique_ptr<Replicas> Make(ReplicasOptions options, ReplicasDependencies dependencies);
   virtual ~Replicas() = default;  // Destroy it only after Stop has called `done`.
 
-  // ---- Requests from clients and other brokers. `version` is the request's; some responses depend on it. ----
+  // ---- Requests from clients and other brokers. `version` is the request's API version. ----
 
   // `frame` owns the bytes that the request's records point into. The broker keeps `frame` instead of copying them.
   virtual void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
                        std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond) = 0;
-  // Waits for MinBytes up to MaxWaitMs. Supports fetch sessions (KIP-227).
+  // Waits up to MaxWaitMs for MinBytes of records. Supports fetch sessions (KIP-227).
   virtual void Fetch(const CallContext& context, int16_t version, wire::FetchRequest request,
                      ResponseCallback<wire::FetchResponse> respond) = 0;
   virtual void ListOffsets(const CallContext& context, int16_t version, wire::ListOffsetsRequest request,

@@ -45,7 +45,7 @@ Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
 }
 
 // Builds an empty batch that moves a follower past lost records at the end of the log. A follower normally skips lost
-// records when the next producer batch arrives. But there might never be one: while the ISR is below
+// records when the next producer batch arrives. But that batch might never come: while the ISR is below
 // min.insync.replicas, nothing can be written until this follower has caught up.
 BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   const auto batch =
@@ -53,8 +53,8 @@ BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   return {batch, *batch};
 }
 
-// A file slice keeps its file open until it is sent. If the budget has no file descriptor left for a slice, this reads
-// the slice into memory instead.
+// A file slice keeps its file open until it is sent. If the budget has no file descriptor left for a slice, this
+// function reads the slice into memory instead.
 absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* slices) {
   for (BufferSlice& slice : *slices) {
     if (budget == nullptr || slice.file == nullptr) continue;
@@ -103,8 +103,8 @@ void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested,
 }
 
 bool FetchPartition::HasHigherOffsets() const {
-  // Report no change to a throttled follower that gets no records. Such a follower's offsets stay below the leader's.
-  // Without a session, every fetch would therefore return at once, and the follower would loop.
+  // Return false for a throttled follower that gets no records, because its offsets stay below the leader's. If that
+  // counted as a change, every fetch without a session would return at once, and the follower would spin.
   if (throttle_rate_ != partition::kUnthrottled && bytes_ == 0) return false;
   return result_.high_watermark > last_sent_watermark_ || result_.log_start_offset > last_sent_start_;
 }

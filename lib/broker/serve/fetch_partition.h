@@ -1,7 +1,7 @@
 // File: broker/serve/fetch_partition.h
 //
-// One partition of a fetch session (fetch_session.h): the requested position, the result of its read, and its
-// registered waits.
+// One partition of a fetch session (fetch_session.h): the requested position, the result of the read, and the
+// wake-ups (called waits) that are registered for new records.
 //
 // A strand is a serial executor. From Read until OnEntryRead, only the partition's strand may access this object. At
 // all other times, only the session's strand may.
@@ -75,14 +75,14 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   [[nodiscard]] const wire::FetchResponse::PartitionData& result() const { return result_; }
   // The size of the result's records.
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
-  // The bytes that count against min_bytes. This is the records' size, or the whole budget if some records didn't fit.
+  // The bytes that count toward min_bytes. This is the records' size, or the whole budget if some records didn't fit.
   [[nodiscard]] uint64_t available() const { return available_; }
-  // Whether the read left records behind for lack of space, so that waiting can't add any. The value is reliable only
-  // if FetchParams::accumulates is set.
+  // Whether the read left records behind for lack of space. If so, waiting can't make the result larger. The value is
+  // reliable only if FetchParams::accumulates is set.
   [[nodiscard]] bool is_full() const { return is_full_; }
   // The partition has records, but the response had no space for them.
   [[nodiscard]] bool has_more() const { return has_more_; }
-  // Whether the high watermark or the log start offset lies above the one that the client knows.
+  // Whether the high watermark or the log start offset is higher than the value that the client knows.
   [[nodiscard]] bool HasHigherOffsets() const;
   // Whether an incremental response must include this partition.
   [[nodiscard]] bool HasChanges() const;
@@ -101,7 +101,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
 
   // ---- On the partition's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
-  // Returns false if the throttle makes the follower wait; a timer wakes it later. Otherwise it may reduce `budget`.
+  // Returns false if the throttle makes the follower wait; a timer then triggers another read. Otherwise returns true,
+  // and may reduce `budget`.
   bool PassThrottle(const OwnerPtr& owner, const partition::Replica& replica, Budget& budget);
   void ChargeThrottle(const BrokerContext& context) const;
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
@@ -112,14 +113,15 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // dropped some aborted transactions from memory. Any thread may call it.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
-  // Returns true if the read hit a damaged range. The replica is told of it, so the caller can plan the read again.
+  // Returns true if the read hit a damaged range. The replica then learns of the damage, and the caller should plan the
+  // read again.
   bool ReportReadError(const absl::Status& error);
 
   const std::string topic_;
   const TopicId topic_id_;
   const bool by_id_;
   wire::FetchRequest::FetchPartition requested_;
-  bool named_ = false;  // a request listed this partition, and the replica hasn't yet counted its fetch offset
+  bool named_ = false;  // a request listed this partition, and the replica hasn't yet recorded the fetch offset
   int64_t last_sent_watermark_ = -1;
   int64_t last_sent_start_ = -1;
 

@@ -85,7 +85,7 @@ void FetchSession::Begin(Call call) {
   params_.image = selects ? table_->image() : nullptr;
   params_.client_rack = std::move(request.rack_id);
   // Reread every partition if the isolation level, the kind of client or the ACLs have changed, because the registered
-  // waits are then wrong. Also reread them if the request can't wait. Such a request must see records that were just
+  // wake-ups are then wrong. Also reread them if the request can't wait. Such a request must see records that were just
   // acknowledged, even if their wake-up hasn't arrived yet.
   const uint64_t acls_version = request_->readable == nullptr ? 0 : request_->readable->version;
   const bool acls_changed = std::exchange(acls_version_, acls_version) != acls_version;
@@ -131,7 +131,7 @@ void FetchSession::Turn() {
     }
     if (!entry->in_response) read_.push_back(entry);
     entry->in_response = true;
-    // An underflow would leave a budget that allows no more reads.
+    // DropResult subtracts the entry's bytes. If response_bytes_ underflowed, the response would seem full for ever.
     QUORATE_INVARIANT(response_bytes_ >= entry->bytes(), "entry=", entry->bytes(), " of=", response_bytes_);
     DropResult(entry.get());
     if (Authorize(entry.get()) && entry->Resolve(*table_)) {
@@ -153,8 +153,8 @@ bool FetchSession::IsComplete() const {
   const wire::FetchRequest& request = request_->request;
   const auto enough = static_cast<uint64_t>(std::max(std::min(request.min_bytes, request.max_bytes), 0));
   if (urgent_ || unknown_ + full_ >= entries_.size() || available_ >= enough) return true;
-  // Respond early when memory is short. The response budget can't reclaim the records of a request that waits here. It
-  // can reclaim them only after the response has been handed to a connection.
+  // Respond early when memory is short. The response budget can reclaim the memory of records only after their response
+  // has been handed to a connection, not while the request is parked here.
   if (response_bytes_ > 0 && response_budget() != nullptr && response_budget()->IsUnderPressure()) return true;
   return context_->clock->Now() >= request_->deadline;
 }
@@ -433,8 +433,9 @@ int32_t FetchSessionCache::Begin(const std::string& principal, bool by_id, NodeI
   return id;
 }
 
-// A follower has at most one session. Otherwise a delayed request in an abandoned session could move the leader back to
-// an older fetch position. No later request would correct that, because the follower sends each position only once.
+// A follower has at most one session. Otherwise a delayed request in an abandoned session could overwrite the
+// follower's fetch position with an older one. No later request would correct that, because the follower sends each
+// position only once.
 void FetchSessionCache::EvictSessionOf(NodeId follower) {
   const auto found = std::find_if(sessions_.begin(), sessions_.end(),
                                   [follower](const auto& entry) { return entry.second.follower == follower; });

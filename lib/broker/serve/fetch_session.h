@@ -68,7 +68,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
  private:
   // Topic name, topic id and partition index. Only the name or the id is set, whichever the client uses.
   using Key = std::tuple<std::string, TopicId, int32_t>;
-  // A partition with its place in this session.
+  // A partition, with flags that say which of the session's lists hold it.
   struct Entry final : FetchPartition {
     using FetchPartition::FetchPartition;
     bool queued = false;       // in `queue_`
@@ -105,7 +105,8 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   void Read(const EntryPtr& entry);
   void OnRead(const EntryPtr& entry);
   void DropResult(FetchPartition* entry);
-  // Returns null for followers, which have no memory budget: they are few, and producers wait for their progress.
+  // Returns null for a follower. Followers are exempt from the memory budget, because they are few and producers wait
+  // for their progress.
   [[nodiscard]] ResponseBudget* response_budget() const;
 
   // ---- FetchPartition::Owner ----
@@ -136,7 +137,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   bool urgent_ = false;            // the response must go out at once
   EntryPtr reading_;               // the partition being read, or null
   bool closed_ = false;
-  uint64_t acls_version_ = 0;                 // the ACL version that the last request saw
+  uint64_t acls_version_ = 0;                 // the ACL version at the previous request
   uint64_t number_ = 0;                       // the current request's sequence number
   std::shared_ptr<FetchSession> keep_alive_;  // set while a request is parked
   Executor::TimerId timer_ = Executor::kNoTimer;

@@ -57,7 +57,8 @@ std::optional<FoundOffset> SearchBatch(const wire::BatchHeader& header, absl::st
   return std::nullopt;
 }
 
-// Searches the parts of a log that may contain the timestamp, one after the other.
+// The state of a search through a log's parts (offset ranges, each with its newest timestamp). The search reads only
+// the parts that may contain the timestamp, one after the other.
 struct Search {
   journal::Journal* journal;
   journal::PartitionKey key;

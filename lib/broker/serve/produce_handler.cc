@@ -339,7 +339,8 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
     part->records = static_cast<uint64_t>(accepted.header.records_count);
     part->bytes = to_store.size;
   } else {
-    // The refused write still goes to the partition, because NOT_LEADER_OR_FOLLOWER takes precedence (K-P8).
+    // Pass the refused write to the partition anyway. If this broker doesn't lead the partition, the client must get
+    // NOT_LEADER_OR_FOLLOWER instead of the validation error (K-P8).
     Refuse(std::move(error), slot);
   }
   pending->expected.fetch_add(1, std::memory_order_relaxed);

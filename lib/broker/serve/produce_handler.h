@@ -32,7 +32,7 @@ namespace quorate::broker {
 
 // Remembers idempotent batches that this broker refused before they reached a partition, for example because their
 // topic was still being created. Each refusal is kept for a few seconds. The producer may have later batches in flight,
-// and those must be refused too. Otherwise a partition that doesn't know the producer would accept a later batch, and
+// which must be refused too. Otherwise a partition that doesn't know the producer would accept a later batch, and
 // then reject the retry of the refused batch as out of order (K-I5).
 //
 // Thread-safe.
@@ -70,8 +70,8 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   // Handles a Produce request for Replicas::Produce. `frame` owns the bytes that the request's records point into.
   void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
                std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond);
-  // Releases the requests that wait for the disk. The caller has already closed the PartitionTable, so those requests
-  // are refused.
+  // Fails the requests that wait for the disk. Close the PartitionTable first: Stop processes these requests as usual,
+  // and the closed table refuses them.
   void Stop();
 
  private:
