@@ -148,8 +148,8 @@ constexpr size_t kFramePositionAt = 8;
 constexpr size_t kFrameKindAt = 44;
 constexpr size_t kFrameChecksumAt = FrameHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kCancelsFromAt = 32;
-// CorrectBySyndrome corrects a flipped bit in a body without batches only up to this body size. The limit exists
-// because a torn write may be mistaken for one flipped bit. Each bit of the body adds 1 in 2^32 to that risk.
+// In a frame without batches, CorrectBySyndrome corrects a flipped bit in the body only up to this body size. The limit
+// exists because a torn write may be mistaken for one flipped bit. Each bit of the body adds 1 in 2^32 to that risk.
 constexpr size_t kCorrectedBodyBytesMax = 4096;
 // For a frame without batches, CorrectLengthOrKind tries body lengths only up to this limit. Each candidate length
 // costs a checksum over the whole body.
@@ -179,7 +179,8 @@ bool IsWholeFrame(const FrameCodec& codec, const FrameHeader& header, absl::stri
 }
 
 // A batch's length and magic fields decide which bytes the frame's checksum covers, so the syndrome can't locate damage
-// in them. This function instead finds the first invalid batch, and tries every single-byte change of those two fields.
+// in those fields. This function instead finds the first invalid batch, and tries every single-byte change of those two
+// fields.
 bool CorrectLengthOrMagic(const FrameCodec& codec, const FrameHeader& header, std::string* frame) {
   absl::string_view rest = absl::string_view(*frame).substr(FrameHeader::kBytes);
   for (absl::string_view next = rest; const std::optional<wire::Batch> batch = wire::TakeBatch(&next); rest = next) {

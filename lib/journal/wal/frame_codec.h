@@ -1,8 +1,9 @@
 // File: journal/wal/frame_codec.h
 //
 // The format of the journal's segments: a header block, then groups of frames (docs/internals/formats/journal.md). A
-// frame carries its journal position, which is never reused, and its checksum covers the directory's id. So a frame is
-// invalid if it is left over from before the segment was recycled, or if the disk wrote it to the wrong place (F-D06).
+// frame carries its journal position, which is never reused, and its checksum covers the directory's id. Recovery
+// therefore rejects a frame if it is left over from before the segment was recycled, or if the disk wrote it to the
+// wrong place (F-D06).
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_JOURNAL_WAL_FRAME_CODEC_H_
@@ -38,7 +39,7 @@ struct SegmentHeader {
   // recovery has already copied the intact ones.
   uint64_t cancels_from = 0;
   // If set, the file extends at least one block beyond each group, unless the segment is full. Recovery can then detect
-  // a file that was cut short. Release 0.2 doesn't ensure this.
+  // a truncated file. Release 0.2 doesn't write that extra block.
   bool has_trailing_block = false;
 };
 std::string EncodeSegmentHeader(DirectoryId directory, const SegmentHeader& header);
@@ -49,7 +50,7 @@ enum class FrameKind : uint32_t {
   kBatches = 1,           // record batches of one partition
   kChange = 2,            // a change to a partition, such as a truncation (change.h)
   kProducerSnapshot = 3,  // i64 offset, then the producer snapshot
-  kWatermarks = 4,        // high watermarks of any partitions; an empty one only records synced_through
+  kWatermarks = 4,        // high watermarks of any partitions; an empty list only records synced_through
   kExtent = 5,            // batches that were written directly to a segment (extent.h)
 };
 
@@ -71,7 +72,7 @@ class FrameCodec {
   explicit FrameCodec(DirectoryId directory);
   // Writes FrameHeader::kBytes bytes. `covered` lists the parts of the body that have no checksum of their own.
   void Encode(const FrameHeader& header, absl::Span<const absl::string_view> covered, char* out) const;
-  // The header at the start of `bytes`, if there is one that was written for `position`. Its checksum isn't verified,
+  // Returns the frame header at the start of `bytes`, if it was written for `position`. The checksum isn't verified,
   // because that needs the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
   // Works like Peek, but also accepts a frame of an unknown kind. Such a frame is treated as kChange, so its checksum
@@ -88,7 +89,7 @@ class FrameCodec {
   // returned, the marker is written after the group's end. The next group overwrites the marker. The marker itself is
   // never synced, so it survives a killed process, but usually not a power loss.
   void EncodeSyncMarker(uint64_t position, uint64_t durable_end, char* out) const;
-  // The `durable_end` of the marker at the start of `bytes`, if there is one that was written for `position`.
+  // Returns the `durable_end` of the sync marker at the start of `bytes`, if that marker was written for `position`.
   [[nodiscard]] std::optional<uint64_t> ParseSyncMarker(absl::string_view bytes, uint64_t position) const;
 
  private:
@@ -108,11 +109,11 @@ void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* he
 std::optional<std::string> CorrectMagicAndPosition(absl::string_view bytes, uint64_t position);
 
 // Returns the frame as it was written, if exactly one damaged byte explains its wrong checksum. That byte may be in the
-// frame's header or in a batch's leading bytes. In a short body without batches, only a single bit is corrected.
-// `frame` has header and body.
+// frame's header or in a batch's leading bytes. In a frame without batches, one flipped bit in the body is corrected
+// too, if the body is short. `frame` has header and body.
 std::optional<std::string> CorrectFrame(const FrameCodec& codec, const FrameHeader& header, absl::string_view frame);
 
-// The frame as it was written, if one byte of its length or its kind is damaged. `rest` begins with the frame.
+// Returns the frame as it was written, if one byte of its length or its kind is damaged. `rest` begins with the frame.
 std::optional<std::string> CorrectLengthOrKind(const FrameCodec& codec, uint64_t position, absl::string_view rest);
 
 // Whether `frame` is intact except for one byte of its header. The frame must be of kind kBatches.

@@ -33,7 +33,7 @@ class FrameScanner {
   };
   // Returns the next frame below `limit`. After nullopt, end() is where the next frame would have begun.
   absl::StatusOr<std::optional<Frame>> Next(uint64_t limit);
-  // The end of the last frame, without the zeros that follow it.
+  // The end of the last returned frame, without its group's padding.
   [[nodiscard]] uint64_t end() const { return end_; }
 
   // Evidence of durable frames in the rest of the segment, from end() on.
@@ -47,7 +47,7 @@ class FrameScanner {
   absl::StatusOr<Rest> ScanRest();
 
  private:
-  // Up to `bytes` bytes at `position`; fewer at the end of the file. Valid until the next call.
+  // Returns `bytes` bytes from `position`, or fewer at the end of the file. The view is valid until the next call.
   absl::StatusOr<absl::string_view> Window(uint64_t position, uint64_t bytes);
   absl::StatusOr<std::optional<Frame>> FrameAt(uint64_t position);
   // Fails if the frame is intact but its kind is unknown to this release.

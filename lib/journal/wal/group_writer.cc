@@ -131,7 +131,7 @@ absl::Status GroupWriter::WriteDirectly() {
 }
 
 absl::Status GroupWriter::BeginSegment() {
-  // Flush the old segment before the new one exists, so that only the last segment can be torn.
+  // Flush the old segment before creating the next, so that a crash can tear only the last segment.
   if (absl::Status status = Flush(); !status.ok()) return status;
   const uint64_t position = active_.has_value() ? active_->end() : position_;
   QUORATE_INVARIANT(position >= written_end_, "position=", position, " written=", written_end_);
@@ -155,8 +155,8 @@ absl::Status GroupWriter::BeginSegment() {
 }
 
 // Continues writing in the last segment. The first write after startup normally creates a new segment, and falls back
-// to this function if no inode is free. A crash may have left frames at the positions that are about to be used. Those
-// frames are first erased, and the file is synced.
+// to this function if no inode is free. A crash may have left frames at the positions that are about to be used. This
+// function first erases those frames and syncs the file.
 absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
   std::optional<JournalSegment> last = segments_->Find(written_end_);
   const uint64_t position = RoundUp(written_end_, kBlockBytes);
@@ -164,7 +164,7 @@ absl::Status GroupWriter::ResumeLastSegment(absl::Status full) {
   std::string padding;
   absl::Status status = last->file->ReadAt(written_end_ - last->position, position - written_end_, &padding);
   if (!status.ok()) return status;
-  // A torn frame that shares its block with a durable one can't be erased.
+  // Give up if a torn frame shares its block with a durable frame, because that block must not be written again.
   if (padding.find_first_not_of('\0') != std::string::npos) return full;
   const absl::StatusOr<uint64_t> size = last->file->Size();
   if (!size.ok()) return size.status();
@@ -213,8 +213,8 @@ uint64_t GroupWriter::Encode(uint64_t position) {
 
 // Writes slices_ to the active segment at `from`. Syncing a file that has grown takes twice as long, because the file
 // system must commit its own journal too. So a new segment is zero-filled ahead of the writes, in steps; a recycled
-// segment already has its blocks. At least one block follows each group, so that recovery notices a file that was cut
-// short. That block is written before the group, because the process may be killed between the two writes.
+// segment already has its blocks. At least one block follows each group, so that recovery notices a truncated file.
+// That block is written before the group, because the process may be killed between the two writes.
 absl::Status GroupWriter::WritePieces(uint64_t from) {
   uint64_t end = from;
   for (absl::string_view slice : slices_) end += slice.size();
@@ -241,7 +241,8 @@ absl::Status GroupWriter::Write() {
   const bool fits = active_.has_value() && position_ + RoundUp(bytes_, kBlockBytes) <= active_->end();
   if (!fits || segments_->IsRetired(*active_)) {
     absl::Status status = BeginSegment();
-    // If the disk is full, keep writing to the retired segment, provided that the frames fit into it.
+    // If the disk is full, keep writing to the retired segment (one that is marked for deletion), provided that the
+    // frames fit into it.
     if (!status.ok() && !(fits && ReasonOf(status) == Reason::kDiskFull)) return status;
   }
   slices_.clear();
@@ -249,8 +250,8 @@ absl::Status GroupWriter::Write() {
   // A block that holds something durable is never written again.
   QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
                     " written=", written_end_);
-  // A group that holds extents stays open until it is flushed, and new frames follow it without padding. Padding each
-  // small extent to a block would waste much I/O.
+  // A group that holds extent frames stays open until it is flushed, and new frames join it without padding. Extent
+  // frames are small, so padding each write to a whole block would waste much I/O.
   if (!has_unflushed_extents_) group_ = position_;
   const uint64_t begin = has_unflushed_extents_ ? written_end_ : position_;
   const uint64_t end = Encode(begin);
@@ -258,7 +259,7 @@ absl::Status GroupWriter::Write() {
   // After a broken invariant, nothing of the group may reach the disk.
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
   if (absl::Status status = WritePieces(begin - active_->position - segment_header_.size()); !status.ok()) {
-    // The failed write may have left garbage behind the unflushed frames, and the next flush would make that garbage
+    // The failed write may have left garbage after the unflushed frames, and the next flush would make that garbage
     // durable too. Move on to a new segment, whose header tells recovery to ignore the garbage.
     if (has_unflushed_extents_) position_ = active_->end();
     return status;

@@ -83,7 +83,7 @@ class GroupWriter {
   void Add(Frame frame, uint64_t body_bytes);
   absl::Status WriteDirectly();
   absl::Status BeginSegment();
-  absl::Status ResumeLastSegment(absl::Status full);  // returns `full` if it can't resume
+  absl::Status ResumeLastSegment(absl::Status full);  // returns the error `full` if it can't resume
   uint64_t Encode(uint64_t position);                 // returns where the last frame ends
   absl::Status WritePieces(uint64_t from);
   void WriteSyncMarker();
@@ -104,7 +104,7 @@ class GroupWriter {
   uint64_t position_;     // journal position of the next group, or of the next segment
   uint64_t written_end_;  // end of the last written frame
   std::atomic<uint64_t> durable_end_;
-  uint64_t unflushed_bytes_ = 0;  // includes the batches that extents refer to
+  uint64_t unflushed_bytes_ = 0;  // includes the batches that extent frames point to
   uint64_t group_ = 0;            // where the last group begins
   bool has_unflushed_extents_ = false;
 

@@ -27,8 +27,7 @@ struct JournalSegment {
   uint64_t position = 0;  // journal position of the first byte
   uint64_t capacity = 0;
   uint64_t filled = 0;  // bytes of the file whose blocks are allocated
-  // The journal's generation when this file was created. Retire starts a new one, and a recycled file keeps its old
-  // one.
+  // The number of JournalSegments::Retire calls before this file was created. Recycling the file doesn't change it.
   uint64_t generation = 0;
   std::string path;
   std::shared_ptr<File> file;
@@ -50,13 +49,13 @@ class JournalSegments {
   // recycled file keeps its old contents. Fails with kDiskFull if there is no space; nothing has changed then.
   absl::StatusOr<JournalSegment> Begin(uint64_t position, uint64_t bytes);
   // Frees the segments below `position` for recycling. The caller has checked that recovery no longer needs them.
-  // Segments that hold a position in `pinned` stay. `pinned` must be sorted.
+  // A segment isn't freed if it holds a position in `pinned`. `pinned` must be sorted.
   void Release(uint64_t position, const std::vector<uint64_t>& pinned);
   // Whether Release would free a segment.
   [[nodiscard]] bool CanRelease(uint64_t position, const std::vector<uint64_t>& pinned) const;
   // The total size of the segments that hold a position in `pinned`.
   [[nodiscard]] uint64_t PinnedBytes(const std::vector<uint64_t>& pinned) const;
-  // Removes the free files that can't be used again, or that exceed the journal's limit.
+  // Removes the free files that can't be used again, or that exceed the journal's size limit.
   void RemoveSurplus();
 
   // Retires all existing files. The writer moves to a new file, and retired files are deleted instead of recycled.

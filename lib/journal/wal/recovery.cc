@@ -31,14 +31,14 @@ constexpr uint64_t kJournalSegmentsMin = 8;
 constexpr uint64_t kVolumePerJournal = 8;
 constexpr uint64_t kFittedSegments = 16;
 
-// A journal segment from before this start. It has a header if it was ever written to.
+// A journal segment that recovery found on disk. `header` is unset if the segment was never written to.
 struct OldSegment {
   JournalSegment file;
   std::optional<SegmentHeader> header;
 };
 
-// A frame that recovery has read, but that may not be durable yet. The frame is applied once it lies below
-// `Recovery::mark_`, the position up to which the journal is known to be durable.
+// A frame that recovery has read, but that may not be durable yet. The frame is applied to the catalog once it lies
+// below `Recovery::mark_`, the position up to which the journal is known to be durable.
 struct PendingFrame {
   FrameHeader header;
   std::optional<BatchesSummary> batches;
@@ -47,8 +47,8 @@ struct PendingFrame {
   std::vector<OffsetRange> damaged;
   std::string corrected;         // the repaired frame; set if correcting one byte made the frame intact
   bool has_wrong_heads = false;  // a batch is damaged in its first bytes, which its own CRC doesn't cover
-  bool is_torn_extent = false;   // the extent's batches aren't in their segment, and may never have been durable
-  std::string extent_damage;     // set if the extent's batches were durable but aren't in their segment
+  bool is_torn_extent = false;   // the frame points to batches that are missing and may never have been durable
+  std::string extent_damage;     // set if the frame points to batches that were durable but are missing
 };
 
 // Returns the last offset of a batch whose CRC is wrong, and whose header may be wrong too. `rest` holds the frame's
@@ -162,7 +162,7 @@ absl::StatusOr<RecoveredJournal> Recovery::BeginAnew() {
 }
 
 absl::Status Recovery::SetAside(const std::string& path) {
-  // Do this durably before building on an older catalog, so that the damaged one can't come back.
+  // Make the rename durable before using an older catalog, so that a crash can't bring the damaged catalog back.
   if (absl::Status status = files_->Rename(path, path + ".damaged"); !status.ok()) return status;
   return files_->SyncDirectory(options_.path);
 }
@@ -281,7 +281,7 @@ absl::Status Recovery::ReplayAll() {
   uint64_t reached = replay_from_;
   for (size_t i = 0; i < old_.size(); ++i) {
     if (old_[i].file.end() <= replay_from_ || old_[i].file.position >= limits[i]) continue;
-    // A segment's header records where the journal before it ended.
+    // `cancels_from` is where the previous segment's frames end. If replay hasn't got that far, a segment is missing.
     if (old_[i].header.has_value() && old_[i].header->cancels_from > std::max(reached, replay_from_)) {
       return CorruptionError(options_.path, 0,
                              absl::StrCat("the journal's part from position ", reached, " on is gone", kRemedy));
@@ -326,7 +326,7 @@ absl::Status Recovery::ReplaySegment(const OldSegment& segment, uint64_t limit) 
     return CorruptionError(segment.file.path, scanner.end() - segment.file.position,
                            absl::StrCat("a durable frame is missing", kRemedy));
   }
-  RaiseMark(limit);  // the next segment was begun, so all of this one was durable
+  RaiseMark(limit);  // the next segment was begun, so this whole segment was durable
   return absl::OkStatus();
 }
 
@@ -357,7 +357,7 @@ absl::Status Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& 
     }
     pending.has_wrong_heads = frame.is_body_corrected;
     if (frame.is_body_corrected && pending.batches.has_value()) {
-      // Every later read of the frame fails on its checksum.
+      // The byte is still wrong on disk, so reads of this frame fail unless recovery writes a corrected copy.
       if (pending.damage.empty()) pending.corrected = std::string(frame.bytes);
       pending.damaged = {{pending.batches->first, pending.batches->last + 1}};
       pending.damage = std::string(CorruptionError(segment.file.path, frame.header.position - segment.file.position,
@@ -422,8 +422,9 @@ void Recovery::MarkMissingDirectories() {
   }
 }
 
-// An extent is a frame that refers to batches that were written straight to their partition's segment. This checks the
-// extents above mark_, and makes their batches durable. Readers and the background Scrubber check the older extents.
+// Batches that are written straight to their partition's segment get only an "extent" frame in the journal, which
+// points to them. This function checks the extents above mark_, and makes their batches durable. Readers and the
+// background Scrubber check the older extents.
 absl::Status Recovery::VerifyExtents() {
   // The position of each partition's last change. That change may have removed the batches of earlier extents.
   std::map<PartitionKey, uint64_t> last_changes;
@@ -442,8 +443,8 @@ absl::Status Recovery::VerifyExtents() {
         JoinPath(options_.path, PartitionDirectoryName(log->topic, frame.header.key.partition));
     const absl::Status status = verifier.Verify(directory, *extent, /*rewrites=*/!was_durable);
     const bool is_lost = ReasonOf(status) == Reason::kCorruption;
-    // A segment's directory entry is synced before any of its extents, so a missing file is damage and not a torn
-    // write.
+    // A segment's directory entry is synced before any extent points into that segment, so a missing file is damage and
+    // not a torn write.
     const std::string path = JoinPath(directory, OffsetFileName(extent->segments.back().base, kLogSuffix));
     const bool is_damaged = is_lost && (was_durable || !files_->Exists(path).value_or(true));
     if (is_damaged) {
@@ -514,7 +515,7 @@ void Recovery::RevokeBrokerEpoch() {
 absl::Status Recovery::CopyUncertain() {
   const bool may_have_lost = DropTorn();
   const bool revokes = may_have_lost && HasBrokerEpoch();
-  // No position is used twice, not even one that a crash left half written.
+  // Continue after all existing segments. A journal position is never used twice, even if a crash tore its frame.
   uint64_t next = RoundUp(std::max(out_.durable_end, mark_), kBlockBytes);
   for (const OldSegment& segment : old_) next = std::max(next, segment.file.end());
   out_.write_position = next;
@@ -582,7 +583,7 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   }
   target->filled = RoundUp(at, kBlockBytes);
   std::string padding(target->filled - at, '\0');
-  if (target->filled < target->capacity) {  // a marker is safe here: the file is renamed only after the sync
+  if (target->filled < target->capacity) {  // the marker may precede the sync, as the rename follows both
     padding.resize(padding.size() + kBlockBytes);
     codec_.EncodeSyncMarker(target->position + target->filled, target->position + at, &padding[target->filled - at]);
   }
@@ -592,8 +593,8 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   return files_->SyncDirectory(options_.path);
 }
 
-// Makes the pending frames durable by rewriting them in place, when the disk has no inode or space for a copy. This is
-// only a fallback, because a power failure during the write may tear a block that was durable.
+// Makes the pending frames durable by rewriting them in place. Used when the disk has no inode or space for a copy.
+// This is only a fallback, because a power failure during the write may tear a block that was durable.
 absl::Status Recovery::RewriteUncertain() {
   constexpr uint64_t kRewriteBytes = 1u << 20;
   const JournalSegment& segment = last_->file;

@@ -56,7 +56,7 @@ class Tail {
   void Forget(Partition* partition, Offset start);
   // Records that all calls up to number `call` are on disk, so that their batches may be evicted.
   void SetDurable(uint64_t call);
-  // Reads batches from memory. Returns nullopt if they are no longer there.
+  // Reads batches from memory. Returns nullopt if they aren't in the cache.
   std::optional<std::vector<BufferSlice>> Read(const Partition& partition, Offset from, size_t max_bytes) const;
 
  private:

@@ -113,7 +113,8 @@ void WriteLoop::StopDirectWrites(Task next) {
 bool WriteLoop::HasQueueSpace() const { return CanTakeCalls() && !pacer_.ResumeAt().has_value(); }
 
 bool WriteLoop::CanTakeCalls() const {
-  // A stalled or stopped settler may never free space, so let callers through to get an error instead of waiting.
+  // A stalled or stopped settler may never free space, so report free space then. Callers get an error instead of
+  // waiting for ever.
   return queue_.bytes() < options_.queue_bytes && (!IsJournalFull() || settler_->stalled() || is_offline_);
 }
 
@@ -164,7 +165,7 @@ void WriteLoop::Drain() {
   WakeWaiters();
   settler_->Wake();
   if (queue_.IdleIfEmpty()) return;
-  runner_->Post([this] { Drain(); });  // instead of a loop, so that timers get their turn
+  runner_->Post([this] { Drain(); });  // post instead of looping, so that timers get their turn
 }
 
 absl::Status WriteLoop::StageAll() {
@@ -185,7 +186,7 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
     options_.log_sink->Write(LogLevel::kError, "journal",
                              absl::StrCat("event=disk_full path=", options_.path, " error=\"", full.message(), "\""));
   }
-  // Stop direct writes, because a segment that is still open frees no space when it is deleted.
+  // Stop direct writes, because they keep segments open, and deleting an open file frees no space.
   if (absl::Status status = direct_.StopAll(); !status.ok()) GoOffline(std::move(status));
   RemoveDirectoriesEarly();
   runner_->PostAt(options_.clock->Now() + kFullDiskInterval, [this] { Drain(); });
@@ -252,9 +253,9 @@ absl::Status WriteLoop::Stage(Call* call) {
 }
 
 absl::Status WriteLoop::StageChange(const PartitionKey& key, Change change) {
-  // An extent is a frame that refers to batches that were written straight to their segment. Recovery ends the journal
-  // at an unsynced extent whose batches are missing, as it does at a torn write. But `change` may delete those batches
-  // on purpose. So flush first: the frame of `change` then records that the earlier extents were synced.
+  // An extent frame points to batches that were written straight to their segment. If an unsynced extent's batches are
+  // missing, recovery assumes a torn write and drops the rest of the journal. But `change` may delete those batches on
+  // purpose. So flush first: the frame of `change` then records that the earlier extents were synced.
   const bool needs_proof = options_.flush == FlushMode::kNone && writer_.MayHaveExtents();
   if (needs_proof || (direct_.IsStoppedBy(key, change) && writer_.Concerns(key))) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -307,8 +308,8 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
   return absl::OkStatus();
 }
 
-// Reads the damaged ranges from the catalog only now, because a truncation may have removed some of them while the call
-// was queued.
+// The damaged ranges are read from the catalog here, and not when the call is queued. A truncation may remove some of
+// them in between.
 absl::Status WriteLoop::StageDamage(ChangeCall* call) {
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;

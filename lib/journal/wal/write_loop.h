@@ -62,7 +62,7 @@ class WriteLoop {
   // Any thread may call the methods from here to is_offline.
   void OnAppended(uint64_t bytes);
   void SetQuorateVersion(int16_t level) { direct_.SetQuorateVersion(level); }
-  // Stops all direct writes, so that the settler handles every partition again, and then runs `next`. The journal must
+  // Stops all direct writes (appends that bypass the journal), and then runs `next`. The journal must
   // not be stopping.
   void StopDirectWrites(Task next);
   [[nodiscard]] bool may_write_directly() const { return direct_.is_enabled(); }
@@ -70,7 +70,7 @@ class WriteLoop {
   [[nodiscard]] bool IsJournalFull() const;
   [[nodiscard]] bool is_offline() const { return is_offline_; }
 
-  // Completes the remaining calls, after the threads have ended. Returns whether there were any.
+  // Completes the remaining calls, and returns whether there were any. The threads must have ended.
   bool Close(const absl::Status& closing);
 
  private:

@@ -108,9 +108,10 @@ class WriteQueue {
 
   // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const;
-  // Reads the tail's first batches. Call it when the disk has no batch at or after `from`. `*tail_from` is the tail's
-  // start offset as the caller last saw it. If the start offset has changed, batches may have been evicted since the
-  // disk read. The method then updates `*tail_from` and returns nullopt, and the caller must read the disk again.
+  // Reads from the tail, skipping any gap between `from` and the tail's first batch. Call it when the disk has no batch
+  // at or after `from`. `*tail_from` is the tail's start offset as the caller last saw it. If the start offset has
+  // changed, batches may have been evicted since the disk read. The method then updates `*tail_from` and returns
+  // nullopt, and the caller must read the disk again.
   std::optional<std::vector<BufferSlice>> ReadAfterGap(const PartitionKey& key, Offset from, size_t max_bytes,
                                                        std::optional<Offset>* tail_from);
   // Begins an import into a partition that never had records. Appends are refused until a ChangeCall with `imports` has
@@ -125,7 +126,7 @@ class WriteQueue {
   [[nodiscard]] Health health() const;
   [[nodiscard]] absl::Duration WriteAge() const;  // how long the writer has been busy without progress
 
-  // From now on the queue wakes no writer; WriteLoop::Close completes the remaining calls.
+  // After Stop, the queue doesn't wake the writer. WriteLoop::Close completes the remaining calls.
   void Stop();
   [[nodiscard]] bool stopping() const;
   // Runs `post` under the queue's lock, so that the journal can't shut its executors down meanwhile. If the journal is
@@ -146,7 +147,7 @@ class WriteQueue {
   std::vector<Task> TakeWaiters();
   // The partitions whose removal waits in the queue.
   [[nodiscard]] std::vector<PartitionKey> QueuedRemovals() const;
-  void WaitForDisk();  // reports a full disk until the next FinishGroup
+  void WaitForDisk();  // makes health() report a full disk until the next FinishGroup
   void Fail(absl::Status cause);
 
  private:
