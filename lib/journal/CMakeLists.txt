@@ -1,4 +1,4 @@
-# journal: the bytes of all partitions: a shared journal, Kafka's files behind it, a catalog.
+# journal: stores all partitions' records, in a shared write-ahead log and in segments in Kafka's format.
 quorate_room(journal
   SOURCES disk_journal.cc free_space.cc names.cc placement_file.cc routing_journal.cc
           catalog/catalog.cc catalog/catalog_file.cc catalog/change.cc catalog/damaged_ranges.cc

@@ -286,10 +286,10 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
 }
 
 void DiskJournal::Settle(absl::Duration limit, Done done) {
-  queue_.PushWatermarks(/*even_if_empty=*/false);  // the timer that stores them may not fire any more
+  queue_.PushWatermarks(/*even_if_empty=*/false);  // the high watermark timer may not fire before shutdown
   if (options_.flush == FlushMode::kNone) {
-    // Settle flushes all acknowledged writes, and no further writes follow. It is therefore safe to store the broker
-    // epoch again.
+    // Settle is the last call before shutdown, and flushes all acknowledged writes. It is therefore safe to store the
+    // broker epoch again.
     WriteBrokerEpoch(broker_epoch_, [](const absl::Status& /*status*/) {});
   }
   SettleAll(limit, std::move(done), /*is_last=*/true);
@@ -378,8 +378,9 @@ std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
   });
 }
 
-// The next catalog file may be written much later, or never if no inode is free. So the damage is also recorded in a
-// journal frame, which becomes durable with the next group commit.
+// Persists the partition's damaged ranges in the catalog (the manifest of all partitions). The next catalog file may be
+// written much later, or never if no inode is free. So the ranges also go into a journal frame, which becomes durable
+// with the next group commit.
 void DiskJournal::SaveDamage(const PartitionKey& key) {
   settler_->SaveCatalogs();
   if (quorate_version_ < kQuorateVersionJournal) return;
@@ -422,7 +423,7 @@ void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   if (absl::Status refusal = queue_.BeginImport(key); !refusal.ok()) {
     return queue_.Push(ChangeCall{key, std::nullopt, std::move(done), std::move(refusal)});
   }
-  // The settler's thread deletes a file from a partition's directory unless the catalog lists it. Move the imported
+  // The settler's thread deletes partition files that the catalog doesn't list. Move the imported
   // segments on that same thread, so that the move can't race with such a deletion.
   settle_executor_->Post([this, key, log, done = std::move(done)]() mutable {
     absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, key, log);

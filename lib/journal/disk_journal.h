@@ -85,8 +85,8 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool is_offline() const { return loop_.is_offline(); }
   // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const { return queue_.Knows(key); }
-  // Stops the threads and completes all pending calls. Returns true if any call was pending. The destructor calls Close
-  // only if the journal is still open. If you make further calls after Close, call Close again to complete them.
+  // Stops the threads and completes all pending calls. Returns true if any call was pending. If you make further calls
+  // after Close, call Close again to complete them. The destructor calls Close only if it has never been called.
   bool Close();
 
  private:
@@ -114,8 +114,8 @@ class DiskJournal final : public Journal {
 
   Compactor::Hooks CompactorHooks();
   void SaveDamage(const PartitionKey& key);
-  // Renames the partition's directory. Fails if the partition still has data in the journal. Runs on the settler's
-  // thread.
+  // Gives the partition's directory the suffix "-stray". Fails if the partition still has data in the journal. Runs on
+  // the settler's thread.
   absl::Status MoveAside(const PartitionKey& key);
 
   const JournalOptions options_;

@@ -16,12 +16,12 @@ constexpr uint64_t kMetadataBytes = 1u << 20;  // the file system's own overhead
 constexpr uint64_t kCopies = 2;                // a record is written to the journal and to its segment
 constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 
-// Writers stop in this order as the disk fills, so that none takes the space which the next one needs:
+// As the disk fills, writes stop in this order. The left column is the free space at which they stop.
 //   the reserve        new batches
-//   half of it         batches that have offsets, such as a follower's
+//   half the reserve   batches that already have offsets, such as a follower's
 //   LastReserve        new batches of the partitions that may use the reserve
-//   3/4 of that        their batches that have offsets
-//   half of that       compaction; the rest stays for the metadata log, the catalog and deletions
+//   3/4 LastReserve    batches of those partitions that already have offsets
+//   1/2 LastReserve    compaction; the rest stays for the metadata log, the catalog files and deletions
 uint64_t LastReserve(const JournalOptions& options) {
   return std::min(options.reserve_bytes / 4, kLastReserveBytesMax);
 }
@@ -41,7 +41,7 @@ void FreeSpace::Refresh() {
   const absl::StatusOr<uint64_t> free = options_.files->FreeBytes(options_.path);
   const uint64_t unsettled = catalog_->With([](const Catalog& catalog) { return catalog.unsettled_bytes; });
   const MutexLock lock(mutex_);
-  if (!free.ok()) return;  // a write will report the error
+  if (!free.ok()) return;  // the next write will report the error
   free_ = *free;
   unsettled_ = unsettled;
   taken_before_ = std::exchange(taken_, 0);

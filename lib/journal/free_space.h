@@ -44,8 +44,9 @@ class FreeSpace {
   void Take(uint64_t bytes);
   // Whether `bytes` can be written in addition to the accepted records, without using the reserve.
   bool HasFreeSpaceFor(uint64_t bytes);
-  // A pass leaves enough space for the writers that still work. It may use the space of those that have stopped,
-  // because it frees more than it borrows and may be the only way out of a full disk.
+  // Returns the space that a compaction pass may use. The pass leaves enough space for the appends that are still
+  // accepted. Once appends are refused, the pass may use part of the reserve. Compaction frees more than it borrows,
+  // and may be the only way out of a full disk.
   CompactionSpace SpaceForCompaction();
   // Sets space aside for a compaction's output. Fails if less than `floor` would stay free.
   bool Borrow(uint64_t bytes, uint64_t floor);
@@ -53,7 +54,8 @@ class FreeSpace {
 
   void AllowReserve(const PartitionKey& key);
   // Returns true if the partition may use the reserve, and enough of the reserve is left. A new batch (`is_new`) needs
-  // more free space than a batch that already has offsets. That margin lets every admitted batch be written.
+  // more free space than a batch that already has offsets. The margin ensures that a batch can still be written after
+  // it has got its offsets.
   bool HasReserveFor(const PartitionKey& key, bool is_new = false);
 
  private:

@@ -10,15 +10,16 @@
 //   for (const KnownPartition& known : (*journal)->Partitions()) …
 //   (*journal)->Create(key, "orders", [](absl::Status) {});   // once per partition and directory
 //   (*journal)->Append({{key, {batch}, high_watermark}}, [](absl::Status status) { /* on disk */ });
-//   auto pieces = (*journal)->ReadTail(key, Offset(0), 1 << 20);   // at once, before it is on disk
+//   auto slices = (*journal)->ReadTail(key, Offset(0), 1 << 20);   // readable before it is on disk
 //
-// Thread-safe. Each callback runs once, never inside a call, and may call the journal again. A callback should be
-// short, because the next group commit waits for it. The callbacks of changes run in call order, unless the method says
-// otherwise. The callbacks of Open(), Read() and SeekTime() run when their disk reads complete, in any order.
+// Thread-safe. Each callback runs once, never inside the call that passed it, and may call the journal again. A
+// callback should be short, because the next group commit waits for it. The callbacks of changes run in call order,
+// unless the method says otherwise. The callbacks of Open(), Read() and SeekTime() run when their disk reads complete,
+// in any order.
 //
-// Calls for one partition must not overlap. Nothing is refused silently, and an error with Outcome::kNotApplied has
-// changed nothing. After the first failed write or sync the directory is offline until the next start, and every call
-// fails with that error (F-D08, F-D09).
+// Calls for one partition must not overlap. Every refusal is reported as an error. A call that fails with
+// Outcome::kNotApplied has changed nothing. After the first failed write or sync the directory is offline until the
+// next start, and every call fails with that error (F-D08, F-D09).
 #ifndef QUORATE_JOURNAL_JOURNAL_H_
 #define QUORATE_JOURNAL_JOURNAL_H_
 
@@ -45,8 +46,8 @@
 
 namespace quorate::journal {
 
-// Identifies a partition. A topic that is recreated under its old name gets a new id, so it shares nothing with the old
-// topic.
+// Identifies a partition. A recreated topic gets a new id, so it shares nothing with the deleted topic of the same
+// name.
 struct PartitionKey {
   Uuid topic;
   int32_t partition = 0;
@@ -72,7 +73,7 @@ struct PartitionAppend {
   // have gaps).
   std::vector<BufferSlice> batches;
   Offset high_watermark;  // the caller's current high watermark; the stored copy may lag behind it
-  // If set, the append is refused unless the partition ends here. This prevents a gap after a refused append.
+  // If set, the append is refused unless this is the log end offset. This prevents a gap after a refused append.
   Offset previous_end = kNoOffset;
 };
 
@@ -111,7 +112,7 @@ struct KnownPartition {
   Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1 if there is none
 };
 
-// A partition's directory that has records but isn't known to the journal, because it was copied in from elsewhere.
+// A partition directory that holds records, but that the journal doesn't know. It was copied in from elsewhere.
 struct UnlistedPartition {
   std::string path;
   std::string topic;
@@ -124,7 +125,7 @@ struct DirectoryState {
   std::vector<KnownPartition> partitions = {};
 };
 
-// When a partition's segment is rolled, according to Kafka's topic configuration.
+// The topic configuration that decides when a partition's segment is rolled.
 struct SegmentLimits {
   uint64_t segment_bytes = 1u << 30;                 // segment.bytes
   absl::Duration segment_age = absl::Hours(7 * 24);  // segment.ms
@@ -148,7 +149,7 @@ struct RetentionLimits {
   absl::Duration age = absl::InfiniteDuration();  // retention.ms
 };
 
-// When a partition is compacted, and which records stay, according to Kafka's topic configuration.
+// The topic configuration that decides when a partition is compacted, and which records stay.
 struct CompactionLimits {
   Offset last_stable;                                    // records from this offset on aren't compacted
   double min_dirty_ratio = 0.5;                          // min.cleanable.dirty.ratio
@@ -156,8 +157,8 @@ struct CompactionLimits {
   absl::Duration max_lag = absl::InfiniteDuration();     // max.compaction.lag.ms
   absl::Duration delete_retention = absl::Hours(24);     // delete.retention.ms
   absl::Duration producer_expiration = absl::Hours(24);  // producer.id.expiration.ms
-  // If set, compaction keeps all transaction markers. Another replica may have a transaction's records but not yet its
-  // marker.
+  // If set, compaction keeps all transaction markers. Set it while another replica may have a transaction's records but
+  // not yet its marker.
   bool keeps_markers = false;
   // Called before each step of the compaction, on the settler's thread and without a lock held. Returning false cancels
   // the rest of the pass. If the function is null, every step is permitted.
@@ -166,14 +167,14 @@ struct CompactionLimits {
 
 enum class FlushMode {
   kJournal,  // a change completes when it is on disk
-  kNone,     // a change completes when it is written; on disk within a second (Kafka's way)
+  kNone,     // a change completes when it is written, as in Kafka; it is synced within a second
 };
 
 // From this level of quorate.version on, no node can be downgraded to release 0.2. The journal may then use two
 // features that release 0.2 lacks: entries that describe damaged offsets, and several data directories.
 inline constexpr int16_t kQuorateVersionJournal = 3;
-// From this level on, busy partitions may write straight to their segments. The journal then holds "extent" entries
-// that point to those batches.
+// From this level of quorate.version on, busy partitions may write straight to their segments. The journal then holds
+// "extent" entries that point to those batches.
 inline constexpr int16_t kQuorateVersionDirectWrites = 6;
 
 struct JournalOptions {
@@ -188,7 +189,7 @@ struct JournalOptions {
 
   // quorate.data.journal.bytes: the journal's size. It is reduced if it exceeds an eighth of the volume.
   uint64_t journal_bytes = 1u << 30;
-  uint64_t journal_bytes_min = 64u << 20;  // it is never reduced below this, however small the volume is
+  uint64_t journal_bytes_min = 64u << 20;  // lower bound for journal_bytes, however small the volume is
   uint64_t segment_bytes = 64u << 20;      // size of a journal segment, not of a partition's segment
   uint64_t tail_bytes = 64u << 20;         // quorate.data.tail.bytes: the newest batches, kept in memory
   uint64_t queue_bytes = 32u << 20;        // queued bytes at which HasQueueSpace returns false
@@ -205,7 +206,8 @@ struct JournalOptions {
   bool direct_io = false;  // quorate.data.direct.io: direct writes may bypass the page cache
   absl::Duration settle_age = absl::Seconds(10);
   // If true, batches stay in the journal until OnSegmentLimitsSet is called, so that the batches of the previous run
-  // don't settle under default limits. Shutdown, repairs, a full disk and appends to a full journal don't wait.
+  // don't settle under default limits. Batches still settle earlier for a shutdown, a repair, a full disk or an append
+  // to a full journal.
   bool waits_for_segment_limits = false;
   // quorate.data.journal.retention.ms: a journal file is replaced when it has held a batch for this long.
   absl::Duration journal_retention = absl::InfiniteDuration();
@@ -254,8 +256,8 @@ class Journal {
   // Returns the offsets that can't be read (see PartitionState::damaged). By the time a Read reports damage, the range
   // is already in this list. The list is empty for an unknown partition.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
-  // Returns the last epoch that SetBrokerEpoch stored. Returns nullopt if this directory may have lost acknowledged
-  // data; known damaged ranges don't count as such a loss.
+  // Returns the broker epoch that was stored when the journal was opened. Returns nullopt if this directory may have
+  // lost acknowledged data; known damaged ranges don't count as such a loss.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
   // ---- Changes. Each is on disk once it completes with OK. ----
@@ -292,7 +294,7 @@ class Journal {
   // Drops the oldest segments that are beyond the limits and below the high watermark (K-L33). Returns the log start
   // offset.
   virtual void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) = 0;
-  // Keeps the newest record of each key in the closed segments (K-L40 to K-L47), if the log is dirty enough. `done`
+  // If the log is dirty enough, compacts the closed segments to the newest record of each key (K-L40 to K-L47). `done`
   // runs when the pass is over, regardless of call order. Passes run one at a time, concurrently with other calls. The
   // result is also OK if there was nothing to do, or if a truncation cancelled the pass. Call it periodically.
   virtual void Compact(PartitionKey key, CompactionLimits limits, Done done) = 0;
@@ -305,7 +307,7 @@ class Journal {
   // checked. Offsets of `range` that no batch covers become a gap. Records outside the damage stay. `done` gets the
   // offset at which the caller should continue, and may run out of call order. After kOverloaded, try again in a
   // moment.
-  // Repaired offsets leave DamagedRanges one segment at a time, once the segment's whole part of `range` is repaired.
+  // Repaired offsets leave DamagedRanges one segment at a time, once all of `range` within that segment is repaired.
   // If the caller stops in the middle of a segment, the repaired offsets leave the list soon after the last call.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Atomically makes a copy of another broker's segments the partition's log. The partition must never have had a
@@ -323,7 +325,7 @@ class Journal {
   // Returns the partition's state after all earlier calls. Fails with kInvalidArgument for an unknown partition.
   virtual void Open(PartitionKey key, StateDone done) = 0;
 
-  // ---- Timestamp search: which parts may hold a timestamp, and where to begin in a part. No records are read. ----
+  // ---- Timestamp search. These methods narrow a search down without reading any records. ----
   // Returns the parts of the log that are on disk, oldest first. An unknown partition has none.
   [[nodiscard]] virtual std::vector<LogPart> Parts(PartitionKey key) const = 0;
   // Returns where a search for `timestamp` should begin in the part that holds `from`. All records between `from` and
@@ -347,7 +349,7 @@ class Journal {
   // Like CheckAppend, but for one partition. Takes AllowReserve into account.
   [[nodiscard]] virtual absl::Status CheckAppendTo(PartitionKey key) const = 0;
 
-  // ---- Strays ----
+  // ---- Strays: partitions that are on disk but no longer assigned to this broker ----
   // Like Remove, but the records stay on disk, in directories named TOPIC-PARTITION.ID-stray. The partitions must not
   // be in use. After an error the caller tries again with the partitions that the journal still has.
   virtual void SetAside(std::vector<PartitionKey> keys, Done done) = 0;

@@ -33,8 +33,8 @@ struct Placement {
   };
   std::map<std::string, DirectoryId> directories = {};  // the id of each data directory, keyed by path
   std::map<PartitionKey, Partition> partitions = {};
-  // The placement file is stale if a data directory stores a later broker epoch than this one. A release of quorate
-  // that doesn't maintain the file leaves it in that state.
+  // The placement file is stale if a data directory stores a later broker epoch than `broker_epoch`. That happens after
+  // the node has run a release that doesn't maintain the file.
   int64_t broker_epoch = -1;
 };
 
@@ -74,7 +74,7 @@ class PlacementFile {
   const std::shared_ptr<LogSink> log_sink_;
   const std::string directory_;
 
-  // Only Write uses these three.
+  // Only Write and its helpers use these three members.
   std::unique_ptr<File> file_;  // if null, the next write replaces the file
   uint64_t file_bytes_ = 0;
   bool has_warned_ = false;

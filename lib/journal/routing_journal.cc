@@ -17,7 +17,7 @@ namespace {
 // A directory counts as hung when a write has waited for this long.
 constexpr absl::Duration kHungAfter = absl::Seconds(5);
 
-// Returns a callback that must be called `count` times. The last call completes `done`, with the first error.
+// Returns a callback that must be called `count` times. The last call runs `done` with the first error, or with OK.
 std::function<void(absl::Status)> AfterAll(size_t count, Journal::Done done) {
   struct Results {
     Mutex mutex;

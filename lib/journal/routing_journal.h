@@ -1,7 +1,7 @@
 // File: journal/routing_journal.h
 //
 // A broker's journal over several data directories. Each directory has a DiskJournal of its own, and each partition
-// lives in one of them. A directory that goes offline fails only the calls of its partitions.
+// lives in one of them. When a directory goes offline, only the calls for its partitions fail.
 //
 // At startup, the journals themselves show which directory holds each partition. If a directory is unavailable, the
 // placement file (placement_file.h) names its partitions, and they stay offline. A new partition goes to the directory
@@ -38,10 +38,10 @@ struct UnavailableDirectory {
 };
 
 struct RoutingOptions {
-  std::string placement_path = {};  // the placement file's directory; empty if there is no such file
+  std::string placement_path = {};  // the placement file's directory; empty if the node keeps no placement file
   // If set, only the directory with this id must be available. Otherwise Open requires all directories.
   std::optional<DirectoryId> required = {};
-  std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already failed to use
+  std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already found unusable
 };
 
 class RoutingJournal final : public Journal {
@@ -148,7 +148,7 @@ class RoutingJournal final : public Journal {
   // Calls SweepStrays on one directory at a time, so that `is_due` never runs concurrently.
   void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);
 
-  // These five are constant after Open.
+  // These five members are constant after Open.
   std::vector<std::unique_ptr<DiskJournal>> journals_;
   std::map<std::string, DirectoryId> ids_;  // the directory id of each journal, by path
   std::vector<UnavailableDirectory> unavailable_;
