@@ -16,7 +16,8 @@ set_tests_properties(cluster_simulator cluster_simulator_determinism PROPERTIES 
 quorate_timeout("cluster_simulator;cluster_simulator_determinism" 600)
 
 if(NOT QUORATE_SANITIZE)
-  # The objects with seeded bugs come before the node's archives, so the linker never takes their plain twins.
+  # quorate-cluster-mutants links object files that contain deliberate bugs. These files come before the node's
+  # libraries on the link line, so the linker never uses the libraries' normal versions of the same code.
   quorate_simulated(quorate_cluster_simulated PARTS_OF broker controller ROOMS transactions
     DEPENDS quorate::broker quorate::controller PRIVATE_DEPENDS PkgConfig::LIBRE2)
   add_executable(quorate-cluster-mutants mutants.cc mutants_main.cc $<TARGET_OBJECTS:quorate_cluster_simulated>

@@ -48,8 +48,8 @@ class Disk::WatchedFile final : public File {
     return written;
   }
   absl::Status Sync() override {
-    // ZeroFill below skips the zeros that preallocate the journal. Without them, a journal file looks truncated if it
-    // ends exactly at a block boundary. Append one zero byte in that case.
+    // The journal (write-ahead log) preallocates its files with zeros, but ZeroFill below doesn't write those zeros. A
+    // journal file that ends exactly at a block boundary would therefore look truncated. Append one zero byte to it.
     if (const uint64_t size = file_->Size().value_or(UINT64_MAX); size < allocated_ && size % 4096 == 0) {
       file_->ZeroFill(size, 1).IgnoreError();
     }
@@ -59,8 +59,8 @@ class Disk::WatchedFile final : public File {
   }
   absl::Status ZeroFill(uint64_t offset, uint64_t length) override {
     if (LacksSpaceUpTo(offset + length)) return ErrnoError("write", path_, ENOSPC);
-    // The journal (write-ahead log) preallocates its files with zeros. Writing them would dominate the run time, so
-    // only remember where the preallocated range ends.
+    // Writing the zeros that preallocate a journal file would dominate the run time. So only remember where the
+    // preallocated range ends.
     if (is_journal_ && offset >= file_->Size().value_or(UINT64_MAX)) {
       allocated_ = offset + length;
       return absl::OkStatus();

@@ -97,8 +97,8 @@ void Events::Apply(const Event& event) {
       return;
     }
     default:
-      // The remaining events are disk faults. They hit only brokers, because a separate simulator for the Raft quorum
-      // tests disk faults on voters.
+      // The remaining events are disk faults. They hit only brokers. Disk faults on voters are covered by the Raft
+      // quorum's own simulator.
       return ApplyToBroker(event.kind, machine.is_broker() ? machine : cluster_->At(1), random);
   }
 }
@@ -181,8 +181,8 @@ void Events::ApplyToReassignments(EventKind kind, Random& random) {
     }
     return;
   }
-  // One event reassigns up to three times, so that replicas are added too. A partition that is on all three brokers
-  // must lose a replica before it can gain one.
+  // A partition that is on all three brokers must lose a replica before it can gain one. So one event reassigns the
+  // partition up to three times, in order to test the adding of replicas too.
   const PartitionHistory& partition = *partitions[random.Below(partitions.size())];
   for (uint64_t steps = 1 + random.Below(3); steps > 0; --steps) {
     std::vector<int32_t> target;
@@ -239,7 +239,7 @@ void Events::DamageLastReplica(Machine& last, Random& random) {
   StopGracefully(stale);
   cluster_->RunFor(absl::Seconds(3));
   workload_->set_traffic(false);
-  cluster_->RunFor(absl::Seconds(22));  // the journal needs two write-back rounds to move the records into segments
+  cluster_->RunFor(absl::Seconds(22));  // waits until the records have moved from the write-ahead log into segments
   workload_->set_traffic(true);
   StopGracefully(intact);
   const std::string directory = absl::StrCat(kPermanentTopic, "-0");

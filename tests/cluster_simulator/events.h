@@ -17,7 +17,7 @@ class Events {
   void Apply(const Event& event);
   // Ends every fault and extreme setting, and starts every node.
   void Heal();
-  // Restarts the nodes that have halted. If a node can't run on its damaged disk, it gets an empty disk.
+  // Restarts the nodes that have halted. A node that can't run on its damaged disk gets an empty disk.
   void Supervise();
   void CreateTopics();
   // Deletes the throttle rates, because a throttled replica may never catch up.

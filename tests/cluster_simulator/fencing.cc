@@ -9,9 +9,9 @@ namespace quorate::cluster_simulator {
 
 void CheckOneWitness(Cluster& cluster) {
   const auto& machines = cluster.machines();
-  // The witness is a broker that can't reach the other brokers, and reports them to the controller as unreachable. Skip
-  // the check if any replica is damaged. A damaged replica may leave its ISR at any time, which would look like a
-  // result of the witness's reports.
+  // This check cuts one broker (the witness) off from the other brokers. The witness then reports them to the
+  // controller as unreachable. Skip the check if any replica is damaged. A damaged replica may leave its ISR at any
+  // time, and the check would blame the witness's reports.
   const bool damaged = std::ranges::any_of(machines, [](const auto& machine) { return machine->has_damage(); });
   if (cluster.plan().shape != Shape::kDedicated || damaged) return;
   cluster.report().Trace("PHASE one witness");

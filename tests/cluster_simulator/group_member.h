@@ -1,5 +1,5 @@
-// A member of a classic group. It joins, and commits growing offsets for one partition. Before each commit it checks
-// that the last acknowledged commit is still stored.
+// A member of a classic group. The member joins the group, and then commits increasing offsets for one partition.
+// Before each commit, it checks that the coordinator still has the last acknowledged commit.
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_GROUP_MEMBER_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_GROUP_MEMBER_H_
 

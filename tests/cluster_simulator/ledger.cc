@@ -164,8 +164,8 @@ void Ledger::CheckCopies(RecordId id) {
     Machine& machine = cluster_->At(broker.value());
     if (machine.disk().Holds(id) && !machine.IsDamaged(record.partition->name)) return;
   }
-  // No intact copy is left, so losing this record is not a violation. The loss of an unacknowledged record also makes
-  // the partition lossy, because the record may have been committed without any client knowing.
+  // No intact copy is left, so losing this record is not a violation. Mark the partition as lossy even if the record
+  // was never acknowledged, because the record may have been committed without any client knowing.
   record.last_copy_lost = record.partition->lossy = true;
 }
 
@@ -201,8 +201,8 @@ void Ledger::OnAbsent(const PartitionHistory& partition, int64_t from, int64_t t
 void Ledger::OnLogStart(PartitionHistory* partition, int32_t leader_epoch, int64_t committed_before,
                         int64_t log_start) {
   if (partition->deleted) return;
-  // The simulator doesn't track which disks hold the newest log start offset. Any data loss might have destroyed
-  // that offset, so the check applies only until the first loss.
+  // The log start offset must not move backwards. The simulator doesn't track which disks hold the newest value, and
+  // any data loss might have destroyed that value. So this check applies only until the first loss.
   if (log_start < committed_before && !partition->unclean && data_losses_ == 0) {
     cluster_->report().Violate(
         "log-start", absl::StrCat(partition->name, " started at ", committed_before, " and now at ", log_start));

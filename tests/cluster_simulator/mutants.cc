@@ -37,7 +37,9 @@ std::vector<Mutant> AllMutants() {
   const std::set<std::string> stalls = {"fails-over", "writable"};
   const std::set<std::string> spins = {"bounded-work", "busy-loop"};
   const absl::Duration lasts = absl::Seconds(3);
-  const absl::Duration settles = absl::Seconds(7);  // a new leader returns no OUT_OF_ORDER_SEQUENCE_NUMBER for 5 s
+  // For its first 5 s, a new leader returns a retriable error instead of OUT_OF_ORDER_SEQUENCE_NUMBER. Wait longer, so
+  // that a producer can see the real error.
+  const absl::Duration settles = absl::Seconds(7);
   const Focus new_disk = {IsReplicated, {{kStopAllReplaceDisk}}};
   const Focus restarts = {IsReplicated, {{kGracefulStop, lasts}, {kRestartAll}, {kGracefulStop, lasts}, {kRestartAll}}};
   const Focus missed_deletion = {IsReplicated, {{kGracefulStop, lasts}, {kDeleteRecords}, {kDeleteRecords}}};

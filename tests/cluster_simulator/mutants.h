@@ -11,8 +11,8 @@
 
 namespace quorate::cluster_simulator {
 
-// Restricts the simulator's random plans to those that can expose a given bug. The seed still decides nodes, settings
-// and the schedule.
+// Restricts the simulator's random plans to those that can expose a given bug. The seed still chooses the nodes, the
+// settings and the timing.
 struct Focus {
   struct Step {
     EventKind kind;

@@ -28,7 +28,7 @@ enum class Link : uint8_t {
 enum class HostState : uint8_t {
   kRunning,
   kProcessGone,  // the machine refuses connections
-  kPoweredOff,   // the machine is silent
+  kPoweredOff,   // the machine doesn't respond at all
 };
 
 Endpoint BrokerEndpointOf(int host);
@@ -76,7 +76,7 @@ class Network {
   std::map<int, HostState> hosts_;
   std::map<std::pair<int, int>, Link> links_;
   std::map<std::string, Listener*> listeners_;
-  // A machine without power closes no connection, so its transport stays registered until the power returns.
+  // A machine that loses power doesn't close its connections. So its transport stays registered until power returns.
   std::map<int, std::unique_ptr<PeerHandler>> silent_transports_;
   std::map<uint64_t, PendingCall> calls_;
   std::function<absl::Duration(wire::ApiKey)> delay_;

@@ -71,7 +71,8 @@ absl::string_view NameOf(EventKind kind) {
 
 Plan DrawPlan(uint64_t seed) {
   Plan plan = DrawPlanWithoutReassignments(seed);
-  // Simulated batches are small and would rarely reach the threshold for direct I/O, so half of the seeds set it to 1.
+  // Simulated batches are small, and would rarely reach the size threshold for direct I/O. So half of the seeds lower
+  // that threshold to one byte.
   Xoshiro direct(seed * 0x9e3779b97f4a7c15 + 1);
   const int64_t direct_bytes = direct.Below(2) == 0 ? 1 : DrawNumber(direct, 0, INT32_MAX);
   ApplySettings({{"quorate.data.direct.bytes", absl::StrCat(direct_bytes)},

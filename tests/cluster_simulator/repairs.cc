@@ -41,7 +41,7 @@ void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit) {
     if (!replica.has_value()) continue;
     cluster.report().Trace(absl::StrCat("PHASE repair of ", clients.partition->name, " on node ", *replica));
     cluster.report().Count("damaged replicas read");
-    // A consumer gets past damage at the end of a log only if a record follows the damage, so write one.
+    // The damage may be at the end of the log. A consumer can skip damage only if a record follows it, so write one.
     clients.producer.Produce();
     bool serves = cluster.Await([&] { return !clients.producer.busy(); }, limit);
     const int64_t end = EndOfNewestRecord(*clients.partition);

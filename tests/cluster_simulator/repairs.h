@@ -7,8 +7,8 @@
 namespace quorate::cluster_simulator {
 
 // For each partition with exactly one damaged replica, reads from that replica. The replica must eventually serve the
-// whole log. If the damaged replica is the partition's only one, it must serve just the undamaged records. Call this
-// function only while the cluster is idle and has no other faults.
+// whole log. If the partition has no other replica, only the undamaged records are required. Call this function only
+// while the cluster is idle and has no other faults.
 void CheckRepairs(Cluster& cluster, Workload& workload, absl::Duration limit);
 
 }  // namespace quorate::cluster_simulator

@@ -78,8 +78,8 @@ class Simulation {
       cluster_.RunFor(absl::Seconds(1));
     }
     if (cluster_.plan().seed % 2 == 1) return;
-    // Most disk faults damage segments. Wait until the records have moved from the journal (the write-ahead log) into
-    // segments, which takes ten seconds.
+    // Most disk faults target segments, so the records should be in segments first. A node moves records there from its
+    // journal (the write-ahead log) after ten seconds.
     workload_.set_traffic(false);
     cluster_.RunFor(absl::Seconds(12));
     workload_.set_traffic(true);
@@ -94,7 +94,7 @@ class Simulation {
     }
   }
 
-  // Ends all faults and the traffic. Every replica must then return to its ISR, although nothing is written.
+  // Ends all faults and stops the traffic. Every replica must then return to its ISR, even though no client writes.
   void Recover() {
     report_.Trace("PHASE recover");
     workload_.transactions().Stop();
@@ -218,8 +218,8 @@ class Simulation {
       const absl::Duration timeout = cluster_.plan().calms_down ? bounds.min : bounds.max;
       Require("fails-over", timeout + kFailoverMargin, [this] { return PendingWrite(true); });
     }
-    // Allow replica.lag.time.max.ms to pass twice. A hung replica in a small ISR is removed only after that timeout. It
-    // may become the leader just before its removal, which starts a second wait.
+    // Allow replica.lag.time.max.ms to pass twice. A hung replica in a small ISR is removed only after that timeout.
+    // The replica may become the leader just before its removal, and the wait then starts again.
     const absl::Duration limit = kRecoveryLimit + 2 * cluster_.plan().options.broker.replica_lag_time_max;
     Require("writable", limit, [this] { return PendingWrite(false); });
     // Give the broker time to notice a full disk. Then write to every partition, even to the unwritable ones.
@@ -253,8 +253,8 @@ class Simulation {
     constexpr uint64_t kSeconds = 3;
     for (Workload::Clients& clients : workload_.clients()) clients.producer.Abandon();
     cluster_.RunFor(absl::Seconds(1));
-    // The records of earlier traffic move into segments in one burst, which may exceed a limit. So the check passes if
-    // any of three periods is quiet. A busy loop exceeds a limit in every period.
+    // Even an idle node may exceed a limit once, when it moves earlier records from its write-ahead log into segments.
+    // A busy loop exceeds a limit all the time. So measure three periods, and pass if any of them is within the limits.
     std::string excess;
     for (int period = 0; period < 3; ++period) {
       const std::vector<Meter> before = read();
@@ -311,7 +311,7 @@ class Simulation {
     CheckTransactions();
   }
 
-  // The producers are dead, so only the coordinator can end their open transactions.
+  // The transactional producers have been killed by this time, so the coordinator must end their open transactions.
   void CheckTransactions() {
     TransactionLoops& loops = workload_.transactions();
     if (!cluster_.plan().transactions || loops.MayHaveLostData() || report_.failed()) return;
@@ -337,7 +337,7 @@ class Simulation {
     });
   }
 
-  // Begins a controlled shutdown on one broker after another. Each shutdown makes followers into leaders, and the new
+  // Begins a controlled shutdown on one broker after another. Each shutdown turns followers into leaders, and the new
   // leaders must serve the same records.
   void ReadEveryReplica() {
     CheckRepairs(cluster_, workload_, kRecoveryLimit);

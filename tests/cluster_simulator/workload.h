@@ -1,5 +1,5 @@
-// The clients of the simulated cluster. Each partition has a producer and a consumer, and one consumer group has two
-// members. Some random seeds also run transactional producers (TransactionLoops).
+// The clients of the simulated cluster. Each partition has a producer and a consumer. There is also one consumer group
+// with two members. Some simulations run transactional producers too (TransactionLoops).
 #ifndef QUORATE_TESTS_CLUSTER_SIMULATOR_WORKLOAD_H_
 #define QUORATE_TESTS_CLUSTER_SIMULATOR_WORKLOAD_H_
 
