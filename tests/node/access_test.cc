@@ -1,4 +1,4 @@
-// Tests authorization for users who have only some rights. Also covers quorate's own RPCs, which Kafka doesn't have.
+// Tests authorization for users who have only some permissions. The tests cover Kafka's APIs and quorate's own RPCs.
 #include <string>
 #include <vector>
 

@@ -1,4 +1,4 @@
-// quorate must not receive the application's signals, and must return errors for null arguments.
+// Tests that quorate's threads don't receive the application's signals, and that null arguments cause errors.
 #include <signal.h>
 #include <unistd.h>
 

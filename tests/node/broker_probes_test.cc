@@ -1,4 +1,4 @@
-// Nodes probe each other, and so detect a silent broker long before its session expires.
+// Tests that nodes probe each other, and so detect an unresponsive broker long before its session expires.
 #include "node/records_fixture.h"
 #include "quorate/status.h"
 #include "support/catch.h"
@@ -42,7 +42,7 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
   }
 
   const auto cut_off = [&](bool is_cut) {
-    cluster.Isolate(silent, is_cut);  // cuts the quorum's links; the loop below cuts the RPCs
+    cluster.Isolate(silent, is_cut);  // blocks the Raft messages; the loop below blocks the RPCs
     for (const Endpoint& port : {cluster.Clients(silent), cluster.Controllers(silent)}) {
       cluster.network().SetLink("", port.Address(), !is_cut);
     }
@@ -150,7 +150,7 @@ TEST_CASE("A leader that hears from no other node fails a waiting write within t
     if (cluster.Partition(controller, "t", p)->leader == NodeId(leader)) record.partition = p;
   }
   ProducerOptions options;
-  options.idempotence = false;  // so the producer doesn't retry
+  options.idempotence = false;  // without idempotence, the producer doesn't retry
   const std::unique_ptr<Producer> producer = cluster.MakeProducer(leader, options);
   REQUIRE(cluster.Send(*producer, record).ok());
 

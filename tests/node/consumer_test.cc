@@ -147,7 +147,7 @@ TEST_CASE("A consumer reads from the local replica, even a follower, or from the
   CHECK(PollFor(cluster, *stranger, 2) == std::vector<std::string>{"from afar", "later"});
 }
 
-// Polls until an error comes, and drops the records.
+// Polls until Poll returns an error, and returns that error. Discards any records.
 absl::Status PollForError(RecordsCluster& cluster, Consumer& consumer) {
   absl::Status error;
   cluster.Await([&] { return !(error = consumer.Poll(absl::ZeroDuration()).status()).ok(); });
@@ -338,7 +338,7 @@ TEST_CASE("A group's committed offsets are available to the next consumer on any
       REQUIRE(Commit(cluster, *consumer, {{second, Offset(at)}, {bills, Offset(7)}}).ok());
     }
   }
-  // The last of several commits wins, even if its coordinator dies meanwhile.
+  // The last of several commits wins, even if the group's coordinator dies while the commits are in flight.
   const std::unique_ptr<Consumer> consumer = cluster.MakeConsumer(1, {.group_id = "a"});
   int done = 0;
   for (int i = 0; i < 50; ++i) {

@@ -14,8 +14,8 @@ namespace {
 
 constexpr int32_t kDiskPartitions = 4;
 
-// Fails only the writes to the journal, the partitions' write-ahead log. Writes to the metadata log still succeed.
-// If those failed too, the node would halt before it could hand over its leaderships.
+// Makes writes to the journal (the partitions' write-ahead log) fail. Writes to the metadata log must still succeed.
+// Otherwise the node would halt before it could hand over its leaderships.
 void FailRecords(NodeCluster& cluster, int id) {
   cluster.At(id).files.SetHook([](const testing::FileCallInfo& call) -> absl::Status {
     const bool writes = call.call == testing::FileCall::kWrite || call.call == testing::FileCall::kSync;

@@ -128,7 +128,7 @@ class OrderReader {
 
 TEST_CASE("An in-process consumer shares a group with librdkafka, whichever of them leads it") {
   // The first member to join leads the group. The loop runs the in-process consumer on each node, so the coordinator is
-  // local in one round and remote in the other.
+  // local in one iteration and remote in the other.
   const bool leads = GENERATE(true, false);
   const std::unique_ptr<TestCluster> cluster = ClusterWithOrders(2, 4);
   OrderWriter writer(*cluster);

@@ -1,4 +1,4 @@
-// The in-process Producer: how records reach their partitions, and the results that their callbacks get.
+// Tests the in-process Producer: how records reach their partitions, and which results the callbacks get.
 #include <stdexcept>
 
 #include "absl/strings/match.h"
@@ -15,7 +15,7 @@ TEST_CASE("Keys map to the same partitions as in Kafka's clients") {
   constexpr int32_t kPartitions = 97;
   REQUIRE(cluster.Create(1, "orders", kPartitions, 1).ok());
   const std::unique_ptr<Producer> producer = cluster.MakeProducer(1);
-  // The murmur2 vectors of Kafka's own tests.
+  // These keys and their murmur2 hashes come from Kafka's own tests.
   const std::vector<std::pair<const char*, int32_t>> hashes = {
       {"21", -973932308},
       {"foobar", -790332482},
@@ -178,7 +178,7 @@ TEST_CASE("A refused TrySend doesn't consume the callback, and buffer space is f
   int called = 0;
   const auto refill = [&](const absl::StatusOr<RecordPosition>&) {
     ++called;
-    // Only this record's buffer space is free now, even though the rest of its batch is stored too.
+    // The broker has stored the whole batch, but the producer has freed only this record's buffer space so far.
     CHECK(producer->TrySend(record, nullptr).ok());
     CHECK(ReasonOf(producer->SendOrWait(record, nullptr, absl::Hours(1))) == Reason::kOverloaded);
   };

@@ -72,7 +72,7 @@ TEST_CASE("A replica channel that has stopped doesn't use its RPC client") {
   CHECK(client.calls == calls);
 }
 
-// Calls broker 1 the way release 0.2.0 does: it sends a request body without a header, in a fixed version.
+// Calls broker 1 the way release 0.2.0 does. That release sends a request body without a header, in a fixed version.
 template <typename Request>
 std::string CallAsRelease02(RecordsCluster& cluster, const char* method, const Request& request, int16_t version) {
   wire::Writer out;

@@ -1,5 +1,5 @@
 // Tests SCRAM users on running nodes. Users are created when a directory is formatted, and can be changed through any
-// node. Each node also stores the users in a file, so it can authenticate them before it has applied the metadata log.
+// node. Each node also keeps the users in a file, so that logins work before the node has applied the metadata log.
 #include "node/scram_users.h"
 
 #include <string>
