@@ -1,4 +1,5 @@
-# The room with seeded bugs in it: the random lives have to find them.
+# Builds a copy of the groups module with deliberate bugs that a test can switch on. The random simulations must find
+# each bug (mutants_test.cc).
 quorate_simulated(quorate_groups_simulated ROOMS groups DEPENDS quorate::base quorate::metadata quorate::wire
   PRIVATE_DEPENDS PkgConfig::LIBRE2)
 
@@ -8,5 +9,5 @@ quorate_test(groups
           offsets_test.cc random_test.cc records_test.cc static_members_test.cc subscription_test.cc world_host.cc
           world_members.cc world_referee.cc
   DEPENDS quorate_groups_simulated)
-# Requests are written with the fields that matter.
+# The tests initialize only the request fields that they need.
 target_compile_options(test_groups PRIVATE -Wno-missing-field-initializers)

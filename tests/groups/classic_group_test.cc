@@ -147,7 +147,7 @@ TEST_CASE("requests from unknown members and old generations are refused", "[gro
   refused("x", 1, wire::kUnknownMemberId);
   refused(id, 2, wire::kIllegalGeneration);
   refused(id, 0, wire::kIllegalGeneration);
-  refused("", -1, wire::kUnknownMemberId);  // a commit without a member, while the group has members
+  refused("", -1, wire::kUnknownMemberId);  // a group that has members requires a member id
 
   auto sync = member.SyncRequest({});
   sync.protocol_name = "other";
@@ -381,7 +381,7 @@ TEST_CASE("a group with members can't be deleted, and keeps the offsets of its s
     REQUIRE(member.Heartbeat() == 0);
   }
   CHECK(member.Committed() == 7);
-  // The last member leaves, so the offset's retention time starts.
+  // The offset's retention period begins when the last member leaves.
   CHECK(desk.Ask<wire::LeaveGroupResponse>(
                 wire::LeaveGroupRequest{.group_id = "g", .members = {{.member_id = member.id}}})
             .members.at(0)

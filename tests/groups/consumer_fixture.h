@@ -1,10 +1,10 @@
-// OneGroup is a coordinator with a single KIP-848 group. Consumer sends it heartbeats, and returns each response as a
-// short string:
+// OneGroup is a coordinator with a single KIP-848 group. A Consumer sends heartbeats to that coordinator, and returns
+// each response as a short string:
 //   OneGroup world;
 //   Consumer a(&world, "A");
-//   CHECK(a.Join({"t"}) == "2 t:0,1,2,3");   // the member epoch and the new assignment
-//   CHECK(a.Beat() == "2");                  // the assignment is unchanged
-//   CHECK(a.Beat({.epoch = 7}) == "error 110");
+//   CHECK(a.Join({"t"}) == "2 t:0,1,2,3");       // the member epoch and the new assignment
+//   CHECK(a.Beat() == "2");                      // a heartbeat; the assignment is unchanged
+//   CHECK(a.Beat({.epoch = 7}) == "error 110");  // FENCED_MEMBER_EPOCH
 #ifndef QUORATE_TESTS_GROUPS_CONSUMER_FIXTURE_H_
 #define QUORATE_TESTS_GROUPS_CONSUMER_FIXTURE_H_
 

@@ -40,7 +40,7 @@ TEST_CASE("a partition is revoked from its owner before another member gets it")
   CHECK(a.Beat() == "2 t:0,1");
   CHECK(world.State() == "Reconciling 3 3");
   CHECK(b.Beat({.owns = ""}) == "3");
-  CHECK(a.Beat({.owns = "t:0,1,2,3"}) == "2");  // A hasn't given up 2 and 3 yet
+  CHECK(a.Beat({.owns = "t:0,1,2,3"}) == "2");  // A hasn't given up partitions 2 and 3 yet
   CHECK(a.Beat() == "2");
   CHECK(b.Beat() == "3");
   CHECK(a.Beat({.owns = "t:0,1"}) == "3");
@@ -84,7 +84,7 @@ TEST_CASE("members join, leave, and change their subscriptions") {
   CHECK(b.Beat() == "3 t:2,3");
   world.topics.Create("u", 2);
   world.Pass(absl::Seconds(1));
-  CHECK(b.Beat() == "3 t:2");  // only B subscribes to u, so it gives up a partition of t
+  CHECK(b.Beat() == "3 t:2");  // B will get all of u, so it gives up a partition of t for balance
   CHECK(b.Beat({.owns = "t:2"}) == "4 t:2 u:0,1");
   CHECK(a.Beat() == "4 t:0,1,3");
   world.Pass(absl::Seconds(1));
@@ -96,7 +96,7 @@ TEST_CASE("members join, leave, and change their subscriptions") {
   world.Pass(absl::Seconds(1));
   CHECK(b.Beat() == "5 u:0,1");
   CHECK(b.Beat({.owns = "u:0,1"}) == "6 u:0,1,2");
-  CHECK(b.Beat({.topics = {{}}}) == "6 nothing");  // revoked immediately, regardless of the target assignment
+  CHECK(b.Beat({.topics = {{}}}) == "6 nothing");  // unsubscribing revokes the partitions immediately
   CHECK(b.Leave() == "-1");
   CHECK(world.State() == "Empty 8 8");
   CHECK(a.Join({"u"}) == "9 u:0,1,2");
@@ -130,7 +130,7 @@ TEST_CASE("an instance id becomes free when its member rejoins with a different 
   OneGroup world;
   world.topics.Create("t", 2);
   Consumer(&world, "A", "i1").Join({"t"});
-  if (GENERATE(false, true)) {  // i2 belongs to a static member that has left temporarily
+  if (GENERATE(false, true)) {  // instance id i2 belongs to a static member that has left temporarily
     Consumer b(&world, "B", "i2");
     b.Join({"t"});
     CHECK(b.Beat({.epoch = -2}) == "-2");
@@ -248,7 +248,7 @@ TEST_CASE("an offset commit is accepted from a member with its current epoch") {
     world.With([&](Event* event) { error = world.group().CheckCommit(event, {version, "", ""}, commit); });
     return error;
   };
-  CHECK(check("", -1, 9) == 0);  // an empty group accepts commits without a member
+  CHECK(check("", -1, 9) == 0);  // an empty group accepts commits without a member id
   Consumer a(&world, "A");
   a.Join({"t"});
   CHECK(check("", -1, 9) == wire::kUnknownMemberId);

@@ -55,7 +55,7 @@ TEST_CASE("the records of a member's target and current assignment have Kafka's 
       EncodeMemberAssignment, DecodeMemberAssignment);
 }
 
-// Kafka 4.0 writes this record without the per-partition assignment epochs.
+// Kafka 4.0 writes a member's assignment record without the per-partition assignment epochs.
 TEST_CASE("assigned partitions without an epoch get the member's epoch") {
   const auto read =
       DecodeMemberAssignment(Bytes("0000000000050000000400024b9024f74d1b4e14967436aad987b5520200000001000100"));

@@ -1,6 +1,6 @@
 // Simulates a KIP-848 group whose consumers behave like Kafka's. Requests and responses get lost, consumers die or
 // leave temporarily, and topics are created, grown and deleted. Now and then the coordinator moves to another broker,
-// and loses the records that weren't committed.
+// and loses its uncommitted log records.
 //
 // Each step checks that no partition is read by two consumers. A consumer keeps reading its partitions until it gets a
 // new assignment, or until a whole session timeout passes without a response.
@@ -78,7 +78,7 @@ class ConsumerWorld {
   std::vector<Uncommitted> uncommitted_;
   std::vector<Sent> sent_;  // indexed by the request's token
   std::vector<ModelConsumer> consumers_;
-  std::vector<std::string> away_;  // instance ids of consumers that will be back
+  std::vector<std::string> away_;  // the instance ids of static members that have left temporarily
   int last_id_ = 0;
 };
 

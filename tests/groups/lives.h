@@ -70,7 +70,7 @@ inline Life LiveOnce(uint64_t seed) {
     if (!world.members().alive(member)) world.members().StartMember(member);
   }
   Life life;
-  // A member exits when it is fenced, so each round restarts the members that have exited.
+  // A member exits when it is fenced, so each iteration restarts the members that have exited.
   for (int i = 0; i < 30 && !life.settled; ++i) {
     life.settled = world.RunUntil([&] { return world.members().Settled(); }, absl::Seconds(10));
     for (int member = 0; member < options.members; ++member) {

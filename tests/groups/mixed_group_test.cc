@@ -127,7 +127,7 @@ TEST_CASE("a classic member that doesn't follow the rebalance is removed") {
     desk.Pass(absl::Seconds(1));
   }
   CHECK(x.Heartbeat() == wire::kUnknownMemberId);
-  // Now the member joins, but never sends SyncGroup.
+  // The member joins again, but never sends SyncGroup.
   x.id.clear();
   x.Join();
   CHECK(x.Heartbeat() != wire::kUnknownMemberId);

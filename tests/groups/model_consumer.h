@@ -52,7 +52,7 @@ class ModelConsumer {
   // Applies a pending assignment and checks the session timeout. Returns the next request if one is due.
   std::optional<Request> Poll();
   void OnAnswer(Instant sent, const Response& response);
-  // Returns the request to leave the group. Without `for_good`, a static member leaves only temporarily.
+  // Returns the request to leave the group. If `for_good` is false, a static member leaves only temporarily.
   [[nodiscard]] Request Leave(bool for_good) const;
 
   [[nodiscard]] const ConsumerSettings& settings() const { return settings_; }

@@ -58,7 +58,7 @@ void WorldMembers::AskForStrayId() {
   Ask(0, JoinRequest({.session_ms = kSessionMs}), 9, [](const Response&) {});
 }
 
-// Commits two offsets and deletes one of them. This uses a separate group, so that the members aren't affected.
+// Commits two offsets and deletes one of them. The offsets belong to a separate group, so the members aren't affected.
 void WorldMembers::DeleteOffset() {
   wire::OffsetDeleteRequest request{.group_id = "simple", .topics = {{.name = "t", .partitions = {{0}}}}};
   wire::OffsetCommitRequest commit;

@@ -1,4 +1,4 @@
-// Checks the responses and the log of a simulated classic group. world.h lists the invariants that they must satisfy.
+// Checks the responses and the log of a simulated classic group against the invariants that world.h lists.
 #ifndef QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
 #define QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
 
