@@ -1,4 +1,4 @@
-// The requests that Kafka's tools send directly to controllers (KIP-919, KIP-853).
+// Tests the requests that Kafka's tools send directly to controllers (KIP-919, KIP-853).
 #include <optional>
 #include <string>
 

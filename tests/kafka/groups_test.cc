@@ -1,4 +1,4 @@
-// How group requests are routed to coordinators, and how the responses of several coordinators are merged.
+// Tests how group requests are routed to coordinators, and how the responses of several coordinators are merged.
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -150,7 +150,7 @@ TEST_CASE("ListGroups returns the groups of all local partitions, or an error", 
   const auto loading = f.cluster.Ask<wire::ListGroupsResponse>(wire::ListGroupsRequest(), 5);
   CHECK(loading.error_code == wire::kCoordinatorLoadInProgress);
   CHECK(loading.groups.empty());
-  // Another broker leads these partitions by now.
+  // The coordinators have moved to another broker. ListGroups doesn't report that as an error.
   f.coordinators.error = wire::kNotCoordinator;
   const auto moved = f.cluster.Ask<wire::ListGroupsResponse>(wire::ListGroupsRequest(), 5);
   CHECK(moved.error_code == 0);

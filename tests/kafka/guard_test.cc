@@ -15,7 +15,7 @@
 namespace quorate::kafka {
 namespace {
 
-// A server whose Produce handler accepts every topic that the guard passes.
+// A server whose Produce handler accepts every topic that the guard allows.
 class GuardedPort {
  public:
   GuardedPort() : port_(Table()), client_(port_.port()) { authorizer_->SetReady(); }
@@ -77,7 +77,7 @@ TEST_CASE("An allowed Produce gives its connection no right to other topics or t
 
 TEST_CASE("A change of the ACLs applies to the next Produce of an open connection", "[kafka]") {
   GuardedPort server;
-  std::vector<std::string> topics(GENERATE(1, 100));  // the connection can't remember a hundred topics
+  std::vector<std::string> topics(GENERATE(1, 100));  // 100 topics don't fit into the connection's cache
   for (size_t i = 0; i < topics.size(); ++i) topics[i] = absl::StrCat("open-", i);
   for (const bool is_allowed : {true, false, true}) {
     server.AllowPrefix(is_allowed ? "open" : "other");

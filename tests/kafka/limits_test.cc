@@ -1,4 +1,4 @@
-// A client can't exhaust a server's memory, descriptors or time.
+// Tests that a client can't exhaust a server's memory, file descriptors or time.
 #include <sys/resource.h>
 
 #include <atomic>
@@ -88,7 +88,7 @@ struct Flood {
 
 TEST_CASE("A connection's bytes in flight are limited, and reading resumes after the responses", "[kafka]") {
   constexpr size_t kRequestBytes = 8u << 20;
-  constexpr int kAtOnce = 3;  // a fourth would be over 32 MiB
+  constexpr int kAtOnce = 3;  // a fourth request would bring the total over 32 MiB
   constexpr int kRequests = 10;
   Keeper keeper;
   TestPort port(keeper.Table());

@@ -149,7 +149,7 @@ TEST_CASE("A login has a frame limit and a deadline", "[kafka]") {
     TestPort port(PrincipalTable(), options);
     TestClient client(port.port());
     client.Send(wire::SaslHandshakeRequest{"PLAIN"}, 1, 1);
-    client.Read();  // skips the handshake response, if it was sent before the deadline
+    client.Read();  // discards the handshake response, if the server sent one before the deadline
     CHECK(client.IsClosed());
     TestClient silent(port.port());
     CHECK(silent.IsClosed());

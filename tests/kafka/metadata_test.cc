@@ -1,4 +1,4 @@
-// Metadata responses about brokers, topics and partitions. The expected values were recorded from Kafka 4.4.
+// Tests Metadata responses about brokers, topics and partitions. The expected values were recorded from Kafka 4.4.
 #include "wire/messages/metadata.h"
 
 #include <string>

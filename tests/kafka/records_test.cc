@@ -1,4 +1,4 @@
-// Tests how the handlers pass Produce and the other record APIs to the replicas. The replicas have their own tests.
+// Tests how the handlers pass Produce, Fetch and similar requests to the replicas. The replicas have their own tests.
 #include <string>
 #include <utility>
 

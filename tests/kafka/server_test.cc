@@ -50,7 +50,7 @@ class Parked {
     table.Serve<MetadataRequest, MetadataResponse>(
         {.listeners = kBrokerListeners}, [](const Call&, MetadataRequest request, Reply<MetadataResponse> reply) {
           MetadataResponse response;
-          // The topic name is a number: the bytes of padding to put in the response.
+          // The test sends a number as the topic name. The response is padded with that many bytes.
           if (request.topics.has_value() && !request.topics->empty())
             response.cluster_id = std::string(static_cast<size_t>(std::stoi(*request.topics->front().name)), 'x');
           std::move(reply)(std::move(response));

@@ -1,4 +1,4 @@
-// Creating and deleting topics, with Kafka's error codes and messages.
+// Tests creating and deleting topics. The error codes and messages must be the same as Kafka's.
 #include "wire/messages/topics.h"
 
 #include <string>
