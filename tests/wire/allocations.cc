@@ -9,7 +9,7 @@ std::atomic<size_t> allocated_bytes{0};
 }  // namespace
 
 // The nothrow form of operator new must be replaced too. Otherwise AddressSanitizer would supply its own version, and
-// would report a mismatch when our operator delete passes that memory to free().
+// would report a mismatch when the operator delete below passes that version's memory to free().
 void* operator new(size_t size, const std::nothrow_t& /*tag*/) noexcept {
   allocated_bytes += size;
   return std::malloc(size);

@@ -100,7 +100,7 @@ TEST_CASE("an invalid batch header is refused, with the checks in Kafka's order 
   CHECK(CodeOf(MakeBatch({Simple()}), {.max_message_bytes = size - 1}) == kMessageTooLarge);
 }
 
-// A batch with a valid header, whose records are `plain` compressed with `codec`.
+// Builds a batch with a valid header. Its records are the bytes in `plain`, compressed with `codec`.
 std::string WithRecords(const std::string& plain, int32_t count, Compression codec) {
   const std::string records = codec == Compression::kNone ? plain : Compress(codec, plain);
   BatchHeader header;
