@@ -1,4 +1,5 @@
-# The room with seeded bugs in it: the random lives have to find them.
+# Builds a copy of the partition module with deliberate bugs that a test can switch on. The random simulations must find
+# each bug (mutants_test.cc).
 quorate_simulated(quorate_partition_simulated ROOMS partition DEPENDS quorate::base quorate::wire)
 
 quorate_test(partition

@@ -77,7 +77,7 @@ std::vector<OffsetRange> TwentyToThirty() { return {{Offset(20), Offset(30)}}; }
 TEST_CASE("a follower keeps committed records that its leader lacks", "[failures]") {
   Troubled t;
   t.Open();
-  t.info.lossy_leader_epoch = 1;  // no election since epoch 1 has accepted data loss
+  t.info.lossy_leader_epoch = 1;  // no election after epoch 1 can have lost committed records
   t.Assign(2, 5, {2});
   t.Diverge(40);
   CHECK(t.effects.log.empty());
@@ -184,8 +184,8 @@ TEST_CASE("readers skip a damaged range only if no other replica can serve that 
     t.Assign(1, 5, {1});
     CHECK(t.replica.PlanRead(consumer).error == wire::kKafkaStorageError);
     CHECK(t.replica.PlanRead({.from = Offset(30)}).error == 0);
-    // Broker 3 may still have the damaged records, so readers can't skip the range yet. A fetch from broker 3 must
-    // first show that broker 3 has no copy.
+    // Broker 3 may still have an intact copy of the damaged range, so readers can't skip the range yet. They can skip
+    // it once broker 3 sends a fetch request that shows that it has no copy.
     CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);
     t.replica.OnFollowerFetch(t.now, {.replica = NodeId(3), .from = Offset(25), .start = Offset(0)}, &t.effects);
     CHECK(t.replica.PlanFollowerRead(follower).error == wire::kKafkaStorageError);

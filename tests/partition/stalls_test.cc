@@ -237,7 +237,7 @@ TEST_CASE("a write doesn't wait for a follower that left the ISR while the parti
   leader.info.isr = {NodeId(1), NodeId(2)};
   ++leader.info.partition_epoch;
   leader.Assign();
-  // The controller refuses the follower's return, because its broker is silent.
+  // The controller refuses to add broker 3 back to the ISR, because that broker is unresponsive.
   const std::optional<IsrProposal> proposal = leader.replica.ProposeIsr(leader.now, &leader.effects);
   REQUIRE(proposal.has_value());
   leader.replica.OnIsrResponse(leader.now, *proposal, wire::kIneligibleReplica, &leader.effects);

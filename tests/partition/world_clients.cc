@@ -17,10 +17,10 @@ void WorldClients::Produce(int producer) {
   // The leader remembers only a producer's last five batches when it checks for duplicates. So, like a real client, the
   // producer stays within five batches of its oldest unacknowledged batch.
   if (!self.open.empty() && self.batches - self.open.front().number >= kInFlightMax) return;
-  // A non-empty partition accepts any sequence number from an unknown producer (K-I5). The simulated network reorders
-  // messages, unlike a real connection. If batch 2 overtook batch 1, the leader would reject batch 1 forever. The
-  // producer therefore waits until its first batch is acknowledged. Deleting records can make the producer unknown
-  // again, so with `deletes_records` the producer always sends one batch at a time.
+  // The producer waits until its first batch is acknowledged, because the simulated network reorders messages, unlike a
+  // real connection. A non-empty partition accepts any sequence number from an unknown producer (K-I5). So if batch 2
+  // overtook batch 1, the leader would accept batch 2 and then reject batch 1 forever. Deleting records can make the
+  // producer unknown again, so with `deletes_records` the producer always sends one batch at a time.
   if ((self.batches == 1 || stage_.options.deletes_records) && !self.open.empty()) return;
   Batch batch;
   batch.number = self.batches++;
