@@ -218,7 +218,7 @@ TEST_CASE("F-B06: after a power loss, restarted brokers needn't wait for a dead 
   CHECK(cluster.Take(back(1)).ok());
   CHECK(cluster.image()->FindBroker(NodeId(3))->fenced);
   CHECK(cluster.At(id).isr == Nodes({1, 2, 3}));
-  // If broker 1 fails again, broker 2 leads.
+  // Broker 1 has registered but sends no heartbeat, as if it had failed again. Broker 2 becomes the leader instead.
   CHECK(cluster.Take(back(2)).ok());
   CHECK_FALSE(cluster.Send(cluster.Beat(2)).is_fenced);
   CHECK(cluster.At(id).leader == NodeId(2));

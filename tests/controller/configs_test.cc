@@ -74,7 +74,7 @@ TEST_CASE("KIP-339: settings are set and deleted, and list items are appended an
   REQUIRE(Alter(cluster, kTopic, {{"segment.ms", {}, ConfigOperation::kDelete}}).ok());
   CHECK(configs() == ConfigMap{{"retention.ms", "5"}});
 
-  // The append starts from the default, which is "delete".
+  // The topic doesn't set cleanup.policy, so kAppend adds to the default value, "delete".
   REQUIRE(Alter(cluster, kTopic, {{"cleanup.policy", "compact", ConfigOperation::kAppend}}).ok());
   CHECK(configs().at("cleanup.policy") == "delete,compact");
   REQUIRE(Alter(cluster, kTopic, {{"cleanup.policy", "compact, delete", ConfigOperation::kAppend}}).ok());
@@ -86,7 +86,7 @@ TEST_CASE("KIP-339: settings are set and deleted, and list items are appended an
   REQUIRE(Alter(cluster, kTopic, {{"retention.ms", "5"}}).ok());
   REQUIRE(Alter(cluster, kTopic, {{"segment.ms", {}, ConfigOperation::kDelete}}).ok());
   CHECK(cluster.log().size() == logged);
-  REQUIRE(Alter(cluster, kTopic, {{"retention.ms", "9"}}, false, true).ok());  // validated only
+  REQUIRE(Alter(cluster, kTopic, {{"retention.ms", "9"}}, false, true).ok());  // only validates the change
   CHECK(cluster.log().size() == logged);
 
   REQUIRE(Alter(cluster, kTopic, {{"segment.ms", "8"}}, true).ok());  // the non-incremental API deletes other keys

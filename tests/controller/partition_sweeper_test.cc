@@ -114,7 +114,7 @@ TEST_CASE("if a broker returns during its fencing, the partitions that it led st
   }
   CHECK(large.image().LeaderCount(NodeId(1)) == 0);
   large.cluster.PartitionSweeper();
-  // Broker 1 has every acknowledged record, so the partitions that it only followed keep their leader epoch.
+  // Broker 1 still has every acknowledged record. So a partition keeps its leader epoch if broker 1 was a follower.
   large.CheckEach([](const PartitionInfo& p) { return p.leader_epoch == (p.replicas[0] == NodeId(1) ? 1 : 0); });
 }
 

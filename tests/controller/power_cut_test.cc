@@ -90,7 +90,7 @@ TEST_CASE("F-B03: a returning broker that may have lost data is removed from the
     Return(cluster, cases[i]);
     CHECK(cluster.At(p).isr == Nodes({2, 3}));
     CHECK(cluster.At(p).leader == kNoNode);
-    // The only member of an ISR leads anyway, because no other replica has more records.
+    // Broker 1 may have lost data, but it is this partition's only replica. It therefore becomes the leader.
     CHECK(cluster.At(alone).leader == NodeId(1));
     Return(cluster, Back(3));
     CHECK(cluster.At(p).leader == NodeId(3));
@@ -129,7 +129,7 @@ TEST_CASE("Brokers that died together are fenced together, although their last h
   }
   cluster.Pass(absl::Seconds(5));
   cluster.Send(cluster.Beat(4));
-  cluster.Pass(absl::Seconds(3));  // broker 1's session has expired; the others' soon will
+  cluster.Pass(absl::Seconds(3));  // broker 1's session has expired, and those of brokers 2 and 3 expire soon
   CHECK(TickOnce(cluster).empty());
   const Instant deadline = cluster.controller().NextDeadline();
   CHECK(deadline > cluster.now());
@@ -152,7 +152,8 @@ TEST_CASE("The next controller elects a leader for a leaderless partition that h
   auto back = cluster.controller().Heartbeat(cluster.Beat(2), cluster.ctx());
   REQUIRE(back.ok());
   REQUIRE(back->records.size() == 2);
-  // A change of many partitions is split into several batches, and the controller dies after the first.
+  // The controller splits a large change into several batches, and may die after the first batch. Simulate that by
+  // applying only the first record.
   metadata::ImageBuilder builder(cluster.image());
   REQUIRE(builder.Replay(back->records.front()).ok());
   const MetadataImagePtr cut = std::move(builder).Build({cluster.end() + 1, cluster.epoch()}).image;

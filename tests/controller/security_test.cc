@@ -1,4 +1,4 @@
-// The controller's decisions about ACLs, SCRAM users and client quotas.
+// Tests the controller's decisions about ACLs, SCRAM users and client quotas.
 #include <cmath>
 #include <string>
 #include <vector>
