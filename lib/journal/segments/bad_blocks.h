@@ -1,8 +1,8 @@
 // File: journal/segments/bad_blocks.h
 //
-// Distinguishes a block that the device has lost from a transient read error. A wrong verdict of "lost" destroys
-// records, because consumers skip damaged offsets, and repairs and truncations drop them. So EIO counts as damage only
-// if the same bytes keep failing while a synced write to the same disk succeeds.
+// Distinguishes a block that the device has lost from a transient read error. Wrongly declaring a block lost destroys
+// records: consumers skip its offsets, and a repair or truncation may drop them. So EIO counts as damage only if the
+// same bytes keep failing while a synced write to the same disk succeeds.
 //
 // Thread-safe; blocking.
 #ifndef QUORATE_JOURNAL_SEGMENTS_BAD_BLOCKS_H_
@@ -34,8 +34,8 @@ class BadBlocks {
                     std::string* out);
 
  private:
-  // The range and time of a file's first failed read. `since` applies to all failing blocks of the file, so that the
-  // kLostAfter wait happens only once per file.
+  // The byte range and the time of a file's first failed read. `since` applies to all failing blocks of the file, so
+  // that the kLostAfter wait happens only once per file.
   struct Suspect {
     uint64_t position = 0;
     uint64_t length = 0;
@@ -44,7 +44,7 @@ class BadBlocks {
 
   // Reads from the file. If the read succeeds and covers the range of the file's Suspect, removes that Suspect.
   absl::Status TryRead(File* file, const std::string& path, uint64_t position, uint64_t length, std::string* out);
-  // Whether the bytes of a read that has just failed count as lost.
+  // Call it after a failed read. Returns whether the read's bytes count as lost.
   bool IsLost(File* file, const std::string& path, uint64_t position, uint64_t length);
   [[nodiscard]] std::optional<Suspect> FindSuspect(const std::string& path) const;
   void SetSuspect(const std::string& path, Suspect suspect);

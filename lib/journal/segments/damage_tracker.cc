@@ -32,8 +32,9 @@ void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRa
   const std::optional<std::string> name = catalog_->With([&](Catalog& catalog) -> std::optional<std::string> {
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr || log->generation != generation) return std::nullopt;
-    // ClearDamage would cancel a running compaction, whose new segments could then be deleted as unlisted files. So
-    // leave the range marked. The scrubber (the background check of segments) clears the mark on its next pass.
+    // ClearDamage would cancel a running compaction, whose new segments could then be deleted because the catalog
+    // doesn't list them. So leave the range marked. The scrubber (the background check of segments) clears the mark on
+    // its next pass.
     if (log->pass != 0 || !log->ClearDamage(range)) return std::nullopt;
     return PartitionDirectoryName(log->topic, key.partition);
   });
@@ -77,7 +78,7 @@ bool DamageTracker::CheckOwner(const PartitionKey& key) {
   const absl::StatusOr<Uuid> foreign = directories.ForeignTopic(key, topic);
   if (!foreign.ok() || foreign->is_zero()) return foreign.ok();
   // Clearing settled_before makes the settler (the background writer of segments) check the directory again. The
-  // settler then renames the directory to "-stray" before it touches any file.
+  // settler then adds the suffix "-stray" to the directory before it touches any file.
   catalog_->With([&](Catalog& catalog) {
     if (PartitionLog* log = catalog.Find(key)) log->settled_before = false;
   });

@@ -30,10 +30,10 @@ class DamageTracker {
   // has changed since, Mark and Clear do nothing, because those bytes may have left the log.
   void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
   void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
-  // Marks the offsets of missing segment files as damaged. Blocks for the disk.
+  // Marks the offsets of missing segment files as damaged. Does blocking I/O.
   void CheckSegmentsExist(const PartitionKey& key);
   // Marks all segments as damaged if the partition's directory belongs to another topic. Returns false in that case, or
-  // if the directory's topic id can't be read. Blocks for the disk.
+  // if the directory's topic id can't be read. Does blocking I/O.
   bool CheckOwner(const PartitionKey& key);
   [[nodiscard]] BadBlocks* bad_blocks() { return &bad_blocks_; }
 

@@ -27,7 +27,7 @@
 
 namespace quorate::journal {
 
-// After a read from a segment, writes use the page cache instead of direct I/O for this long. A lagging consumer then
+// For this long after a read from a segment, writes use the page cache instead of direct I/O. A lagging consumer then
 // finds the newer batches in memory.
 inline constexpr absl::Duration kPageCacheTime = absl::Seconds(10);
 
@@ -46,7 +46,8 @@ class DirectIoQueue {
   [[nodiscard]] DirectIo& io() const { return *io_; }
   [[nodiscard]] uint64_t FreeDiskBytes() const { return files_->FreeBytes(directory_).value_or(0); }
 
-  // Returns the unused part of the buffer, for the next write to `file`. It flushes first if that is needed.
+  // Returns the unused part of the buffer, for the next write to `file`. Flushes first if the buffer is full, or if
+  // `file` already has a queued write.
   absl::StatusOr<absl::Span<char>> Reserve(const File* file);
   // Queues the first `length` bytes of the span that Reserve returned.
   void Push(File* file, uint64_t offset, size_t length);

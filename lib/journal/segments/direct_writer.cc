@@ -142,8 +142,8 @@ bool DirectWriter::StaysBusy(Stream* stream, Instant now) const {
   const Load load = found == loads_.end() ? Load() : found->second;
   if (options_.flush == FlushMode::kJournal && 2 * load.bytes < load.groups * options_.direct_bytes) return false;
   if (load.bytes / kQuietLoad >= options_.direct_bytes) stream->busy_at = now;
-  // Stop an idle stream early if it hasn't caught up. A stream copies old batches only during appends, and the settler
-  // leaves those batches to the stream. They would therefore keep occupying the journal.
+  // Stop an idle stream early if it hasn't caught up, or its old batches would stay in the journal. The stream copies
+  // them only during appends, and the settler doesn't copy them while the stream exists.
   if (stream->state != State::kDirect) return now - stream->busy_at <= kWindow;
   // Check that the file still exists, because writes and syncs succeed even on a removed file.
   const std::string path =
@@ -209,8 +209,8 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
   if (absl::Status status = ChooseIo(stream); !status.ok()) return FallBack(stream, std::move(status));
   if (absl::Status status = WriteBatches(stream); !status.ok()) return FallBack(stream, std::move(status));
   const bool has_extents = stream->appends.front()->extent.has_value();
-  // Sync now if the stream has just caught up or has started a segment. Recovery can't verify the batches copied from
-  // the journal, or a new segment's directory entry.
+  // Sync now if the stream has just caught up or has started a segment. The sync can't wait, because recovery can
+  // verify neither the batches that were copied from the journal nor a new segment's directory entry.
   const bool syncs_now = (is_behind && has_extents) || writer.segments().size() > stream->named_segments;
   if (syncs_now) {
     // Create the indexes now, even if empty: a reader that finds no index doesn't check for it again.
@@ -312,7 +312,7 @@ absl::Status DirectWriter::AddBatches(Stream* stream, Append* append) {
   return absl::OkStatus();
 }
 
-// Starts the writeback of the new bytes. Unless a sync follows at once, the writeback ends at a multiple of
+// Starts the writeback of the new bytes. Unless a sync follows at once, the range is rounded down to a multiple of
 // kWriteOutBytes. That skips the partly filled last page, which the next append would dirty again.
 absl::Status DirectWriter::StartWriteOut(Stream* stream) const {
   const bool is_all = options_.flush == FlushMode::kJournal && stream->state == State::kDirect;
@@ -386,7 +386,8 @@ absl::Status DirectWriter::Stop(Stream* stream) {
   if (std::exchange(stream->needs_sync, false)) {
     if (absl::Status status = writer->SyncFiles(); !status.ok()) return status;
   }
-  // If the segment can't be truncated now, the settler truncates it later. If a queued write fails, Sync reports that.
+  // StopDirectIo flushes the queued writes and truncates the segment's preallocated space. Sync reports a failed flush
+  // later, and the settler repeats a failed truncation.
   if (writer != nullptr && !writer->StopDirectIo().ok()) stream->has_failed = true;
   // Only index entries are still unwritten. An index is only a hint, so an error is harmless.
   if (state == State::kDirect && !stream->has_failed) writer->Finish().IgnoreError();

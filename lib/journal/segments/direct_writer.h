@@ -58,7 +58,7 @@ class DirectWriter {
     PartitionKey key;
     const std::vector<BufferSlice>* batches = nullptr;
     const BatchesSummary* summary = nullptr;
-    std::optional<Extent> extent = std::nullopt;  // the result; if unset, the batches go to the journal
+    std::optional<Extent> extent = std::nullopt;  // set by Write; if unset, the batches go to the journal
   };
 
   // The arguments must outlive this object.
@@ -72,7 +72,7 @@ class DirectWriter {
   [[nodiscard]] bool has_streams() const { return !streams_.empty(); }
   [[nodiscard]] bool Has(const PartitionKey& key) const { return streams_.contains(key); }
 
-  // Takes all appends of one group commit. Sets `extent` in each append that it writes directly. `flush` must apply all
+  // Takes all appends of one group commit, and sets `extent` in those that it writes directly. `flush` must apply all
   // earlier group commits to the catalog. An error from this method, or from the methods below, takes the directory
   // offline.
   absl::Status Write(absl::Span<Append> appends, absl::FunctionRef<absl::Status()> flush);
@@ -99,7 +99,7 @@ class DirectWriter {
     std::optional<Instant> cached_until;  // if set, the stream writes through the page cache
     std::string directory;
     std::unique_ptr<LogWriter> writer;  // set while the stream catches up or writes directly
-    size_t copied_runs = 0;             // runs copied to the segment; reset by the first extent
+    size_t copied_runs = 0;             // runs copied to the segment; 0 after the first extent
     size_t named_segments = 0;          // how many of the writer's segments have a durable directory entry
     Offset end;                         // end offset of the last extent
     uint64_t written_out = 0;           // write-out of the active segment has been started up to this position
@@ -125,8 +125,8 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // The next three methods never sync the batches of earlier extents. An error in them therefore can't affect earlier
-  // batches, and the new batches can still go to the journal.
+  // The next three methods never sync the batches of earlier extents. An error in these methods therefore can't affect
+  // earlier batches, and the new batches can still go to the journal.
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);

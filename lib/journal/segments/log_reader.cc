@@ -81,13 +81,13 @@ constexpr int kAttempts = 16;              // a read is retried if its batches m
 constexpr size_t kResumePointsMax = 1024;  // limit on the size of one segment's `resume_at` map
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // the most that is read into memory at once, unless one batch is larger
-// A read can return a file range for sendfile instead of copied bytes. A range costs one system call to send, and one
-// more for each batch header that the broker inspects. Copying is cheaper if the range is smaller than
-// kSendFileBytesMin, or if its average batch is smaller than kSendFileBatchBytesMin.
+// A read can return a file range for sendfile instead of copied bytes. Sending a range costs one system call, plus one
+// for each batch header that the broker inspects. Copying is cheaper if the range is smaller than kSendFileBytesMin, or
+// if its average batch is smaller than kSendFileBatchBytesMin.
 constexpr size_t kSendFileBytesMin = 64u << 10;
 constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
-constexpr uint64_t kNearPartsOfTail = 8;  // a reader counts as far behind if it lags by more than tail_bytes / this
+constexpr uint64_t kNearPartsOfTail = 8;  // readers are far behind if their lag exceeds tail_bytes divided by this
 
 bool MayPass(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
 
@@ -548,7 +548,7 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
   PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
                        {},         log->damage,         log->damaged};
   // If a producer snapshot is lost, fall back to an older snapshot. After a transient read error, fail the call
-  // instead: if a producer's records were deleted, only the newer snapshot may still have that producer's state.
+  // instead. The newer snapshot may hold the only state of a producer whose records were deleted.
   for (size_t i = log->snapshots.size(); i-- > 0 && state.snapshot_offset == kNoOffset;) {
     absl::StatusOr<std::string> snapshot = ReadSnapshot(key, log->topic, log->snapshots[i]);
     if (MayPass(snapshot.status())) return snapshot.status();

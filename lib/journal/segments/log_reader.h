@@ -1,7 +1,7 @@
 // File: journal/segments/log_reader.h
 //
-// Reads durable batches, from the journal or from a partition's segments. Every batch is verified each time it is read;
-// a damaged one is marked in the catalog, and never served.
+// Reads durable batches, from the journal or from a partition's segments. Every batch is verified each time it is read.
+// A damaged batch is never served, and is marked in the catalog (the manifest of all partitions).
 //
 // Reads are divided among queues called lanes, each with its own thread. The near lane serves reads near the end of a
 // log. Those reads are urgent, because they serve followers, caught-up consumers, and partitions that are being opened.
@@ -48,7 +48,7 @@ inline constexpr size_t kFarLanes = 3;  // the far lanes are numbered from 1
 struct OpenSegmentFiles {
   std::string path;
   std::shared_ptr<File> file;
-  uint64_t generation = 0;               // the partition's generation when the files were opened
+  uint64_t generation = 0;               // PartitionLog::generation when the files were opened
   std::unique_ptr<File> index;           // null if there was none
   std::map<Offset, uint64_t> resume_at;  // maps the offset at which a read ended to its file position
   OffsetRange served = {};               // the latest contiguous range of offsets that was read
@@ -62,7 +62,7 @@ class OpenFiles {
   // Each segment counts as two files, its log and its index.
   explicit OpenFiles(size_t files_max) : logs_max_(std::max<size_t>(files_max / 2, 1)) {}
 
-  // Null if the segment isn't open, or was opened in another generation of the partition.
+  // Returns null if the segment isn't open, or if PartitionLog::generation has changed since it was opened.
   std::shared_ptr<OpenSegmentFiles> Find(const Name& name, uint64_t generation);
   void Add(const Name& name, std::shared_ptr<OpenSegmentFiles> log);
   void CloseIf(absl::FunctionRef<bool(const PartitionKey& key, uint64_t generation)> unwanted);
@@ -111,7 +111,7 @@ class LogReader {
   [[nodiscard]] Offset SeekTime(const PartitionKey& key, Offset from, int64_t timestamp) const;
   // Returns the truncation that removes everything at or above `offset`.
   absl::StatusOr<Change> FindTruncation(const PartitionKey& key, Offset offset) const;
-  // Reads a run (consecutive batches in the journal) so that the settler can copy the run to the segments. Only the
+  // Reads a run (consecutive batches in the journal) that is about to be copied to the partition's segments. Only the
   // batch headers are checked, since later reads check the rest. On kCorruption the batches are lost, and `*raw` holds
   // the damaged bytes.
   absl::StatusOr<std::string> ReadToSettle(const Run& run, std::string* raw) const;
@@ -121,7 +121,7 @@ class LogReader {
   // Returns the partitions whose segments were read since the last call. Includes only partitions whose writes bypass
   // the journal (direct_writer.h).
   std::set<PartitionKey> TakeDirectPartitionsRead();
-  // Whether Read has had to use a segment of any partition within the last `time`.
+  // Whether any partition's segments were read within the last `time`.
   [[nodiscard]] bool WasSegmentReadWithin(absl::Duration time) const;
 
   // Closes the files that became obsolete when the catalog changed. A deleted file frees its space only once closed.
@@ -162,8 +162,8 @@ class LogReader {
   absl::StatusOr<std::optional<absl::string_view>> ReadRun(const Run& run, std::string* frame, std::string* path,
                                                            uint64_t* position) const;
   static size_t CountedBytes(const Run& run, absl::string_view bytes);
-  // Finds the first batch or damaged range that ends after `offset`. The caller may use only the batch's parsed
-  // header. The batch's bytes are freed before Locate returns.
+  // Finds the first batch or damaged range that ends after `offset`. The caller may use only the batch's parsed header,
+  // because the batch's bytes are freed before Locate returns.
   absl::StatusOr<std::optional<SegmentScanner::Item>> Locate(const OpenSegmentFiles& open, const Source& source,
                                                              Offset offset) const;
   // Returns null if the partition's segments have changed since `source` was looked up.

@@ -1,7 +1,7 @@
 // File: journal/segments/log_segment.h
 //
-// Describes one segment of a partition, for the catalog (the manifest of all partitions) and for updates to the
-// catalog.
+// Describes one segment of a partition, as the catalog (the manifest of all partitions) records it. Also reads and
+// writes the entries of a segment's indexes.
 //
 // These types only hold data; any thread may use them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_LOG_SEGMENT_H_
@@ -24,7 +24,7 @@ struct LogSegment {
   uint64_t bytes = 0;
   int64_t first_timestamp = -1;             // max timestamp of the first batch
   int64_t max_timestamp = -1;               // the largest timestamp; if no batch has any, the time of the last write
-  Offset max_timestamp_offset = kNoOffset;  // last offset of the batch with max_timestamp; kNoOffset if none has one
+  Offset max_timestamp_offset = kNoOffset;  // last offset of the batch with max_timestamp; kNoOffset if no timestamps
   // Identifies the compaction pass that wrote the segment. While this is nonzero, the file may still have its temporary
   // name, BASE.log.PASS.cleaned. Zero means that the file has its final name.
   uint64_t pass = 0;
@@ -32,21 +32,22 @@ struct LogSegment {
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry; UINT64_MAX: unknown
   // How many catalog files had been written when the segment was closed; UINT64_MAX while the segment is active. Only
-  // the two newest catalog files are kept. Once two more are written, every kept file lists the complete segment.
+  // the two newest catalog files are kept. So both files list the complete segment once the count has reached
+  // complete_at + 2.
   uint64_t complete_at = UINT64_MAX;
 };
 
 void AppendLogSegment(const LogSegment& segment, std::string* out);
 LogSegment TakeLogSegment(ByteReader* reader);
 
-// Opens the segment's log or index, as `suffix` selects, under its temporary or final name. Sets `*path` to that name.
+// Opens the segment's file with this `suffix`. Tries a compaction's temporary name first, and then the final name. Sets
+// `*path` to the last name tried.
 absl::StatusOr<std::unique_ptr<File>> OpenSegmentFile(FileSystem* files, const std::string& directory,
                                                       const LogSegment& log, absl::string_view suffix,
                                                       std::string* path);
 
 // Each segment has Kafka's .index and .timeindex files, whose entries are big endian. An index is only a hint. The
-// reader checks the batch that an entry names, and starts at the beginning of the segment if that batch doesn't match
-// the entry.
+// reader checks the batch that an entry names, and scans the segment from its beginning if the two don't match.
 inline constexpr size_t kIndexEntryBytes = 8;          // i32 offset relative to the base, i32 position
 inline constexpr size_t kTimeIndexEntryBytes = 12;     // i64 timestamp, i32 relative offset
 inline constexpr uint64_t kIndexBytesMax = 10u << 20;  // segment.index.bytes
@@ -62,7 +63,7 @@ void AppendIndexEntry(IndexEntry entry, std::string* out);
 void AppendTimeIndexEntry(int64_t timestamp, int32_t relative_offset, std::string* out);
 
 // Returns the length of the valid part of `index`. The segment ends at offset `end`, and trailing entries that point
-// beyond the segment are invalid. A truncation or an abandoned write to the segment leaves such entries.
+// beyond the segment are invalid. Such entries remain after a truncation or an abandoned write.
 size_t IndexBytesWithin(absl::string_view index, absl::string_view suffix, const LogSegment& segment, Offset end);
 
 // The last entry at or below `offset`; nullopt if there is none.

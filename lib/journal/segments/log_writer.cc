@@ -40,7 +40,7 @@ absl::Status LogWriter::Append(std::string batches) {
 
 absl::Status LogWriter::AppendDamaged(Offset first, const std::string& bytes) {
   if (absl::Status status = BeginSegment(first); !status.ok()) return status;
-  // Put an invalid batch header in front, so that no reader takes the damaged bytes for a valid batch.
+  // Put an invalid batch header in front, so that no reader mistakes the damaged bytes for a valid batch.
   std::string head = "What follows was damaged in the journal.";
   head.resize(wire::kBatchHeaderBytes);
   const absl::string_view parts[] = {head, bytes};
@@ -137,8 +137,8 @@ absl::Status LogWriter::BeginSegment(Offset base) {
     if (absl::Status status = StopDirectIo(); !status.ok()) return status;
     if (absl::Status status = FlushIndexes(); !status.ok()) return status;
   } else if (!log_.empty() && !lost_last_segment_ && log_.back().max_timestamp_offset < base) {
-    // An earlier writer filled the segment that closes here. A failure must not prevent the roll, which is the way out
-    // of a damaged segment.
+    // An earlier writer filled the segment that is being closed, so add its last time index entry here. Ignore a
+    // failure: the old segment may be damaged, and only the roll lets appends continue.
     const size_t open_files = written_.size();
     AddTimeEntry();
     if (!FlushIndexes().ok()) written_.resize(open_files);
@@ -257,8 +257,8 @@ absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes,
 }
 
 absl::Status LogWriter::Finish() {
-  // A pass writes whole segments. Kafka takes a closed segment's largest timestamp from its last time index entry, and
-  // deletes the segment by that timestamp (K-L23).
+  // A compaction or repair writes whole segments, so add the last time index entry. Kafka reads a closed segment's
+  // largest timestamp from that entry, and uses the timestamp for retention (K-L23).
   if (options_.pass != 0 && file_ != nullptr) AddTimeEntry();
   if (absl::Status status = FlushLog(); !status.ok()) return status;
   return FlushIndexes();

@@ -48,8 +48,8 @@ class LogWriter {
   absl::Status Add(const wire::Batch& batch);
   // Writes the buffered batches, but not their index entries.
   absl::Status FlushLog();
-  // Stores `bytes`, the corrupt batches that begin at offset `first`. They get their own segment, so that a read there
-  // reports the damage and other reads aren't affected.
+  // Stores `bytes`, the corrupt batches that begin at offset `first`. They get their own segment, so that the damage
+  // affects only reads of that segment.
   absl::Status AppendDamaged(Offset first, const std::string& bytes);
   // Writes a producer snapshot file, with a checksum in front of `text`.
   absl::Status WriteSnapshot(const std::string& path, const std::string& text);
@@ -62,9 +62,9 @@ class LogWriter {
   // Syncs each written file, and the directory. Use it where FileSystem::SyncAll isn't implemented.
   absl::Status SyncEach();
   absl::Status SyncFiles();  // syncs the written files, but not the directory
-  // Checks for write errors that SyncAll doesn't report.
+  // Checks for write errors that FileSystem::SyncAll doesn't report.
   absl::Status CheckWritten();
-  // Closes all files but the active segment's. Later syncs don't cover the closed files.
+  // Closes all files except the active segment's log file. Later syncs don't cover the closed files.
   void CloseOtherFiles();
   void SetLimits(const SegmentLimits& limits, int64_t now_ms);
 

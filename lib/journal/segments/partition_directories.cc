@@ -89,8 +89,8 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
 }
 
 // Moves aside a directory that this journal didn't create. The directory may hold the last copy of some partition, so
-// only the operator may delete it. The new name has the topic id in base64, and SweepStrays deletes only directories
-// whose names have the id in hexadecimal.
+// only the operator may delete it. SweepStrays leaves it alone, because the new name has the topic id in base64 and not
+// in hexadecimal.
 absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
   constexpr size_t kNameBytesMax = 255;
   for (int copy = 0;; ++copy) {

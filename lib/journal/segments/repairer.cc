@@ -98,8 +98,8 @@ class Repairer::Rewrite {
         const Offset behind(batch->header.next_offset());
         if (behind <= repaired_.end || Offset(batch->header.base_offset) >= end) continue;
         if (behind > bounds_.end) return InvalidError("a batch reaches beyond the segment that it is to repair");
-        // Skip a batch whose epoch this log doesn't know. This replica never had that batch, because the leader had
-        // compacted it away before the replica first fetched the range.
+        // Skip a batch whose leader epoch doesn't match this log's epochs. This replica never had that batch, because
+        // the leader had compacted it away before the replica first fetched the range.
         if (!HasRightEpoch(bounds_, batch->header)) continue;
         if (absl::Status status = Add(*batch); !status.ok()) return status;
       }
@@ -278,7 +278,7 @@ absl::Status Repairer::Begin(const Call& call) {
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
-  // Step() completes the failed call. In phase kBefore, Finish() would complete that call too, so change the phase.
+  // Step() completes the failed call. Leave phase kBefore, or Finish() would complete that call a second time.
   phase_ = Phase::kPatch;
   Finish(status);
   return status;
@@ -368,8 +368,8 @@ bool Repairer::IsCurrent() const {
 
 void Repairer::Finish(const absl::Status& status) {
   const Offset end = rewrite_->repaired().end;
-  // Keep the new segment once the change has been submitted. Even if the write failed, the journal may refer to that
-  // segment.
+  // Keep the new segment once the swap has been submitted to the journal. Even if the write failed, the journal may
+  // refer to that segment.
   if (phase_ != Phase::kCommitting) rewrite_->Discard();
   rewrite_ = nullptr;
   parts_.catalog->With([this](Catalog& catalog) {

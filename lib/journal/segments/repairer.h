@@ -1,11 +1,12 @@
 // File: journal/segments/repairer.h
 //
 // Fills a damaged range with another replica's batches. It writes a new segment beside the damaged one: the intact
-// batches before the range, the new batches, and the intact batches after the range. One journal frame then swaps the
-// segments, as after a compaction. The log doesn't change before that frame, so a failed repair has no effect.
+// batches before the range, the new batches, and the intact batches after the range. One journal entry then swaps the
+// segments, as after a compaction. The log doesn't change before that entry is written, so a failed repair has no
+// effect.
 //
-// A long range arrives in several calls. The repairer finishes the new segment at the end of the damage or at the end
-// of the old segment. It also does so if no further call arrives in time. One segment is repaired at a time, in small
+// A long range arrives in several calls. The repairer finishes the new segment when the calls reach the end of the
+// damage or of the old segment, or when no further call arrives in time. One segment is repaired at a time, in small
 // steps that alternate with the work of the Settler, which copies batches from the journal into segments.
 //
 // Repair may be called from any thread. The work runs on `executor`, which the repairer shares with the settler.

@@ -55,7 +55,7 @@ constexpr absl::Duration kFirstPassDelay = absl::Seconds(10);
 constexpr int kRestPerPassTime = 9;
 constexpr absl::Duration kRestMin = absl::Seconds(30);
 constexpr absl::Duration kRestMax = absl::Hours(24);
-constexpr absl::Duration kOpenSegmentCheck = absl::Seconds(5);  // a deleted segment stays open at most this long
+constexpr absl::Duration kOpenSegmentCheck = absl::Seconds(5);  // limits how long a deleted segment stays open
 
 // Returns an empty string if the file is missing.
 absl::StatusOr<std::string> ReadIndexFile(const absl::StatusOr<std::unique_ptr<File>>& file) {
@@ -229,8 +229,8 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
     }
   }
   // Clear the damage marks in `intact`. In a partition's first segment, `intact` may begin below the segment's base
-  // offset. A corrupt first batch marks those lower offsets too, so clear nothing unless `intact` reaches past the base
-  // offset.
+  // offset. If the first batch is corrupt, those lower offsets are marked too, and must stay marked. So clear nothing
+  // unless `intact` reaches past the base offset.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
   if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;

@@ -84,7 +84,7 @@ class Scrubber {
     std::unique_ptr<File> log;
     std::unique_ptr<File> index;
     std::unique_ptr<SegmentScanner> scanner;
-    std::unique_ptr<IndexAudit> audit;  // null if the scan skips some batches, so the indexes can't be checked
+    std::unique_ptr<IndexAudit> audit;  // null if the indexes can't be checked because the scan skips batches
   };
 
   void Schedule();

@@ -13,8 +13,8 @@ namespace {
 constexpr uint64_t kHeaderReadBytes = 4096;
 constexpr uint64_t kSearchBytes = 256u << 10;
 constexpr size_t kBatchMagicAt = 16;
-// A batch longer than this is read only if another header follows it. Otherwise a corrupt length could make the scanner
-// allocate memory for a whole segment.
+// A batch longer than this is read only if another header follows it, or if it ends the segment. Otherwise a corrupt
+// length could make the scanner allocate memory for a whole segment.
 constexpr uint64_t kBelievedBatchBytes = 8u << 20;
 // After damage, the scanner follows a chain of batch headers by their length fields. A chain that spans this many bytes
 // is accepted as real batches. A record's value may look like a series of batches, but is rarely that long.

@@ -1,6 +1,6 @@
 // File: journal/segments/segment_scanner.h
 //
-// Reads a partition's segment batch by batch, verifies each batch, and finds the next intact one after damage.
+// Reads a partition's segment batch by batch, verifies each batch, and finds the next intact batch after damage.
 //
 // A batch's CRC doesn't cover its offset, length and leader epoch. So the scanner checks that offsets are in order and
 // that epochs match the catalog. Compaction leaves gaps between offsets. If corruption moves a batch's offset within
@@ -70,7 +70,7 @@ class SegmentScanner {
 
   // Uses the index to move close to `offset`. An index entry is only a hint, so Seek checks it against the batch.
   absl::Status Seek(Offset offset);
-  // Continues after an intact batch that an earlier scan has found.
+  // Moves to `position`, where an earlier scan found the end of an intact batch.
   void Resume(uint64_t position, Offset next_offset);
 
   // The next item that ends above `from`; nullopt at the end of the segment.

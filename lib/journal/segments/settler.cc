@@ -165,10 +165,11 @@ constexpr int kCatalogsKept = 2;
 // settler rests between rounds only if at least this many partitions are queued.
 constexpr size_t kRestingQueueMin = 256;
 constexpr int kRestPerWork = 39;  // the largest ratio of a rest's duration to the preceding round's duration
-// Limits the sum of the rests during one pass over all partitions.
+// Limits the total time that the settler rests while it visits every partition once.
 constexpr absl::Duration kRestPerCycleMax = absl::Minutes(15);
-// Deleting a large file can keep the disk from syncing, and evenly loaded partitions expire their segments together. So
-// a step ends after a slow deletion, and the settler pauses. The cap on the pause lets deletions keep up with any load.
+// Deleting a large file can delay the journal's syncs. Such deletions come in bursts, because the segments of evenly
+// loaded partitions expire together. So the settler pauses after a slow deletion. The pause is capped, so that
+// deletions keep up with any load.
 constexpr absl::Duration kSlowSweep = absl::Milliseconds(20);
 constexpr int kPausePerSweep = 3;
 constexpr absl::Duration kSweepPauseMax = absl::Milliseconds(400);
@@ -257,7 +258,7 @@ void Settler::Schedule(absl::Duration delay) {
 }
 
 void Settler::Step() {
-  // A step that was started early replaces the scheduled one.
+  // Cancel the timer, in case this step was started early.
   if (timer_ != Executor::kNoTimer) executor_->Cancel(std::exchange(timer_, Executor::kNoTimer));
   if (stopping_ || offline_) return FinishAll(absl::OkStatus());
   const InvariantScope invariants;
@@ -310,7 +311,7 @@ void Settler::Step() {
 // everything since the last sync (the whole round), even if only the sync failed.
 void Settler::OnError(absl::Status error) {
   error = ExplainFull(options_.files, options_.path, kSpaceToWork, std::move(error));
-  // A missing file is one partition's damage, unless the whole data directory has gone.
+  // A missing file affects only one partition, unless the whole data directory has gone.
   const bool is_gone =
       IsMissingFile(error) &&
       !options_.files->Exists(JoinPath(options_.path, CatalogName(catalogs_.back().replay_from))).value_or(true);
@@ -420,7 +421,8 @@ absl::Status Settler::FinishRound() {
   return status;
 }
 
-// A journal that is full after a crash is no reason by itself, because it delays no caller until the first append.
+// The journal may already be full at startup. That counts only once a caller wants to append, because until then it
+// delays no caller.
 bool Settler::NeedsSpace() const {
   return (hooks_.is_disk_full != nullptr && hooks_.is_disk_full()) ||
          (is_append_wanted_ && hooks_.is_journal_full != nullptr && hooks_.is_journal_full());
@@ -460,7 +462,7 @@ void Settler::MeasureRate(Instant now) {
   bytes_per_second_ = measured_bytes_ / measured_seconds_;
 }
 
-// Returns the delay that keeps the settler just a little faster than the incoming data. The delay shrinks as the
+// Returns a delay that slows the settler down to a little above the rate of appends. The delay shrinks as the
 // journal fills. It reaches zero at half full, before back pressure slows the producers down.
 absl::Duration Settler::PacingDelay(Instant begun) const {
   if (hurry_until_.has_value()) return absl::ZeroDuration();

@@ -5,14 +5,14 @@
 // restart has little to replay.
 //
 // The settler takes the partition whose oldest batch has waited longest. It settles all batches of a quiet partition at
-// once, so that partition gets only one write each time the journal wraps around. For a busy partition it settles one
-// journal segment's batches at a time, so that space is freed in small steps. This class decides when to write.
-// SettlerRound does the writing: a round visits several partitions and then syncs them together.
+// once, so that partition gets only one write each time the journal wraps around. For a busy partition it settles only
+// the batches of one journal segment at a time, so that space is freed in small steps. This class decides when to
+// write. SettlerRound does the writing: a round visits several partitions and then syncs them together.
 //
 // The settler works in steps of a few MiB and no faster than necessary, because its writes slow down every flush of the
 // journal. Visiting a partition also has a fixed cost. The settler therefore rests between rounds if many partitions
-// are queued and only the age of their batches makes them due. All methods may be called from any thread unless their
-// comment says otherwise. The work runs on `executor`.
+// are queued and none of them is urgent. All methods may be called from any thread unless their comment says otherwise.
+// The work runs on `executor`.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
 #define QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
 
@@ -43,7 +43,7 @@ bool IsWorthRetrying(const absl::Status& error);
 
 // Tracks the partitions that can't settle because of a problem with their own directory, such as wrong permissions.
 // Such a partition leaves the settler's queue and is retried with backoff. The partition's batches stay in the journal.
-// Further batches are refused, because they would keep more journal segments from being recycled.
+// New appends to the partition are refused, because they would keep more journal segments from being recycled.
 //
 // Any thread may call Check. Only the settler's thread may call the other methods.
 class UnusableDirectories {
@@ -54,7 +54,7 @@ class UnusableDirectories {
   // Records a failure of a partition that the caller has already requeued. The first failure leaves the partition
   // queued, because the directory may only be missing, and the next attempt recreates it.
   void OnFailure(const PartitionKey& key, const absl::Status& cause);
-  // Forgets the partitions that have settled or are gone. Returns true if one of them had left the settler's queue.
+  // Forgets the partitions that have settled or are gone. Returns true if appends to any of them were being refused.
   bool ForgetSettled();
   // Queues the partitions whose backoff is over by `until`.
   void RetryDue(Instant until);
@@ -85,7 +85,7 @@ class Settler {
     std::function<uint64_t()> durable_end;            // returns the journal's durable end
     std::function<void()> freed;                      // called when the journal may have space again
     std::function<void(const absl::Status&)> failed;  // called when the disk has returned an error
-    std::function<void()> touch;                      // writes an empty frame; catalogs are named by journal position
+    std::function<void()> touch;                      // advances the journal's position with an empty frame
     // While the disk is full, the settler doesn't rest, because it may free space by deleting obsolete files.
     std::function<bool()> is_disk_full = nullptr;
     std::function<bool()> is_journal_full = nullptr;  // whether appends must wait for journal space
@@ -105,17 +105,19 @@ class Settler {
     waits_for_limits_ = false;
     Wake();
   }
-  // Signals that a caller appends, or waits to append. From then on, a full journal ends the wait for segment limits.
+  // Signals that a caller appends, or waits to append. From then on, the settler stops waiting for OnSegmentLimitsSet
+  // if the journal is full.
   void OnAppendWanted() {
     if (waits_for_limits_) is_append_wanted_ = true;
   }
-  // Executor's thread only. catalogs_written counts the catalogs since startup; WantCatalogs requests two new ones.
+  // Executor's thread only. catalogs_written counts the catalog files written since startup. WantCatalogs requests two
+  // more.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
   [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // executor's thread only
   void SettleSoon();    // executor's thread only; makes all batches now in the journal due
   void SaveCatalogs();  // like WantCatalogs, but callable from any thread
-  // Deletes a partition's directory ahead of time, when the journal is too full to record the partition's removal.
+  // Deletes a partition's directory ahead of time, when the disk is too full for the journal to record the removal.
   void RemoveEarly(const PartitionKey& key);
   // Whether the last step failed for a transient reason, such as a full disk. The settler retries by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
@@ -152,15 +154,15 @@ class Settler {
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
   [[nodiscard]] absl::Duration PacingDelay(Instant begun) const;
   [[nodiscard]] absl::Duration SweepPause() const;  // the pause after this step's deletions
-  // Whether many partitions are queued, and nothing but their age makes them due.
+  // Whether many partitions are queued, and they are due only because their batches are old.
   [[nodiscard]] bool MayRest() const;
   [[nodiscard]] absl::Duration RestAfter(size_t visits, absl::Duration taken) const;
   // Returns the next partition to settle, or nullopt if none is due.
   std::optional<PartitionKey> NextPartition();
   absl::Status FinishRound();
 
-  // Whether journal segments whose batches have all settled should be freed now. A segment can be freed only after two
-  // more catalog files are written, because two catalog files are kept on disk and recovery may use either.
+  // Whether it is time to free the journal segments whose batches have all settled. Two catalog files are kept on disk,
+  // and recovery may use either. So freeing a segment takes two new catalog files.
   [[nodiscard]] bool MustFree() const;
   [[nodiscard]] bool CatalogIsDue(bool is_wanted);
   absl::Status WriteNewCatalog();
@@ -191,7 +193,7 @@ class Settler {
   std::deque<Tick> ticks_;
   SettlerRound round_;
   uint64_t step_bytes_ = 0;
-  size_t rests_after_ = 0;             // size of the round that the settler now rests after; 0 if no rest is due
+  size_t rests_after_ = 0;             // number of visits in the last round, if a rest is due; otherwise 0
   std::optional<Instant> busy_since_;  // start of the busy period that MeasureRate measures next
   double measured_bytes_ = 0;
   double measured_seconds_ = 0;

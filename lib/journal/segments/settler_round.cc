@@ -21,8 +21,8 @@ constexpr uint64_t kVisitsPerSegmentMax = 16;
 // A visit to a directly written partition writes no batches. Such a visit still adds this many bytes to
 // `step_bytes`, so that a step with many of these visits reaches kStepBytes and ends.
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
-// Limits the visits in a round, because Has() searches them linearly. The limit on bytes isn't enough, because a visit
-// that only deletes files writes nothing.
+// Limits the number of visits in a round, because Has() searches them linearly. The limit on bytes isn't enough,
+// because a visit that only deletes files writes nothing.
 constexpr size_t kVisitsMax = 1024;
 // Direct I/O syncs each write, which pays off only for large writes. A large write has at least
 // segment_bytes / kLargeWritesPerSegment bytes, which is 1 MiB by default.
@@ -94,8 +94,9 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
     if (!log.has_value()) return absl::OkStatus();
     log->sweep = log->sweep || sweep;
     // A deleted topic and a recreated topic of the same name share a directory name. The deleted topic's log stays in
-    // the catalog until the broker adds "-stray" to that directory's name. If the other topic owns the directory, this
-    // visit fails, because taking the directory would destroy the owner's records.
+    // the catalog until the broker adds "-stray" to that directory's name. While both are in the catalog, only one owns
+    // the directory. A visit to the other topic must fail, because taking the directory would destroy the owner's
+    // records.
     const absl::StatusOr<Uuid> owner = directories_.ForeignTopic(key, log->topic);
     if (!owner.ok()) return owner.status();
     const bool is_taken = catalog_->With([&](const Catalog& catalog) {
@@ -117,7 +118,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
     if (absl::Status status = directories_.Sweep(key, *log, truncates); !status.ok()) return status;
     if (log->settled_before) sweep_time_ += options_.clock->Now() - began;
   }
-  // Don't append after damage in the same segment, where a reader might not find the new batches.
+  // Roll a new segment if the last segment is damaged, because a reader might not find batches after the damage.
   if (!log->segments.empty() && !log->damaged.empty() && log->damaged.back().end > log->segments.back().base)
     log->roll = true;
   Visit visit;

@@ -9,9 +9,8 @@
 // write. The bytes before that end never change, so a reader never gets a mixture of old and new bytes.
 //
 // Large writes bypass the page cache (direct_io_appender.h), unless a consumer has recently read from any segment.
-//
-// If the DirectWriter (direct_writer.h) writes a partition, a visit copies no batches. The visit only writes producer
-// snapshots, and renames or removes the files of closed segments.
+// A busy partition's appends may bypass the journal (direct_writer.h). A visit to such a partition copies no batches.
+// The visit only writes producer snapshots, and renames or removes the files of closed segments.
 //
 // Only the settler's thread may use a round.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_ROUND_H_
@@ -50,8 +49,8 @@ class SegmentLimitsTable {
   std::map<PartitionKey, SegmentLimits> limits_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Returns how many segments the DirectWriter may keep open. The DirectWriter and the settler together may use half of
-// `open_files`.
+// Returns the number of segments that the DirectWriter may keep open. The DirectWriter and the settler together may use
+// half of `open_files`.
 inline size_t DirectFilesMax(const JournalOptions& options) {
   return options.direct_bytes == 0 ? 0 : options.open_files / 8;
 }
