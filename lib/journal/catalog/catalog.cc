@@ -23,8 +23,8 @@ const PartitionLog* Catalog::Find(const PartitionKey& key) const {
 
 PartitionLog* Catalog::FindFor(const FrameHeader& frame) {
   PartitionLog* log = Find(frame.key);
-  // Skip a frame that the catalog already reflects. Also skip a frame of an unknown partition: the catalog already
-  // reflects the later frame that removes the partition.
+  // Skip a frame (a journal entry) that the catalog already reflects. Also skip a frame of an unknown partition: a
+  // later frame removes that partition, and the catalog already reflects the removal.
   const bool known = log != nullptr && frame.position < log->as_of;
   return known ? nullptr : log;
 }
@@ -53,10 +53,10 @@ void Catalog::ReplayExtent(const FrameHeader& frame, const Extent& extent) {
   ApplyExtent(frame, extent);
   PartitionLog* log = FindFor(frame);
   if (log == nullptr) return;
-  log->sweep = true;  // a crash may have left batches without an extent
+  log->sweep = true;  // a crash may have left batches in the segment that no journal frame covers
   if (!extent.is_first) return;
-  // Drop the pending removals of older partitions with the same directory name. Those removals finished before direct
-  // writes began. Running them again would delete this partition's records.
+  // Drop the pending removals of older partitions with the same directory name. Those directories were already deleted
+  // before this partition's direct writes began. Deleting them again would delete this partition's records.
   std::erase_if(removals, [&](const Removal& removal) {
     return removal.key.partition == frame.key.partition && removal.topic == log->topic;
   });
@@ -206,7 +206,7 @@ void Catalog::QueueAll() {
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
   if (std::exchange(log->queued, true)) return;
   // A partition with no data in the journal is queued at the current position. The partition may append batches while
-  // it is queued, and that position keeps the journal from purging them.
+  // it is queued, and that position keeps the journal from discarding them.
   if (position == UINT64_MAX) position = applied;
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });

@@ -1,10 +1,9 @@
 // File: journal/catalog/catalog.h
 //
 // The catalog is a data directory's manifest. It holds the durable state of every partition: its segments, offsets and
-// epochs.
-// The partitions share one write-ahead log, the journal, whose entries are called frames. Once a group of frames is on
-// disk, the journal's writer applies the group to the catalog. Recovery applies the same frames with the same code, and
-// so reaches the same state.
+// epochs. The partitions share one write-ahead log, the journal, whose entries are called frames. Once a group of
+// frames is on disk, the journal's writer applies the group to the catalog. Recovery applies the same frames with the
+// same code, and so reaches the same state.
 //
 // Catalog isn't thread-safe; SharedCatalog is.
 #ifndef QUORATE_JOURNAL_CATALOG_CATALOG_H_
@@ -58,7 +57,7 @@ class Catalog {
   void ApplyChange(const FrameHeader& frame, const Change& change);
   void ApplySnapshot(const FrameHeader& frame, Offset offset, uint32_t snapshot_bytes);
   void ApplyWatermark(uint64_t position, const Watermark& watermark);
-  // Applies a frame during recovery. False if its body is malformed.
+  // Applies a frame during recovery. Returns false if its body is malformed.
   bool Replay(const FrameHeader& frame, absl::string_view body);
 
   // Call after a replay. Finds every partition that has data in the journal, and adds it to `unsettled`.
@@ -78,7 +77,7 @@ class Catalog {
   uint64_t applied = 0;          // all frames below this journal position have been applied
   uint64_t appends = 0;          // number of batch frames and extent frames applied since startup
   uint64_t unsettled_bytes = 0;  // size of the batches that are in the journal but in no segment yet
-  // The bytes of segments that fell below a log start offset, since the settler last reset this count.
+  // The total size of the segments that fell below their log start offset. The settler resets this count.
   uint64_t expired_bytes = 0;
 
  private:
@@ -86,7 +85,7 @@ class Catalog {
   void ReplayExtent(const FrameHeader& frame, const Extent& extent);
   void ReplayDamage(const FrameHeader& frame, absl::string_view text);
 
-  uint64_t generations_ = 0;  // the last generation that was given to a partition
+  uint64_t generations_ = 0;  // the last value given to a PartitionLog::generation
 };
 
 // The catalog behind a lock. The journal's writer, the settler and the readers share it, so the function passed to

@@ -120,7 +120,7 @@ void AppendRemoval(const Removal& removal, std::string* out) {
   AppendKey(EntryType::kRemoval, removal.key, removal.topic, out);
 }
 
-// Adds the entries of one block to `catalog`. False if they are malformed.
+// Adds the entries of one block to `catalog`. Returns false if they are malformed.
 bool ReadEntries(absl::string_view block, Catalog* catalog) {
   ByteReader reader(block);
   while (!reader.AtEnd()) {
@@ -148,7 +148,7 @@ constexpr size_t kHeaderSumAt = CatalogHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kBlockHeadBytes = 8;           // u32 length, u32 CRC-32C
 constexpr size_t kBlockTargetBytes = 1u << 20;  // a block ends once its entries reach this size
 constexpr size_t kBlockBytesMax = 1u << 28;
-constexpr int kEntriesPerSlice = 256;  // kept small, because TakeSlice's caller holds a lock that the writer needs
+constexpr int kEntriesPerSlice = 256;  // small, because TakeSlice holds up the journal's writer while it runs
 
 std::string EncodeHeader(const CatalogHeader& header, DirectoryId id) {
   std::string out;
@@ -202,7 +202,8 @@ void AddNeeds(const PartitionLog& log, WrittenCatalog* written) {
   }
 }
 
-// Appends to `out` up to kEntriesPerSlice partitions that follow the key `*last`. Returns false when none are left.
+// Encodes the partitions after the key `*last` into `out`, at most kEntriesPerSlice of them. Returns false when none
+// are left.
 bool TakeSlice(const Catalog& catalog, std::optional<PartitionKey>* last, WrittenCatalog* written, std::string* out) {
   auto next = last->has_value() ? catalog.partitions.upper_bound(**last) : catalog.partitions.begin();
   for (int i = 0; i < kEntriesPerSlice && next != catalog.partitions.end(); ++i, ++next) {

@@ -2,8 +2,8 @@
 //
 // Reads and writes the catalog file (docs/internals/formats/catalog.md), a checkpoint of every partition's state.
 // Recovery reads the file, and then replays the journal (the shared write-ahead log) from `replay_from` on. The journal
-// keeps growing while the file is written. Each partition's entry therefore stores how far the journal had got
-// when that partition's state was copied.
+// keeps growing while the file is written. Each partition's entry therefore stores the journal position at which that
+// partition's state was copied.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_
@@ -37,9 +37,9 @@ struct WrittenCatalog {
   uint64_t replay_from = 0;
   uint64_t needs_from = 0;  // the catalog needs all of the journal from here on
   uint64_t bytes = 0;
-  // If a partition's directory is unusable, its data must stay in the journal. These are the sorted positions of such
-  // data. The journal segments that hold them are kept even if they lie below `needs_from`. The file's header stores
-  // only the minimum of `needs_from` and these positions.
+  // If a partition's directory is unusable, its data must stay in the journal. `pinned` lists the positions of that
+  // data, sorted. The journal segments with these positions are kept even if they lie below `needs_from`. The file's
+  // header stores only the minimum of `needs_from` and these positions.
   std::vector<uint64_t> pinned = {};
 };
 

@@ -22,7 +22,7 @@ bool RemoveRange(OffsetRange range, std::vector<OffsetRange>* ranges);
 const OffsetRange* NextRange(const std::vector<OffsetRange>& ranges, Offset offset);
 
 // Returns a text such as "[2-3,7-9] description". The catalog has little space for this text, so only the first ranges
-// are stored. The scrubber, which verifies segments in the background, finds the others again.
+// are stored. The scrubber, which verifies segments in the background, finds the omitted ranges again.
 std::string EncodeDamage(const std::vector<OffsetRange>& ranges, absl::string_view description);
 // Parses the output of EncodeDamage: adds the ranges to `ranges`, and returns the description. If `text` lists no
 // ranges, all of it is the description.

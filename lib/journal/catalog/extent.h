@@ -26,8 +26,8 @@ struct Extent {
   // True if the batches were durable before the frame was written. If false, all of the batches are at the end of the
   // last segment.
   bool is_synced = false;
-  // True if the partition's preceding batches went through the journal. Those batches have since been copied to the
-  // segments, but no frame records that copy. This extent's `segments` therefore lists the whole log.
+  // True if the partition's preceding batches went through the journal. Those batches have been copied to the segments,
+  // but no earlier frame says so. This extent's `segments` therefore lists the whole log.
   bool is_first = false;
   uint32_t checksum = 0;  // see ExtendExtentChecksum
   BatchesSummary batches;

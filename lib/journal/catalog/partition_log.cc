@@ -209,7 +209,8 @@ bool PartitionLog::MarkDamaged(OffsetRange range, absl::string_view description)
 bool PartitionLog::ClearDamage(OffsetRange range) {
   if (!RemoveRange(range, &damaged)) return false;
   if (damaged.empty()) damage.clear();
-  // Compaction has skipped all segments up to the damage, so they may still have duplicate keys. Mark them as dirty.
+  // Compaction skips all segments up to the end of the damage, so they may still have duplicate keys. Mark them as
+  // dirty.
   cleaned_to = std::min(cleaned_to, start);
   pass = 0;
   return true;
@@ -235,8 +236,8 @@ void PartitionLog::DropUselessSnapshots() {
                               [](Offset offset, const LogSegment& segment) { return offset < segment.base; });
     };
     const bool last_of_segment = i + 1 == snapshots.size() || segment_of(snapshots[i]) != segment_of(snapshots[i + 1]);
-    // A truncation never goes below the high watermark. Keep the two snapshots nearest to the high watermark, one on
-    // each side.
+    // A truncation normally stays at or above the high watermark. Keep the two snapshots nearest to the high watermark,
+    // one on each side.
     const bool at_watermark = (i == 0 || snapshots[i - 1].offset <= high_watermark) &&
                               (i + 1 == snapshots.size() || snapshots[i + 1].offset > high_watermark);
     if (!below_start && (newest || last_of_segment || at_watermark)) {

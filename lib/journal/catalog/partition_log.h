@@ -4,8 +4,8 @@
 // change is a method here. Recovery replays the journal through the same methods, and so reaches the same state.
 //
 // The journal is the write-ahead log that all partitions share. A background writer, the settler, copies batches from
-// the journal to the segments. A batch that has been copied has "settled". A "sweep" cleans the partition's directory
-// of all files and bytes that this state doesn't list.
+// the journal to the segments. A batch that has been copied has "settled". A "sweep" deletes everything in the
+// partition's directory that this state doesn't list.
 //
 // These types do no locking; their owner must synchronize access.
 #ifndef QUORATE_JOURNAL_CATALOG_PARTITION_LOG_H_
@@ -39,7 +39,7 @@ struct Run {
 
 struct ProducerSnapshot {
   Offset offset;
-  uint64_t position = 0;  // its journal position; 0 once it has been copied to the file OFFSET.note
+  uint64_t position = 0;  // position in the journal; 0 once the snapshot is in the file OFFSET.note
   uint32_t bytes = 0;
   friend bool operator==(const ProducerSnapshot&, const ProducerSnapshot&) = default;
 };
@@ -69,11 +69,11 @@ struct PartitionLog {
   std::string damage;  // describes the corruption, with file and offset; empty if none is known
   std::vector<OffsetRange> damaged;  // the offsets that can't be read; sorted and disjoint
   Offset cleaned_to;                 // compaction left no duplicate keys below this offset
-  // Set if the leader epoch has decreased from one batch to the next. `epochs` then no longer gives each batch's epoch.
+  // Set if the leader epoch has decreased from one batch to the next. `epochs` is then wrong for some batches.
   bool epochs_fell = false;
 
   // ---- In memory only ----
-  uint64_t generation = 0;      // changes when segments or runs are removed, which invalidates a copy in progress
+  uint64_t generation = 0;      // changes when segments or runs are removed; reads and copies in flight check it
   bool settled_before = false;  // batches have settled since startup, so the last segment has no crash leftovers
   bool roll = false;            // the next batch that settles starts a new segment
   bool truncate_later = false;  // a segment file is too long, but a reader may still use its excess bytes
@@ -106,7 +106,7 @@ struct PartitionLog {
   [[nodiscard]] std::vector<LogPart> Parts() const;
   [[nodiscard]] uint64_t TotalBytes() const;
   [[nodiscard]] uint64_t RunBytes() const;              // size of the batches that are still in the journal
-  [[nodiscard]] Offset SegmentEnd(size_t index) const;  // the offset after the segment's last batch, or a little above
+  [[nodiscard]] Offset SegmentEnd(size_t index) const;  // the first offset of the next segment or run, or else `end`
   [[nodiscard]] uint64_t OldestPosition() const;        // the oldest journal position still needed, or UINT64_MAX
   [[nodiscard]] Offset UndamagedEnd() const { return damaged.empty() ? end : damaged.front().begin; }
   [[nodiscard]] Epoch LastBatchEpoch() const;  // returns -1 if there is no batch
@@ -120,8 +120,8 @@ struct PartitionLog {
   void DropUselessSnapshots();
 };
 
-// Applies retention (K-L33, K-L34), and returns the new log start offset. Whole segments that exceed `limits` are
-// dropped, oldest first, up to the first segment that must stay. Only segments below the high watermark are dropped.
+// Applies retention (K-L33, K-L34), and returns the new log start offset. Whole segments are dropped, oldest first,
+// until the oldest remaining segment is within `limits`. Only segments below the high watermark are dropped.
 Offset StartAfterRetention(const PartitionLog& log, const RetentionLimits& limits, Offset high_watermark,
                            int64_t now_ms);
 
