@@ -1,11 +1,11 @@
 // File: journal/compaction/compaction_pass.h
 //
 // One compaction pass over a partition's segments. The pass keeps the newest record of each key (K-L40 to K-L46), and
-// reads the segments three times. The first read surveys transactions and producers. The second finds the newest offset
-// of each key. The third copies the retained records into new segments. Each new segment replaces a group of old
-// segments, but only once the caller has written the corresponding Change to the journal.
+// reads the segments three times. The first read surveys transactions and producers. The second read finds the newest
+// offset of each key. The third read copies the retained records into new segments. Each new segment replaces a group
+// of old segments, but only once the caller has written the corresponding Change to the journal.
 //
-// Not thread-safe. It works in steps of a few milliseconds and blocks only for the disk.
+// Not thread-safe. The pass works in steps of a few milliseconds, and blocks only on disk I/O.
 #ifndef QUORATE_JOURNAL_COMPACTION_COMPACTION_PASS_H_
 #define QUORATE_JOURNAL_COMPACTION_COMPACTION_PASS_H_
 
@@ -66,8 +66,8 @@ std::string EmptyBatch(const wire::Batch& batch);
 
 // ---- Compaction pass ------------------------------------------------------------------------------------------------
 
-// The facts that compaction needs before it drops anything: how each transaction ended, and which batch is each
-// producer's last. Both are read from the batch headers and the markers.
+// Collects the facts that compaction needs before it drops anything: how each transaction ended, and which batch is
+// each producer's last. The survey reads only batch headers and transaction markers.
 //
 // Not thread-safe.
 class CompactionSurvey {
@@ -131,8 +131,8 @@ class CompactionPass {
     Offset cleaned_to;            // no key occurs twice below this offset
     Offset log_start;
     std::vector<EpochStart> epochs;  // empty if unknown
-    // Set if `log` omits earlier segments. They may hold older values of a key, so no tombstone or marker may be
-    // dropped.
+    // Set if `log` omits earlier segments. Those segments may hold older values of a key, so no tombstone or marker may
+    // be dropped.
     bool is_partial = false;
     uint64_t number = 0;  // identifies the pass; never used twice
     SegmentLimits segment_limits;
@@ -157,7 +157,7 @@ class CompactionPass {
   [[nodiscard]] const Change& change() const { return change_; }
   // The damaged offsets, after Step has returned kCorruption.
   [[nodiscard]] OffsetRange damaged() const { return damaged_; }
-  // Removes the segments that were written but replaced nothing.
+  // Removes the new segment that is still being written, if there is one.
   void Discard();
 
  private:
@@ -194,7 +194,7 @@ class CompactionPass {
   std::unique_ptr<LogWriter> writer_;
   bool is_out_of_space_ = false;  // if set, nothing more is written; the pass fails if the group needs changes
   bool differs_ = false;          // something in the group was changed or dropped
-  absl::flat_hash_set<int64_t> open_data_;  // producers whose current transaction has retained records
+  absl::flat_hash_set<int64_t> open_data_;  // producers with retained records in their current transaction
   Change change_;
 };
 

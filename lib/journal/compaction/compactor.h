@@ -3,8 +3,8 @@
 // Chooses a partition, runs a compaction pass, and replaces the old segments with the pass's output (K-L40, K-L47).
 // Passes run one at a time, the dirtiest log first. A pass runs in small steps, because it shares a thread with the
 // settler. The settler copies batches from the journal (the shared write-ahead log) to the segments. Recovery may start
-// from either of the two catalog files (checkpoints) on disk. A pass touches only segments that both files list, so
-// that recovery never replays a compacted batch from the journal.
+// from either of the two catalog files (checkpoints) on disk. A pass touches only segments that both catalog files
+// list, so that recovery never replays a compacted batch from the journal.
 //
 // On a full disk, appends are refused, so the active segment would never roll. A pass then compacts that segment too,
 // and ignores the minimum dirty ratio.
@@ -68,8 +68,8 @@ class Compactor {
     bool known = false;  // both catalog files on disk list the job's dirty segments
   };
 
-  // A partition whose last pass ran out of space and replaced nothing. A new pass would only write and discard the same
-  // bytes.
+  // A partition whose last pass ran out of space and replaced nothing. Without more space, a new pass would fail in the
+  // same way.
   struct Postponed {
     absl::Status cause;
     uint64_t room = 0;  // the space that wasn't enough
@@ -103,7 +103,7 @@ class Compactor {
   PartitionKey key_;                      // the partition of the running pass
   uint64_t number_ = 0;                   // the number of the running pass
   uint64_t room_ = 0;                     // the disk space that the running pass may use
-  bool has_replaced_ = false;             // the running pass has replaced a segment, so the next one gets further
+  bool has_replaced_ = false;             // the running pass has replaced a segment, so a retry is worthwhile
   std::function<bool()> permitted_;       // CompactionLimits::permitted of the running pass
   std::unique_ptr<CompactionPass> pass_;  // null if no pass is running
 };
