@@ -24,7 +24,7 @@ namespace quorate::journal {
 
 namespace {
 
-// Reads the batches of a partition's segment in order, in large chunks, for callers that scan all of it.
+// Reads all batches of a segment in order, in large chunks.
 //
 //   LogScanner scanner(file, path, log);
 //   while (true) {
@@ -180,9 +180,9 @@ absl::Status Copier::FindFiles() {
   return absl::OkStatus();  // List() sorts the zero-padded names, so sources_ is in offset order
 }
 
-// Returns the offset of the partition in `directory` from Kafka's checkpoint file `name`, or 0 if there is no entry.
-// Kafka keeps these files in the directory's parent. Returns kNoOffset if the file is missing, or if the directory
-// isn't named TOPIC-PARTITION.
+// Looks a partition up in Kafka's checkpoint file `name`, and returns its offset, or 0 if there is no entry.
+// `directory` is the partition's directory, and the checkpoint file is in its parent. Returns kNoOffset if the file is
+// missing, or if the directory isn't named TOPIC-PARTITION.
 absl::StatusOr<Offset> ReadCheckpointOf(FileSystem* files, absl::string_view directory, absl::string_view name) {
   while (absl::EndsWith(directory, "/")) directory.remove_suffix(1);
   const size_t slash = directory.rfind('/');
@@ -206,7 +206,7 @@ absl::StatusOr<Offset> ReadCheckpointOf(FileSystem* files, absl::string_view dir
 }
 
 // Tries the source's path as it is given, because Kafka's directory may be a symbolic link to another disk. Then tries
-// the resolved path, because the given one may be "." or a link to Kafka's directory.
+// the resolved path, because the given path may be "." or a link to Kafka's directory.
 absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
   absl::StatusOr<Offset> given = ReadCheckpointOf(job_.files, job_.from, name);
   if (!given.ok() || *given > Offset(0)) return given;

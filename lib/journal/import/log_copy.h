@@ -1,8 +1,8 @@
 // File: journal/import/log_copy.h
-//
-// Copies the log of a partition that a Kafka broker wrote and closed, so that it can be imported (Journal::Import).
+// Copies a partition's log from a Kafka broker that has shut down, so that the log can be imported (Journal::Import).
 // Every batch is checked: its checksum, its offsets, its leader epoch. The copy has the same batches in the same
-// segments, with new indexes, in a directory that belongs to no partition yet. After a crash the copy starts over.
+// segments, with new indexes. It is written to a directory that belongs to no partition yet. After a crash the copy
+// starts over.
 //
 // The source's leader epochs belong to another cluster, and mean nothing here. In the copy, all batches have epoch 0,
 // so that this cluster's leaders never write a lower epoch. The producer ids belong to the other cluster too. The copy
@@ -49,7 +49,7 @@ struct CopiedLog {
   uint64_t batches = 0;
   uint64_t bytes = 0;
   bool is_start_known = false;  // false if Kafka's checkpoint wasn't found; `start` is then the first segment's base
-  uint64_t offsets_between_segments = 0;  // offsets that no batch has, after a compaction or the loss of a segment
+  uint64_t offsets_between_segments = 0;  // size of the offset gaps left by compaction or a lost segment
 };
 
 // Fails with kInvalidArgument if the source isn't a partition's directory, or wasn't shut down cleanly. A kCorruption
