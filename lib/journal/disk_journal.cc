@@ -337,7 +337,7 @@ absl::Status DiskJournal::MoveAside(const PartitionKey& key) {
     return log->topic;
   });
   if (!topic.has_value()) return absl::OkStatus();
-  if (!settled) return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the partition has not settled yet");
+  if (!settled) return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the partition is still being written");
   return PartitionDirectories(options_.files, options_.path).MakeStray(key, *topic);
 }
 

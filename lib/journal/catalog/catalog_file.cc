@@ -251,8 +251,8 @@ absl::StatusOr<CatalogHeader> ReadHeader(File* file, const std::string& path, Di
   if (magic != kMagic || version == 0) return CorruptionError(path, 0, "this isn't a catalog");
   if (version > kVersion) {
     return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
-                     absl::StrCat(path, " has version ", version, ", and this release reads those up to ", kVersion,
-                                  ": start the release that wrote it, or a later one"));
+                     absl::StrCat(path, " has version ", version, ", but this release reads only versions up to ",
+                                  kVersion, ": start the release that wrote it, or a later one"));
   }
   if (Uuid(high, low) != id.value()) return CorruptionError(path, 0, "it belongs to another data directory");
   return header;

@@ -244,7 +244,7 @@ absl::Status Copier::Check(const wire::Batch& batch, const std::string& path, ui
   const wire::BatchHeader& header = batch.header;
   if (header.last_offset_delta < 0 || header.records_count < 0 ||
       header.records_count > int64_t{header.last_offset_delta} + 1) {
-    return CorruptionError(path, position, "a batch's numbers of records and offsets don't fit together");
+    return CorruptionError(path, position, "a batch's record count doesn't match its offset range");
   }
   if (header.partition_leader_epoch < epoch_) {
     return CorruptionError(
@@ -259,7 +259,8 @@ absl::Status Copier::Check(const wire::Batch& batch, const std::string& path, ui
 absl::Status Copier::CopySegment(const LogSegment& source) {
   const std::string path = JoinPath(job_.from, OffsetFileName(source.base, kLogSuffix));
   if (source.base < end_) {
-    return CorruptionError(path, 0, absl::StrCat("the file before it ends at offset ", end_.value()));
+    return CorruptionError(path, 0,
+                           absl::StrCat("it overlaps the previous segment, which ends at offset ", end_.value()));
   }
   const Offset expected = std::max(end_, out_.start);
   if (source.base > expected) out_.offsets_between_segments += static_cast<uint64_t>(source.base - expected);

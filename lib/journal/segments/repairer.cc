@@ -97,7 +97,7 @@ class Repairer::Rewrite {
       for (absl::string_view rest = slice.memory; const auto batch = wire::TakeBatch(&rest);) {
         const Offset behind(batch->header.next_offset());
         if (behind <= repaired_.end || Offset(batch->header.base_offset) >= end) continue;
-        if (behind > bounds_.end) return InvalidError("a batch reaches beyond the segment that it is to repair");
+        if (behind > bounds_.end) return InvalidError("a batch extends beyond the segment under repair");
         // Skip a batch whose leader epoch doesn't match this log's epochs. This replica never had that batch, because
         // the leader had compacted it away before the replica first fetched the range.
         if (!HasRightEpoch(bounds_, batch->header)) continue;
@@ -236,7 +236,7 @@ absl::Status Repairer::Begin(const Call& call) {
       return InvalidError(absl::StrCat("offset ", from.value(), " isn't damaged"));
     }
     is_in_journal = log->segments.empty() || from >= log->SegmentEnd(log->segments.size() - 1);
-    if (is_in_journal) return RepairLater("the damaged batches haven't settled yet");
+    if (is_in_journal) return RepairLater("the damaged batches aren't in a segment yet");
     if (log->pass != 0 || log->direct || parts_.settler->IsSettling(call.key)) {
       return RepairLater("the segments are being written");
     }
@@ -272,7 +272,7 @@ absl::Status Repairer::Begin(const Call& call) {
   phase_ = Phase::kBefore;
   if (!parts_.has_free_space(bytes)) {
     status = MakeError(Reason::kDiskFull, Outcome::kNotApplied,
-                       absl::StrCat("no space to repair a segment: that takes ", bytes, " bytes for a while"));
+                       absl::StrCat("no space to repair a segment: the repair temporarily needs ", bytes, " bytes"));
   }
   // The partition's directory may be missing, or may belong to another topic.
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);

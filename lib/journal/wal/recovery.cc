@@ -283,8 +283,8 @@ absl::Status Recovery::ReplayAll() {
     if (old_[i].file.end() <= replay_from_ || old_[i].file.position >= limits[i]) continue;
     // `cancels_from` is where the previous segment's frames end. If replay hasn't got that far, a segment is missing.
     if (old_[i].header.has_value() && old_[i].header->cancels_from > std::max(reached, replay_from_)) {
-      return CorruptionError(options_.path, 0,
-                             absl::StrCat("the journal's part from position ", reached, " on is gone", kRemedy));
+      return CorruptionError(
+          options_.path, 0, absl::StrCat("the journal file that continues at position ", reached, " is gone", kRemedy));
     }
     if (absl::Status status = ReplaySegment(old_[i], limits[i]); !status.ok()) return status;
     reached = limits[i];
@@ -561,7 +561,7 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
       if (absl::Status status = source.file->ReadAt(copy.position - source.position, length, &frame); !status.ok()) {
         return status;
       }
-      if (frame.size() != length) return CorruptionError(source.path, copy.position, "it became shorter");
+      if (frame.size() != length) return CorruptionError(source.path, copy.position, "the file shrank during recovery");
     } else {
       frame = std::exchange(pending.corrected, {});
       pending.damage.clear();

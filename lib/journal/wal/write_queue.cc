@@ -93,7 +93,7 @@ absl::Status WriteQueue::CheckAppends(const std::vector<PartitionAppend>& append
                                       const std::vector<BatchesSummary>& summaries) {
   if (bytes_ > bytes_max_) {
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     absl::StrCat("more than ", bytes_max_, " bytes wait for the journal"));
+                     absl::StrCat("more than ", bytes_max_, " bytes are queued for the journal"));
   }
   for (size_t i = 0; i < appends.size(); ++i) {
     const PartitionKey& key = appends[i].key;
@@ -101,7 +101,7 @@ absl::Status WriteQueue::CheckAppends(const std::vector<PartitionAppend>& append
     if (partition == nullptr) return UnknownPartition(key);
     if (summaries[i].bytes > kFrameBodyBytesMax) {
       return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                       absl::StrCat("one append to a partition has at most ", kFrameBodyBytesMax, " bytes"));
+                       absl::StrCat("one append to a partition must not exceed ", kFrameBodyBytesMax, " bytes"));
     }
     const bool twice = std::exchange(partition->call, last_call_ + 1) == last_call_ + 1;
     const bool lacks_predecessor = appends[i].previous_end != kNoOffset && appends[i].previous_end != partition->end;
@@ -205,7 +205,7 @@ void WriteQueue::SaveProducerSnapshot(PartitionKey key, Offset offset, std::stri
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
   if (call.refusal.ok() && call.snapshot.size() > kProducerSnapshotBytesMax) {
     call.refusal = MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                             absl::StrCat("a producer snapshot has at most ", kProducerSnapshotBytesMax, " bytes"));
+                             absl::StrCat("a producer snapshot must not exceed ", kProducerSnapshotBytesMax, " bytes"));
   }
   if (call.refusal.ok() && (offset.value() < 0 || offset > partition->end)) {
     call.refusal = InvalidError(absl::StrCat("the producer snapshot's offset ", offset.value(), " is outside the log"));
