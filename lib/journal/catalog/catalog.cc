@@ -23,8 +23,9 @@ const PartitionLog* Catalog::Find(const PartitionKey& key) const {
 
 PartitionLog* Catalog::FindFor(const FrameHeader& frame) {
   PartitionLog* log = Find(frame.key);
-  // Skip a frame (a journal entry) that the catalog already reflects. Also skip a frame of an unknown partition: a
-  // later frame removes that partition, and the catalog already reflects the removal.
+  // Skip a frame (a journal entry) that the catalog already reflects.
+  // Also skip a frame of an unknown partition. The partition is unknown because the catalog already
+  // reflects the later frame that removes the partition.
   const bool known = log != nullptr && frame.position < log->as_of;
   return known ? nullptr : log;
 }
@@ -38,6 +39,7 @@ void Catalog::ApplyBatches(const FrameHeader& frame, const BatchesSummary& batch
   Queue(frame.key, log, frame.position);
 }
 
+// An extent is a journal entry that points to batches that were written straight to their partition's segment.
 void Catalog::ApplyExtent(const FrameHeader& frame, const Extent& extent) {
   ++appends;
   PartitionLog* log = FindFor(frame);
@@ -53,7 +55,7 @@ void Catalog::ReplayExtent(const FrameHeader& frame, const Extent& extent) {
   ApplyExtent(frame, extent);
   PartitionLog* log = FindFor(frame);
   if (log == nullptr) return;
-  log->sweep = true;  // a crash may have left batches in the segment that no journal frame covers
+  log->sweep = true;  // a crash may have left batches without an extent
   if (!extent.is_first) return;
   // Drop the pending removals of older partitions with the same directory name. Those directories were already deleted
   // before this partition's direct writes began. Deleting them again would delete this partition's records.
