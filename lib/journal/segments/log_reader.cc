@@ -89,7 +89,7 @@ constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
 constexpr uint64_t kNearPartsOfTail = 8;  // readers are far behind if their lag exceeds tail_bytes divided by this
 
-bool MayPass(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
+bool IsTransientError(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
 
 }  // namespace
 
@@ -184,8 +184,8 @@ absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(size_t lane, const Part
       if (absl::Status damaged = CheckReadable(key, from); !damaged.ok()) return damaged;
       continue;
     }
-    Pieces slices = source->kind == Source::Kind::kJournal ? ReadRuns(key, *source, from, max_bytes)
-                                                           : ReadSegment(lane, key, *source, from, max_bytes);
+    MaybeSlices slices = source->kind == Source::Kind::kJournal ? ReadRuns(key, *source, from, max_bytes)
+                                                                : ReadSegment(lane, key, *source, from, max_bytes);
     if (!slices.ok()) return slices.status();
     if (!slices->has_value()) continue;
     if (!(*slices)->empty()) return **std::move(slices);
@@ -255,10 +255,10 @@ absl::StatusOr<std::string> LogReader::ReadToSettle(const Run& run, std::string*
   return frame;
 }
 
-LogReader::Pieces LogReader::ReadRuns(const PartitionKey& key, const Source& source, Offset from,
-                                      size_t max_bytes) const {
+LogReader::MaybeSlices LogReader::ReadRuns(const PartitionKey& key, const Source& source, Offset from,
+                                           size_t max_bytes) const {
   std::vector<BufferSlice> slices;
-  const auto mark = [&](OffsetRange range, const absl::Status& damage) -> Pieces {
+  const auto mark = [&](OffsetRange range, const absl::Status& damage) -> MaybeSlices {
     damage_->Mark(key, source.generation, range, damage.message());
     // The batches before the damage can be served.
     if (slices.empty()) return std::nullopt;
@@ -324,8 +324,8 @@ absl::StatusOr<std::shared_ptr<OpenSegmentFiles>> LogReader::OpenSegment(const P
   return log;
 }
 
-LogReader::Pieces LogReader::ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from,
-                                         size_t max_bytes) {
+LogReader::MaybeSlices LogReader::ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from,
+                                              size_t max_bytes) {
   {
     const Instant now = clock_->Now();
     const MutexLock lock(mutex_);
@@ -354,8 +354,8 @@ LogReader::Pieces LogReader::ReadSegment(size_t lane, const PartitionKey& key, c
   return ReadPart(key, source, log.get(), from, max_bytes);
 }
 
-LogReader::Pieces LogReader::ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
-                                      size_t max_bytes) const {
+LogReader::MaybeSlices LogReader::ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log,
+                                           Offset from, size_t max_bytes) const {
   SegmentScanner scanner(damage_->bad_blocks(), log->path, log->file.get(), log->index.get(), source.bounds,
                          std::min(max_bytes, kPartBytesMax) + wire::kBatchHeaderBytes);
   scanner.UsePool(buffers_.get());
@@ -551,7 +551,7 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
   // instead. The newer snapshot may hold the only state of a producer whose records were deleted.
   for (size_t i = log->snapshots.size(); i-- > 0 && state.snapshot_offset == kNoOffset;) {
     absl::StatusOr<std::string> snapshot = ReadSnapshot(key, log->topic, log->snapshots[i]);
-    if (MayPass(snapshot.status())) return snapshot.status();
+    if (IsTransientError(snapshot.status())) return snapshot.status();
     if (!snapshot.ok()) continue;
     state.snapshot_offset = log->snapshots[i].offset;
     state.snapshot = *std::move(snapshot);

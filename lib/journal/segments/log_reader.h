@@ -151,11 +151,11 @@ class LogReader {
   [[nodiscard]] absl::Status CheckReadable(const PartitionKey& key, Offset from) const;
 
   // Holds nullopt if the batches have moved meanwhile or damage was marked; the caller must then try again.
-  using Pieces = absl::StatusOr<std::optional<std::vector<BufferSlice>>>;
-  Pieces ReadRuns(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) const;
-  Pieces ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
-  Pieces ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
-                  size_t max_bytes) const;
+  using MaybeSlices = absl::StatusOr<std::optional<std::vector<BufferSlice>>>;
+  MaybeSlices ReadRuns(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) const;
+  MaybeSlices ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);
+  MaybeSlices ReadPart(const PartitionKey& key, const Source& source, OpenSegmentFiles* log, Offset from,
+                       size_t max_bytes) const;
   // Reads the run's frame into `*frame`, and returns its batches. Sets `*path` and `*position` to the journal file and
   // the position of the first batch. Returns nullopt if the run has been copied to the partition's segments, and its
   // journal file has been recycled.

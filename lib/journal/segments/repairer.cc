@@ -309,7 +309,7 @@ absl::StatusOr<absl::Duration> Repairer::TakeNextCall() {
   const auto next = std::find_if(calls_.begin(), calls_.end(), [this](const Call& call) { return call.key == key_; });
   if (next == calls_.end() && now < continue_by_) return continue_by_ - now;
   if (next == calls_.end() || next->range.begin != rewrite_->repaired().end) {
-    phase_ = Phase::kBehind;
+    phase_ = Phase::kAfter;
     return absl::ZeroDuration();
   }
   Call call = std::move(*next);
@@ -324,7 +324,7 @@ absl::StatusOr<absl::Duration> Repairer::TakeNextCall() {
   const Offset end = std::min(std::max(call.range.end, call.range.begin), limit);
   if (absl::Status status = rewrite_->Patch(end, call.batches); !status.ok()) return status;
   if (end == limit) {
-    phase_ = Phase::kBehind;
+    phase_ = Phase::kAfter;
   } else {
     continue_by_ = now + kContinuationWait;
     std::exchange(last_done_, nullptr)(end);

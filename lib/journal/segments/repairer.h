@@ -55,7 +55,7 @@ class Repairer {
     Journal::OffsetDone done;
   };
   class Rewrite;
-  enum class Phase { kBefore, kPatch, kBehind, kCommit, kCommitting };
+  enum class Phase { kBefore, kPatch, kAfter, kCommit, kCommitting };
 
   void Schedule(absl::Duration delay);
   void Step();

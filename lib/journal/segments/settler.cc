@@ -296,8 +296,9 @@ void Settler::Step() {
   if (!idle || !unusable_.empty()) {
     waits_for_tick_ = true;
     // A direct-write request that arrived during this step didn't wake the settler, so check for one.
-    const bool is_asked = catalog_->With([](const Catalog& catalog) { return !catalog.direct_requests.empty(); });
-    if (is_asked) return Schedule(kShortTick);
+    const bool has_direct_requests =
+        catalog_->With([](const Catalog& catalog) { return !catalog.direct_requests.empty(); });
+    if (has_direct_requests) return Schedule(kShortTick);
     return Schedule(rests_after_ > 0 ? RestAfter(rests_after_, options_.clock->Now() - begun) : kTick);
   }
   awake_ = false;

@@ -215,7 +215,7 @@ uint64_t GroupWriter::Encode(uint64_t position) {
 // system must commit its own journal too. So a new segment is zero-filled ahead of the writes, in steps; a recycled
 // segment already has its blocks. At least one block follows each group, so that recovery notices a truncated file.
 // That block is written before the group, because the process may be killed between the two writes.
-absl::Status GroupWriter::WritePieces(uint64_t from) {
+absl::Status GroupWriter::WriteSlices(uint64_t from) {
   uint64_t end = from;
   for (absl::string_view slice : slices_) end += slice.size();
   uint64_t filled = std::max(active_->filled, end);
@@ -258,7 +258,7 @@ absl::Status GroupWriter::Write() {
   QUORATE_INVARIANT(end > begin && end <= active_->end(), "end=", end, " segment_end=", active_->end());
   // After a broken invariant, nothing of the group may reach the disk.
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return broken;
-  if (absl::Status status = WritePieces(begin - active_->position - segment_header_.size()); !status.ok()) {
+  if (absl::Status status = WriteSlices(begin - active_->position - segment_header_.size()); !status.ok()) {
     // The failed write may have left garbage after the unflushed frames, and the next flush would make that garbage
     // durable too. Move on to a new segment, whose header tells recovery to ignore the garbage.
     if (has_unflushed_extents_) position_ = active_->end();

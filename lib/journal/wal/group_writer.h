@@ -85,7 +85,7 @@ class GroupWriter {
   absl::Status BeginSegment();
   absl::Status ResumeLastSegment(absl::Status full);  // returns the error `full` if it can't resume
   uint64_t Encode(uint64_t position);                 // returns where the last frame ends
-  absl::Status WritePieces(uint64_t from);
+  absl::Status WriteSlices(uint64_t from);
   void WriteSyncMarker();
   static void Apply(Catalog* catalog, const Frame& frame);
 
