@@ -40,8 +40,8 @@ class PartitionSieve {
   }
 
   bool Matters(const metadata::PartitionState& partition) {
-    if (partition.topic() != requested_) {
-      requested_ = partition.topic();
+    if (partition.topic() != checked_topic_) {
+      checked_topic_ = partition.topic();
       used_ = is_used_(topics_.topics[partition.topic()].id);
     }
     if (used_ || !MayBeDormant(level_, partition.replica_count(), partition.recovery())) return true;
@@ -61,8 +61,8 @@ class PartitionSieve {
   const AffectedPartitions::IsUsed& is_used_;
   TopicId found_;
   const metadata::TopicState* topic_ = nullptr;  // the state of topic `found_`, or null
-  std::optional<metadata::Slot> requested_;
-  bool used_ = false;  // the cached result of is_used_ for topic `requested_`
+  std::optional<metadata::Slot> checked_topic_;
+  bool used_ = false;  // the cached result of is_used_ for `checked_topic_`
 };
 
 }  // namespace
