@@ -129,7 +129,7 @@ bool BatchWalk::Next(wire::BatchHeader* header) {
 
 absl::Status BatchWalk::ReadBatch(std::string* bytes) const {
   if (!QUORATE_INVARIANT(size_ > 0 && in_slice_ < slices_.size(), "slice=", in_slice_, " of=", slices_.size())) {
-    return absl::InternalError("no batch was found before it is read");
+    return absl::InternalError("ReadBatch was called before Next returned a batch");
   }
   return ReadSlice(slices_[in_slice_], position_, size_, bytes);
 }

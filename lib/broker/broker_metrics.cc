@@ -38,7 +38,8 @@ std::vector<PartitionId> BrokerMetrics::OpenSince(int64_t wall_ms) const {
 
 void BrokerMetrics::Collect(int64_t wall_ms, MetricsBuilder* out) const {
   out->Counter("quorate_produced_records_total", "Records that this broker accepted as a leader.", produced_records);
-  out->Counter("quorate_produced_bytes_total", "The bytes of their batches.", produced_bytes);
+  out->Counter("quorate_produced_bytes_total", "Bytes of batches that this broker accepted as a leader.",
+               produced_bytes);
   for (size_t i = 0; i < refusals_.size(); ++i) {
     if (refusals_[i].count.value() == 0) continue;
     const int16_t code = i == UINT8_MAX ? int16_t{-1} : static_cast<int16_t>(i);

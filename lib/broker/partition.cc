@@ -73,7 +73,7 @@ std::string DescribeDamage(absl::string_view topic, int32_t partition, const par
       replica.assignment().replicas.size() <= 1
           ? "no other replica exists; the damaged records are lost, and consumers skip them"
           : "consumers wait at the damaged records until another replica leads; followers that lack them "
-            "wait until every registered replica has shown its log",
+            "wait until every registered replica has reported whether it has them",
       "\"");
 }
 
@@ -181,7 +181,7 @@ void Partition::CarryOut() {
   if (isr && context_->hooks.on_followers) context_->hooks.on_followers(shared_from_this(), replica_);
   ArmTimer();
   if (state_ == State::kOpen && replica_.LeadsWithOutdatedProducers()) {
-    Fail(absl::AbortedError("damaged batches are readable again, so the log is opened anew"));
+    Fail(absl::AbortedError("damaged batches are readable again, so the log is reopened"));
   }
 }
 
@@ -226,14 +226,14 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
                                }));
       return;
     case Kind::kReset:
-      LogTruncation("its log begins anew at this offset", offset);
+      LogTruncation("this replica empties its log and continues at this offset", offset);
       stored_end_ = last_sent_watermark_ = offset;
       journal->Reset(key(), offset,
                      written([clock, offset](Replica& r, Effects* out) { r.OnDurable(clock->Now(), offset, out); }));
       return;
     case Kind::kTruncate:
       // A follower also truncates at its log end, to forget an empty epoch or to reload its producers.
-      if (offset < stored_end_) LogTruncation("it drops the records from this offset on", offset);
+      if (offset < stored_end_) LogTruncation("this replica drops the records from this offset on", offset);
       state_ = State::kOpening;
       journal->Truncate(key(), offset,
                         [self = shared_from_this(), generation = generation_](const absl::StatusOr<Offset>& end) {

@@ -212,7 +212,7 @@ void ProduceHandler::Part::Finish(wire::ErrorCode error, Offset base) {
         "or lower producer.id.expiration.ms";
   }
   if (error == wire::kTransactionAbortable || error == wire::kInvalidTxnState) {
-    slot->error_message = "the batch and the partition aren't both in the producer's open transaction";
+    slot->error_message = "the producer's open transaction doesn't include this batch or this partition";
   }
   slot->error_code = error;
   slot->base_offset = base.value();
