@@ -51,8 +51,8 @@ constexpr size_t kShownBytesMax = 12;
 
 bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS; }
 
-// Whether a plaintext client can recognize a TLS alert. Only quorate's nodes and admin clients can. Kafka's client
-// would read the alert as a huge length, and run out of memory.
+// Whether a client that sent plaintext can recognize a TLS alert. Only quorate's nodes and admin clients can. Kafka's
+// client would read the alert as a huge length, and run out of memory.
 bool UnderstandsTlsAlert(absl::string_view first_bytes) {
   constexpr absl::string_view kSniffedAdminClientId = "quorate-ad";
   const WireProtocol protocol = Sniff(first_bytes);
@@ -222,7 +222,7 @@ void AcceptLoop::OnAccepted(int fd, const sockaddr* address) {
   pending.peer = Endpoint{"", pending.host, PortOf(address)}.Address();
   if (!TakeSlot(&pending)) return;
   PrepareConnection(fd);
-  // The first bytes are usually there already; then no further poll is needed.
+  // Read at once, because the client's first bytes have usually arrived already. That saves a poll.
   if (Advance(&pending)) pending_.push_back(std::move(pending));
   if (overflow_ > overflow_max_) DropOldestOverflow();
 }
@@ -233,8 +233,8 @@ bool AcceptLoop::TakeSlot(Pending* pending) {
     if (!Register(*pending)) return false;
   } else if (const std::optional<absl::Duration> idle_max = options_.kafka->AdmitSilent(pending->host)) {
     pending->slot = Slot::kClient;
-    // Allow at least 100 ms, even with connections.max.idle.ms=0: the caller may be a quorum member whose first bytes
-    // are still in transit.
+    // Allow at least 100 ms, even with connections.max.idle.ms=0: the connection may come from a quorum member whose
+    // first bytes are still in transit.
     timeout = std::max(*idle_max, absl::Milliseconds(100));
   } else {
     pending->slot = Slot::kOverflow;
@@ -273,8 +273,8 @@ void AcceptLoop::ReleaseSlot(Pending* pending) {
   }
 }
 
-// Drops the oldest of the connections that exceed the client limit. Otherwise connections that send nothing could lock
-// out another node.
+// Drops the oldest of the connections that exceed the client limit. If the loop dropped the newest instead, connections
+// that send nothing could lock out another node.
 void AcceptLoop::DropOldestOverflow() {
   const auto oldest = std::find_if(pending_.begin(), pending_.end(),
                                    [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
@@ -354,7 +354,7 @@ bool AcceptLoop::AdvanceTls(Pending* pending) {
 }
 
 bool AcceptLoop::FailHandshake(Pending* pending, const absl::Status& why) {
-  // Don't report a failed handshake for a probe that completes the handshake and then disconnects.
+  // A client such as a health check may complete the handshake and then disconnect. That isn't a failed handshake.
   if (pending->secured && absl::IsUnavailable(why)) return GiveUp(pending);
   ++failed_handshakes_;
   // The log is throttled per error text. Remove the quoted certificate subject from that text, or a client could flood
@@ -427,7 +427,7 @@ bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_vi
   Log(why, absl::StrCat("event=connection_refused port=", port_, " peer=", pending->peer, " reason=", why,
                         " first_bytes=\"", shown, "\""));
   if (pending->secured && !answer.empty()) answer = pending->tls->Encrypt({answer}).value_or("");
-  // One send suffices, because a new socket's buffer has space for the refusal. If it fails, the client gets no
+  // One send suffices, because a new socket's buffer has space for the refusal. If the send fails, the client gets no
   // response.
   if (answer.empty() || ::send(pending->fd, answer.data(), answer.size(), MSG_NOSIGNAL) < 0) {
     Close(pending);

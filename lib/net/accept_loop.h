@@ -3,16 +3,16 @@
 // A listening port. It accepts connections, reads their first bytes, and passes each to its protocol's handler.
 //
 // gRPC's listener isn't used, because version 1.51 never accepts again once accept() has run out of descriptors (the
-// class of CVE-2023-4785). This loop backs off and recovers. The loop keeps one spare descriptor, so that it can still
-// refuse a client when descriptors run out. That client would otherwise hang. The loop also limits connections per
+// class of CVE-2023-4785). This loop backs off and recovers. It also keeps one spare descriptor, so that it can refuse
+// a client when descriptors run out, instead of leaving the client to hang. Finally, the loop limits connections per
 // address, responds to HTTP/1 on the wrong port, and lets several protocols share a port.
 //
 // One thread polls the listening socket, a wake-up eventfd and the connections that have sent nothing yet. Such a
 // silent connection thus costs a descriptor, never a thread (F-X03). On a port that serves Kafka, a silent connection
-// counts as a Kafka client and has the same idle timeout. If the client limit is reached, the connection gets only a
-// short time to show that it comes from another node or a quorate tool. TLS handshakes run on this thread too, so a
-// flood of handshakes takes at most one core, and never occupies a thread that serves records. Once a handler has taken
-// a connection, the loop only counts it against the limits (lib/net/connection_registry.h).
+// counts as a Kafka client and has the same idle timeout. If the limit on Kafka clients is reached, a new connection
+// gets only a short time to show that it comes from another node or a quorate tool. TLS handshakes run on this thread
+// too, so a flood of handshakes takes at most one core, and never occupies a thread that serves records. Once a handler
+// has taken a connection, the loop only counts it against the limits (lib/net/connection_registry.h).
 //
 // Call Start and Stop from one thread, and counters() from any. The protocol handlers run on the loop's thread.
 #ifndef QUORATE_NET_ACCEPT_LOOP_H_
@@ -63,8 +63,8 @@ class ConnectionHandler {
   virtual std::optional<absl::Duration> AdmitSilent(const std::string& /*address*/) { return std::nullopt; }
   virtual void ReleaseSilent(const std::string& /*address*/) {}
 
-  // The port refuses connections until the handler calls `listen`. The handler may call `listen` at once and return its
-  // result, or call it later from any thread.
+  // Lets the handler decide when the port opens. The port refuses connections until the handler calls `listen`. The
+  // handler may call `listen` at once and return its result, or call it later from any thread.
   virtual absl::Status ListenWhenReady(std::function<absl::Status()> listen) { return listen(); }
 };
 
@@ -73,17 +73,17 @@ struct AcceptLoopOptions {
   int connections_max = 0;
   int connections_per_address_max = 0;
   absl::Duration handshake_timeout;
-  // If it is null, the port has no TLS. Otherwise every connection begins with a handshake, and its protocol is
-  // identified from the decrypted bytes.
+  // Null for a port without TLS. With TLS, every connection begins with a handshake, and its protocol is identified
+  // from the decrypted bytes.
   std::shared_ptr<TlsContext> tls;
-  // Takes connections that begin as HTTP/2. If it is null, they are refused.
+  // Takes HTTP/2 connections. Without this callback, the port refuses HTTP/2.
   absl::AnyInvocable<void(AcceptedConnection)> on_http2;
-  // Takes connections that begin as quorate's TCP protocol. If it is null, they are refused.
+  // Takes connections that speak quorate's own TCP protocol. Without this callback, the port refuses that protocol.
   absl::AnyInvocable<void(AcceptedConnection)> on_tcp;
-  // Takes connections that begin as Kafka's protocol. This handler applies its own connection limits. If the handler is
+  // Takes connections that speak Kafka's protocol. This handler applies its own connection limits. If the handler is
   // null, Kafka connections are refused.
   std::shared_ptr<ConnectionHandler> kafka;
-  // Called about once a second on the loop's thread, for housekeeping of the protocols behind it.
+  // Called about once a second on the loop's thread, so that the protocol handlers can do their housekeeping.
   absl::AnyInvocable<void()> on_tick;
   std::shared_ptr<LogSink> log_sink;
   // For tests: stands in for accept4(2).
@@ -103,7 +103,7 @@ class AcceptLoop {
     uint64_t failed_handshakes = 0;   // TLS handshakes that failed
   };
 
-  // Binds, so that a port in use fails early (kInUse). Connections are refused until Start.
+  // Binds the port, and fails with kInUse if the port is taken. Connections are refused until Start.
   static absl::StatusOr<std::unique_ptr<AcceptLoop>> Create(AcceptLoopOptions options);
   ~AcceptLoop();
   AcceptLoop(const AcceptLoop&) = delete;
@@ -114,7 +114,8 @@ class AcceptLoop {
   void ServeKafka(std::shared_ptr<ConnectionHandler> handler) { options_.kafka = std::move(handler); }
   // Call it before Start.
   void RefuseHttp2() { options_.on_http2 = nullptr; }
-  // Closes the port and all connections that weren't handed over; no callback runs after it returned. Idempotent.
+  // Closes the port and all connections that weren't handed over; no callback runs after Stop returns. A second call
+  // does nothing.
   void Stop();
 
   [[nodiscard]] uint16_t port() const { return port_; }
@@ -124,8 +125,8 @@ class AcceptLoop {
   // The limit against which a connection of unknown protocol counts. kRegistry is the port's own limit, and kClient is
   // the Kafka handler's client limit. kOverflow is a small allowance for connections over the client limit.
   enum class Slot : uint8_t { kRegistry, kClient, kOverflow };
-  // The `listen` callback reaches the loop through this gate, so that calling `listen` is safe even after the loop is
-  // destroyed.
+  // The `listen` callback of ConnectionHandler::ListenWhenReady reaches the loop through this struct. Calling `listen`
+  // is therefore safe even after the loop is destroyed.
   struct ListenGate {
     std::mutex mutex;
     AcceptLoop* loop = nullptr;  // null once the loop is stopped

@@ -45,8 +45,8 @@ void ByteBudget::Release(size_t bytes, bool was_above) {
     const MutexLock lock(mutex_);
     above_ = nullptr;
   }
-  // Only one reader at a time may exceed the limit. If the released share was the one over the limit, another reader
-  // may now exceed the limit. So wake the readers even if the budget is still full.
+  // Only one reader at a time may exceed the limit. If the released share held that right, another reader can take the
+  // right over. So in that case, wake the waiting readers even if the budget is still full.
   if (was_above || (anybody_ && HasRoom())) Wake();
 }
 

@@ -1,7 +1,7 @@
 // File: net/byte_budget.h
 //
-// Bounds the memory that the requests of all connections hold together. While the limit is exceeded, the sockets aren't
-// read, so clients see a slow server instead of a broken connection.
+// Limits the total memory of the requests on all connections. While the limit is exceeded, the sockets aren't read, so
+// clients see a slow server instead of a broken connection.
 //
 // A reader is a connection that receives frames. If partial frames held all the memory, no reader could finish. So one
 // reader at a time may exceed the limit, until its request is done. Usage is thus at most one frame above the limit,
@@ -28,9 +28,9 @@ class ByteBudget {
   explicit ByteBudget(size_t limit) : limit_(limit) {}
 
   [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
-  // Call when the budget is full. Returns true if `reader` may read on. It may if space has been freed since, or if it
-  // is in the middle of a frame and no other reader exceeds the limit. Otherwise returns false, and `again` runs once
-  // there is space, on the thread that released the space.
+  // Call when the budget is full. Returns true if `reader` may continue reading. That is so if space has been freed
+  // meanwhile, or if `reader` is in the middle of a frame and no other reader exceeds the limit. Otherwise returns
+  // false, and `again` runs once there is space, on the thread that released the space.
   bool EnterOrWait(const void* reader, bool in_frame, Task again);
   // Call when `reader` completes a frame. If the reader held the right to exceed the limit, that right passes to
   // `share`, the completed frame's part of the budget.

@@ -1,8 +1,8 @@
 // File: net/descriptor_budget.h
 //
 // Divides the process's file descriptors among their uses. On a node with two listeners the shares add up to less than
-// the descriptor limit. The rest is for the metadata log, snapshots, outgoing connections and the application. These
-// types only hold data; any thread may use them.
+// the descriptor limit. The rest is for the metadata log, snapshots, outgoing connections and the application. The
+// class only holds data, so any thread may use it.
 #ifndef QUORATE_NET_DESCRIPTOR_BUDGET_H_
 #define QUORATE_NET_DESCRIPTOR_BUDGET_H_
 
@@ -24,7 +24,7 @@ class DescriptorBudget {
 
   explicit DescriptorBudget(int limit) : limit_(limit) {}
 
-  // Connections of Kafka clients, and connections that have sent nothing yet, on all listeners together.
+  // Connections of Kafka clients, plus connections that have sent nothing yet. All listeners share this limit.
   [[nodiscard]] int clients() const { return Part(2); }
   // Segment and index files that the storage layer (the journal) keeps open.
   [[nodiscard]] int journal_files() const { return Part(8); }
@@ -34,9 +34,9 @@ class DescriptorBudget {
   [[nodiscard]] int cluster_connections() const { return Part(16); }
   // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
-  // A new connection may come from another node, so some are accepted beyond the clients() limit. Each listener may
-  // hold this many extra connections whose protocol is still unknown. The Kafka server may also hold this many extra
-  // connections whose first request hasn't arrived.
+  // The node accepts some connections beyond the clients() limit, because a new connection may come from another node.
+  // Each listener may hold this many extra connections whose protocol is still unknown. The Kafka server may also hold
+  // this many extra connections whose first request hasn't arrived.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 
  private:

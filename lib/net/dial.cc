@@ -191,7 +191,8 @@ void DialImpl::Handshake(int attempt) {
   const absl::StatusOr<TlsSession::Step> step = session_->Handshake(socket_->native_handle());
   if (!step.ok()) {
     const std::string problem = absl::StrCat("the TLS handshake failed: ", step.status().message());
-    // If TLS itself failed, don't try the next address. A "connection refused" from there would hide the TLS error.
+    // If TLS itself failed, don't try the next address. A "connection refused" from that address would hide the TLS
+    // error.
     tls_failed_ = absl::IsUnauthenticated(step.status());
     return tls_failed_ ? End(-1, problem) : FailedWith(problem, false);
   }
@@ -212,7 +213,7 @@ void DialImpl::FailedWith(absl::string_view problem, bool refused) {
   thread_->Cancel(timer_);
   socket_.reset();
   session_ = nullptr;
-  // With TLS, keep the error from an earlier address, because that error says more than "connection refused".
+  // With TLS, don't let "connection refused" replace a more specific error from an earlier address.
   if (!refused || all_refused_ || options_.tls == nullptr) last_problem_ = std::string(problem);
   all_refused_ = all_refused_ && refused;
   TryNext();

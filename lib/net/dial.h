@@ -1,6 +1,6 @@
 // File: net/dial.h
 //
-// Connects to a host name or an address before a deadline. A Dial tries the name's addresses one after another,
+// Connects to a host name or an address, within a timeout. A Dial tries the name's addresses one after another,
 // starting with the address that worked most recently. Each address gets an equal share of the remaining time.
 // net/names.h caches DNS lookups, so a lookup that finishes too late for one dial still helps the next dial.
 //
@@ -28,8 +28,8 @@ struct Dialled {
   Connection connection;  // valid only if `status` is OK; the callback owns the descriptor
   bool refused = false;   // every address refused the connection: the listening process is gone
   // The server responded, but TLS failed for a reason that a retry can't fix, such as a bad certificate. With TLS 1.3,
-  // the server checks the client's certificate only after the dial has succeeded. A rejection therefore doesn't set
-  // this flag, and instead closes the stream with Unauthenticated.
+  // the server checks the client's certificate only after the dial has succeeded. A rejected client certificate
+  // therefore doesn't set this flag. Instead, the connection later closes with Unauthenticated.
   bool tls_failed = false;
 };
 

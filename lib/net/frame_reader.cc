@@ -22,7 +22,7 @@ constexpr uint32_t kTlsAlertStart = 0x1503;
 // A frame of at least this length is read directly into its own buffer, because a copy costs more than an extra system
 // call.
 constexpr size_t kLargeFrameBytes = 32u << 10;
-// Smaller buffers aren't pooled: they stay in the allocator's heap anyway, and a pool would only fragment it.
+// Buffers below this size aren't pooled. The allocator reuses them anyway, and a pool would only fragment the heap.
 constexpr size_t kReusedFrameBytesMin = 128u << 10;
 // The pool keeps at most this many bytes of unused buffers. That is enough for a follower's fetch response, or for the
 // frames that the broker's cache of recent batches releases at once.
@@ -35,7 +35,7 @@ absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memor
 
 }  // namespace
 
-// A buffer whose bytes aren't zeroed: they are overwritten at once, and untouched pages cost nothing.
+// A buffer that isn't zeroed. The frame overwrites the bytes anyway, and pages that are never written use no memory.
 class FrameBuffer {
  public:
   void reserve(size_t bytes) {

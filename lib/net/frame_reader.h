@@ -1,15 +1,15 @@
 // File: net/frame_reader.h
 //
 // Splits a byte stream into frames that begin with a four-byte length. The length is checked before memory is
-// allocated. A frame's buffer is limited to the largest of three sizes: 64 KiB, four times the bytes received of this
-// frame, and four times the longest earlier frame. So a peer that announces a gigabyte and sends nothing costs almost
-// nothing. And if a peer sends frames of similar sizes, its buffers start large enough and never have to grow.
+// allocated. A frame's buffer is limited to the largest of three sizes: 64 KiB, four times the part of the frame that
+// has arrived, and four times the longest earlier frame. So a peer that announces a gigabyte and sends nothing costs
+// almost nothing. And if a peer sends frames of similar sizes, its buffers start large enough and never have to grow.
 //
 // Each frame has its own reference-counted buffer, so record batches can point into it on their way to the log. A small
 // frame is copied into its buffer once. For a large frame, only the start is copied, and the rest is read directly into
 // the buffer. The caller repeats two steps:
 //
-//   1. Read from the socket into Space(), and any bytes beyond that into a scratch buffer.
+//   1. Read from the socket into Space(), and let any further bytes go to a scratch buffer.
 //   2. Call Fill with the number of bytes in Space(). Then call Next until the scratch bytes are used up.
 //
 // Only one thread may use a FrameReader. The class uses no sockets and no clock.
@@ -40,7 +40,7 @@ class FrameReader {
 
   // Applies to lengths that haven't been read yet.
   void set_frame_bytes_max(size_t bytes) { frame_bytes_max_ = bytes; }
-  // While memory is short, a buffer's size depends only on the bytes received of its frame, not on earlier frames.
+  // While memory is short, the reader sizes a buffer only by the bytes that have arrived, and ignores earlier frames.
   void set_memory_is_short(bool is_short) { memory_is_short_ = is_short; }
 
   // Returns the memory into which the caller reads the next bytes of the current frame. The span is empty between

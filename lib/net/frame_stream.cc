@@ -93,8 +93,8 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
 
   std::shared_ptr<StreamImpl> Self() { return std::static_pointer_cast<StreamImpl>(shared_from_this()); }
 
-  // The I/O thread may be gone once the stream has closed. Holding mutex_ keeps the stream from closing during the
-  // Post.
+  // Posts `task` only if the stream is open, because the I/O thread may be gone once the stream has closed. Holding
+  // mutex_ keeps the stream from closing during the Post.
   void PostLocked(Task task) QUORATE_REQUIRES(mutex_) {
     if (!closed_) thread_->Post(std::move(task));
   }
@@ -158,8 +158,9 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::atomic<int64_t> last_write_{0};
 
   mutable Mutex mutex_;
-  // The socket is reset under the lock when the connection closes, because a late response may outlive the I/O thread.
-  // Only the I/O thread resets socket_, and may therefore read socket_ without the lock.
+  // Finish destroys the socket, under the lock. The destructor can't be left to do that, because a late response may
+  // keep this stream alive longer than the I/O thread. Only the I/O thread resets socket_, so that thread may read
+  // socket_ without the lock.
   std::optional<asio::posix::stream_descriptor> socket_;
   OutputQueue output_ QUORATE_GUARDED_BY(mutex_);
   ResponseBudget::Charge charge_;  // only the I/O thread sets or reads charge_.budget()
@@ -194,7 +195,8 @@ void StreamImpl::WriteLocked() {
   if (*all) {
     if (close_when_sent_.has_value()) HangUpLocked();
   } else if (!std::exchange(waits_writable_, true)) {
-    // WriteTo stops after kTurnBytes even if the socket has space. In that case, the peer isn't a slow reader yet.
+    // WriteTo stops after kTurnBytes even if the socket has space. In that case, write again in the next task, and
+    // don't treat the peer as a slow reader.
     const bool is_turn_over = output_.bytes() + OutputQueue::kTurnBytes <= before;
     PostLocked([self = Self(), is_turn_over] { is_turn_over ? self->OnWritable() : self->WaitWritable(); });
   }
@@ -335,8 +337,8 @@ void StreamImpl::Finish(absl::Status why) {
 // ---- Reading -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) {
-  // The stream may already be closed, because a Close from another thread can overtake Start. If the I/O thread itself
-  // calls Start, the call to Begin is queued only after the thread's current task ends.
+  // The stream may already be closed, because a Close from another thread can overtake Start. That can happen if the
+  // I/O thread itself calls Start: Asio then queues the call to Begin only after the current task ends.
   if (ended_early_.has_value()) return receiver->OnClosed(*std::exchange(ended_early_, std::nullopt));
   receiver_ = std::move(receiver);
   if (!not_watched_.ok()) return Finish(not_watched_);

@@ -60,7 +60,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   static std::shared_ptr<FrameStream> Make(IoThread* thread, int socket, FrameStreamOptions options);
   virtual ~FrameStream() = default;
 
-  // The caller has already read `first_bytes` from the socket. The stream delivers them after Connection::first_bytes.
+  // Starts reading. `first_bytes` are bytes that the caller has already read from the socket. The stream delivers them
+  // after Connection::first_bytes.
   // The stream keeps the receiver until OnClosed.
   virtual void Start(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) = 0;
   void Start(std::shared_ptr<FrameReceiver> receiver) { Start(std::move(receiver), ""); }
@@ -76,8 +77,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Closes after all output is written.
   virtual void CloseWhenSent(absl::Status why) = 0;
 
-  // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted if the budget evicts
-  // the stream to free memory. It also closes if its output stalls while the budget is under pressure. Call this on the
+  // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted in two cases: the
+  // budget evicts the stream to free memory, or the output stalls while the budget is under pressure. Call this on the
   // I/O thread, before the first Send.
   virtual void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) = 0;
 

@@ -26,8 +26,8 @@ struct IoThread::Impl {
   // Streams read into the buffer `scratch` before the frame boundaries are known. Only this thread uses the buffer.
   static constexpr size_t kScratchBytes = 64u << 10;
   // TLS needs a larger buffer, because a TlsSession returns only whole TLS records. A read may therefore leave up to
-  // one record's worth of space unused. With this size, a large frame's buffer grows in the same steps as on a plain
-  // connection.
+  // one record's worth of space unused. The extra 32 KiB make up for that loss, so a large frame's buffer grows in the
+  // same steps as without TLS.
   static constexpr size_t kTlsScratchBytes = kScratchBytes + (32u << 10);
   const std::unique_ptr<char[]> scratch{new char[kTlsScratchBytes]};
 

@@ -210,7 +210,7 @@ absl::Status ReadJks(absl::string_view bytes, const StoreRequest& request, Store
     }
     for (const absl::string_view der : entry.certificates) {
       if (absl::Status added = AddDerCertificate(der, contents); !added.ok()) return added;
-      // Java trusts a key's own certificate, but not the rest of its chain.
+      // If a trust store has a key entry, Java trusts the key's own certificate, but not the rest of the chain.
       if (!request.wants_keys) break;
     }
   }
@@ -285,8 +285,9 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
       if (!added.ok()) return added;
     }
   }
-  // If keytool marked any certificates as trusted, leave the issuers out of the trust store, as Java does. The openssl
-  // tool marks no certificates, so every certificate in a store made with openssl is trusted.
+  // If keytool marked any certificates as trusted, don't trust the certificates in `issuers`, which only complete a
+  // key's chain. Java does the same. The openssl tool marks no certificates, so every certificate in a store made with
+  // openssl is trusted.
   if (has_marks && !request.wants_keys) return absl::OkStatus();
   for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
   return absl::OkStatus();

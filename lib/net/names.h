@@ -2,11 +2,11 @@
 //
 // Resolves host names to addresses. If a name server doesn't respond, the system's resolver blocks for longer than any
 // connection attempt waits. If each attempt started its own lookup and cancelled it on timeout, the name would never be
-// resolved. So a lookup continues when its callers give up, and later callers join it. The result is cached, for use
-// when the resolver is slow again.
+// resolved. So a lookup continues when its callers give up, and later callers wait for that same lookup. The result is
+// cached, for use when the resolver is slow again.
 //
-// The resolver can't be interrupted. Each lookup has its own thread, at most kLookupsMax at once. These threads are
-// never joined, not even at the end of the process.
+// The resolver can't be interrupted. So each lookup runs on its own thread, and at most kLookupsMax lookups run at
+// once. These threads are never joined, not even at the end of the process.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_NAMES_H_

@@ -23,7 +23,7 @@ namespace quorate::net {
 namespace {
 
 constexpr size_t kSlicesPerCall = 64;
-// A file that sendfile can't handle is read in parts of this size.
+// If sendfile can't be used for a file, the queue reads the file in parts of this size.
 constexpr uint64_t kReadBytes = 256u << 10;
 // The maximum number of bytes that are encrypted at once. A stalled connection buffers up to this much ciphertext in
 // addition to its queued slices.

@@ -38,7 +38,8 @@ class OutputQueue {
   // The part of bytes() that lies in memory.
   [[nodiscard]] uint64_t memory_bytes() const { return memory_bytes_ + encrypted_.size(); }
   // Replaces the in-memory slices with copies. Otherwise a small slice would keep alive the whole buffer that it points
-  // into. Afterwards the queue holds no more than memory_bytes(). Returns false if there was no memory for the copies.
+  // into. Afterwards the queue keeps at most memory_bytes() of memory alive. Returns false if there was no memory for
+  // the copies.
   bool Detach();
   // Whether a slice keeps a deleted file open. The disk space of such a file isn't freed until the slice is dropped.
   [[nodiscard]] bool HoldsDeletedFile() const;

@@ -27,7 +27,7 @@ struct ReplacementPart {
 namespace {
 
 constexpr size_t kShownSubjectBytesMax = 200;
-// A name must fit into a string of Kafka's protocol.
+// A mapped user name must fit into a string field of Kafka's protocol.
 constexpr size_t kNameBytesMax = 32'000;
 
 // Java writes these attributes of a certificate's subject by keyword, such as CN. Java writes any other attribute as an

@@ -1,8 +1,8 @@
 // File: net/principal_mapper.h
 //
-// Turns the subject of a certificate into a user's name, by ssl.principal.mapping.rules. Subjects and user names are
-// formatted exactly as in Kafka, so that existing ACLs and super.users settings keep working. The rules are matched
-// with RE2, which needs only linear time and a bounded stack.
+// Turns the subject of a certificate into a user name, according to ssl.principal.mapping.rules. Subjects and user
+// names are formatted exactly as in Kafka, so that existing ACLs and super.users settings keep working. The rules are
+// matched with RE2, which needs only linear time and a bounded stack.
 //
 // A mapper is immutable, so any thread may use it.
 #ifndef QUORATE_NET_PRINCIPAL_MAPPER_H_

@@ -23,7 +23,7 @@ namespace quorate::net {
 
 // Both callbacks run on the I/O thread, and may be null.
 struct RelayCallbacks {
-  // Sees the connection's bytes before they are passed on. An error closes the relay.
+  // Gets the bytes from the connection before they go to the local socket. Returning an error closes the relay.
   absl::AnyInvocable<absl::Status(absl::string_view bytes)> inspect = {};
   // Runs once, before the local socket is closed. `why` is OK if either side closed normally.
   absl::AnyInvocable<void(const absl::Status& why)&&> on_closed = {};

@@ -2,9 +2,9 @@
 //
 // The few socket calls that the accept loop needs, with errors as statuses.
 //
-// A host name is resolved once, at binding time; where it has several addresses the first IPv4 one is taken, as the
-// JVM does, so that "localhost" means 127.0.0.1 for Kafka's tools and for ours. An empty host binds all addresses,
-// IPv4 and IPv6 on one socket.
+// Bind resolves a host name once. If the name has several addresses, Bind takes the first IPv4 address, as the JVM
+// does. So "localhost" means 127.0.0.1 for both Kafka's tools and quorate's. An empty host binds all addresses, IPv4
+// and IPv6 on one socket.
 #ifndef QUORATE_NET_SOCKETS_H_
 #define QUORATE_NET_SOCKETS_H_
 
@@ -20,7 +20,8 @@ namespace quorate::net {
 // Returns a non-blocking socket that is bound to the port. The socket refuses connections until Listen is called. Fails
 // with kInUse if the port is taken. Bind never sets SO_REUSEPORT, which would let two processes share a port unnoticed.
 absl::StatusOr<int> Bind(const Endpoint& bind);
-// Sets SO_REUSEADDR, so that a restarted node gets its port back at once. `bind` is for the error message.
+// Starts listening. Sets SO_REUSEADDR, so that a restarted node gets its port back at once. `bind` is for the error
+// message.
 absl::Status Listen(int fd, const Endpoint& bind);
 absl::StatusOr<uint16_t> LocalPort(int fd);
 

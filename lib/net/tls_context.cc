@@ -242,7 +242,8 @@ bool SetHost(SSL* ssl, absl::string_view dialled, bool verify) {
   // Strip the interface from a link-local address, and the trailing dot from a name.
   const std::string host(absl::StripSuffix(dialled.substr(0, dialled.find('%')), "."));
   if (Names::IsAddress(host)) return !verify || X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) == 1;
-  // Refuse these hosts, because OpenSSL takes an empty name as "don't check", and a leading dot as "any subdomain".
+  // Refuse an empty name, which OpenSSL takes as "don't check". Also refuse a leading dot, which OpenSSL takes as "any
+  // subdomain".
   if (host.empty() || host.front() == '.' || SSL_set_tlsext_host_name(ssl, host.c_str()) != 1) return false;
   SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   return !verify || SSL_set1_host(ssl, host.c_str()) == 1;
@@ -431,7 +432,7 @@ void TlsContext::ReloadIfChanged() {
     if (now < next_check_) return;
     next_check_ = now + kFileCheckInterval;
   }
-  // A session doesn't wait for another thread's reload.
+  // If another thread is reloading, return at once, so that a new session doesn't wait for the reload.
   if (!reload_mutex_.TryLock()) return;
   const TlsOptions current = options();
   if (std::string stamp = StampOf(current); stamp != stamp_ || now >= retry_at_) {

@@ -45,13 +45,14 @@ class TlsContext {
   absl::StatusOr<std::shared_ptr<TlsSession>> NewClientSession(const std::string& host, bool http2);
 
   // Loads `options`, which may be the current ones. A failed reload changes nothing. Reload refuses a new certificate
-  // that has expired. It also refuses one that changes the subject or drops a host name, unless `options` allows such
-  // changes.
+  // that has expired. It also refuses a certificate that changes the subject or drops a host name, unless `options`
+  // allows such changes.
   absl::Status Reload(const TlsOptions& options);
   // Returns what Reload would return, but changes nothing.
   [[nodiscard]] absl::Status CheckReload(const TlsOptions& options) const;
-  // Declares that the cluster's nodes use these settings to connect to each other. A reload then fails if a node with
-  // the new settings would refuse a peer with the same certificate. TlsClientAuth::kRequired also enables this check.
+  // Declares that the cluster's nodes use these settings to connect to each other. A reload then fails if the new trust
+  // store would reject this node's own certificate, because the nodes would probably reject each other too.
+  // TlsClientAuth::kRequired also enables this check.
   void MarkAsBetweenMembers() { is_between_members_ = true; }
   // Reloads if a file has changed, but checks the files at most once a second. Creating a session calls this method.
   void ReloadIfChanged();

@@ -20,7 +20,8 @@
 namespace quorate::net {
 namespace {
 
-// This limit leaves space for a hello message and a chain of a dozen large certificates.
+// Limits the bytes that a handshake may read. That is enough for a hello message and a chain of a dozen large
+// certificates.
 constexpr size_t kHandshakeBytesMax = 64u << 10;
 constexpr size_t kControlBytesMax = 4u << 10;
 constexpr size_t kReadAheadBytes = 256u << 10;
@@ -277,8 +278,8 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   const ssize_t n = ::recv(socket, buffer, std::min(kReadAheadBytes, room - kRecordBytes), MSG_DONTWAIT);
   if (n < 0 && IsTemporary(errno)) return Received{};
   if (n < 0) return absl::UnavailableError(absl::StrCat("read: ", std::strerror(errno)));
-  // Treat EOF as a normal end: many clients close without close_notify, and the protocols above detect a cut-off
-  // message.
+  // Treat EOF as a normal end: many clients close without close_notify, and the protocols on top of TLS detect a
+  // truncated message themselves.
   if (n == 0) return Received{0, true};
 
   const MutexLock lock(mutex_);

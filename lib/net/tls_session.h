@@ -2,9 +2,9 @@
 //
 // The TLS state of one connection, over a non-blocking socket that the caller owns.
 //
-// After the handshake OpenSSL makes no system call. Read fetches many TLS records with one system call and decrypts all
-// of them. No complete record stays buffered, so a caller may poll the socket as it would without TLS. Encrypt returns
-// many records, which the caller sends with one write. An idle session holds no buffer.
+// After the handshake, OpenSSL never touches the socket. Read fetches many TLS records with one system call and
+// decrypts all of them. No complete record stays buffered, so a caller may poll the socket as it would without TLS.
+// Encrypt returns many records, which the caller sends with one write. An idle session holds no buffer.
 //
 // Handshake runs on one thread at a time. Afterwards one thread may read while another encrypts.
 #ifndef QUORATE_NET_TLS_SESSION_H_
