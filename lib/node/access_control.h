@@ -57,8 +57,8 @@ using AccountsByListener = std::map<std::string, std::shared_ptr<const security:
 AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
                                 const security::ScramLookup& lookup);
 
-// Logs one warning that lists the listeners that other machines can use without a login or a certificate. Also warns
-// about each controller listener that admits every SCRAM user.
+// Logs one warning with all open listeners. A listener is open if other machines can use it without a login or a
+// certificate. Also warns about each controller listener that admits every SCRAM user.
 void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink);
 
 }  // namespace quorate::node

@@ -5,7 +5,7 @@
 // controller changes to both. BrokerRole also shuts the broker down when the disk has failed.
 //
 // Threads: call OnMetadata and OnControllerChanged on the Raft engine's strand (its serial executor), LeaveBecause on
-// Parts::executor, and the others on any thread.
+// Parts::executor, and the other methods on any thread.
 #ifndef QUORATE_NODE_BROKER_ROLE_H_
 #define QUORATE_NODE_BROKER_ROLE_H_
 

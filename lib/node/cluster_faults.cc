@@ -56,8 +56,8 @@ absl::Status FailGroupRequest(kafka::Exchange* exchange, wire::ErrorCode error) 
 
 }  // namespace
 
-// Responds to the request with `error`. Supports every KafkaApi except Metadata. Like any request handler, this
-// function sends no response if it returns an error status.
+// Responds to the request with `error`. Supports every KafkaApi except Metadata. As with any request handler, an error
+// status means that no response was sent.
 absl::Status RespondWithError(kafka::Exchange* exchange, wire::ErrorCode error) {
 #define QUORATE_FAIL_WITH(Function, Api) \
   case wire::ApiKey::k##Api:             \

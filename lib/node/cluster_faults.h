@@ -40,7 +40,7 @@ class ClusterFaults {
   void SetDelay(NodeId node, absl::Duration delay);
   void SetIsolated(NodeId node, bool isolated);
   bool IsIsolated(NodeId node);
-  // The node's ports refuse connections from here on.
+  // Stops the node's listeners, so that its ports refuse connections.
   void ClosePorts(NodeId node);
 
  private:

@@ -155,9 +155,9 @@ absl::Status DataPlane::OpenJournal() {
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
-  // A newly created journal (write-ahead log) has no broker epoch, so the controller treats this start as unclean. The
-  // directory id alone wouldn't prove that the records are still there, because an empty disk may have been formatted
-  // with the id of the disk that it replaces.
+  // The journal (write-ahead log) stores the last broker epoch. A newly created journal has no epoch, and the
+  // controller then treats this start as unclean. The directory id alone wouldn't prove that the records are still
+  // there, because an empty disk may have been formatted with the id of the disk that it replaces.
   proven_epoch_ = BrokerEpoch(journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
   return absl::OkStatus();
 }
@@ -195,7 +195,7 @@ void DataPlane::MakeReplicas() {
   producer_ids_ = std::make_unique<ProducerIds>(given_.requests, given_.clock);
   broker::ReplicasOptions replicas;
   replicas.self = options.id;
-  // Any non-empty value means the rack-aware selector, because config validation rejects all others.
+  // Any non-empty value means the rack-aware selector, because config validation rejects every other selector class.
   const auto selector = properties_.find("replica.selector.class");
   replicas.rack_aware_reads = selector != properties_.end() && !selector->second.empty();
   replicas.response_budget = response_budget_;
@@ -348,7 +348,7 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
   if (has_journal && read.ok() && !read->has_value()) {
     disk.status = MakeError(Reason::kStorage, Outcome::kNotApplied, "it is missing, or its disk isn't mounted");
   }
-  // Report no sizes for a failed disk: they could be those of the file system below its mount point.
+  // Report no sizes for a failed disk. If the disk is unmounted, the sizes would describe the parent file system.
   if (!disk.status.ok()) disk.free_bytes = disk.total_bytes = -1;
   return disk;
 }
@@ -356,8 +356,8 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
 std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
   std::vector<http::DiskFacts> disks;
   const std::string& metadata = given_.options->metadata_dir();
-  // Directories() is costly, because it lists all partitions. Skip it for a single directory, whose failure halts the
-  // node anyway.
+  // Directories() is costly, because it lists all partitions. Skip the call if there is only one directory, because the
+  // node halts if that directory fails.
   std::vector<journal::DirectoryState> states;
   if (directories_.size() > 1) states = journal_->Directories();
   for (const LogDirs::Directory& directory : directories_) {
@@ -482,8 +482,8 @@ void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);
   if (self == nullptr || self->epoch.value() != epoch_) return;
-  // Running with an offline directory needs a minimum quorate.version. That version wasn't known at startup, so check
-  // it now.
+  // Running with an offline directory needs a minimum quorate.version. The cluster's version is unknown at startup, so
+  // check it here.
   if (failed_directories_ > 0 && image.quorate_version() < metadata::kQuorateVersionOfflineReplicas) {
     return Fail(MakeError(Reason::kStorage, Outcome::kNotApplied,
                           absl::StrCat("one of log.dirs is offline, which needs level ",

@@ -87,8 +87,8 @@ class DataPlane {
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnRegistered(BrokerEpoch epoch);
-  // Called when the controller refuses to register this broker, because the controller believes that the broker's
-  // previous process is still alive.
+  // Called when the controller considers this broker's previous process alive, and therefore refuses the new
+  // registration.
   void OnDuplicateRegistration() {
     if (watch_ != nullptr) watch_->OnDuplicateRegistration();
   }
@@ -98,8 +98,8 @@ class DataPlane {
   void SetLeadingEpoch(BrokerEpoch epoch);
   void OnControllerChanged();
 
-  // Completes pending requests, flushes everything to disk and closes connections, within `limit`. A limit of 0 means
-  // no waiting at all. Only the first call does the work, and later calls block until the first has finished.
+  // Completes pending requests, flushes everything to disk and closes connections, all within `limit`. A limit of 0
+  // means no waiting at all. Only the first call does the work, and later calls block until the first has finished.
   void Stop(absl::Duration limit);
 
   // Describes each directory in log.dirs, and the metadata directory if it isn't one of them.

@@ -103,8 +103,8 @@ void BrokerWatch::Report(controller::BrokerGoneRequest request, Instant refused_
 
 namespace {
 
-// Each broker probes this many other brokers, and is probed by the same number. The controller needs two reports, so a
-// failure is still detected if two of the probing brokers fail at the same time.
+// Each broker probes this many other brokers, and is probed by the same number. The controller needs only two reports.
+// So a broker's failure is detected even if two of the four brokers that probe it fail too.
 constexpr size_t kProbeTargetsMax = 4;
 // The timeout is short, because the controller that gets the report may hang, too.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
@@ -158,18 +158,18 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   return others;
 }
 
-// Returns true if the silent `broker` needn't be reported. If its own probes still arrive here, it is alive. As in
-// Kafka, it will then shrink its ISRs after replica.lag.time.max.ms, dropping the followers that can't reach it. If
-// that timeout is short, a report is unnecessary. A broker that hangs or is fully cut off sends no probes, so it is
-// always reported.
+// Returns true if `broker`, which doesn't respond to probes, needs no report. That is so if replica.lag.time.max.ms is
+// short and the broker's own probes still arrive at this node. Such a broker is alive. As in Kafka, it removes the
+// followers that can't reach it from its ISRs after replica.lag.time.max.ms. A broker that hangs or is fully cut off
+// sends no probes, so it is always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();
 }
 
 // Returns false if this broker's disk hangs. The broker must check its own disk, because other brokers may not notice.
-// A leader notices a follower's hung disk only while records are in flight. The leader never notices that the follower
-// has stopped applying metadata.
+// A leader notices a follower's hung disk only while records are in flight. And no leader notices if a hung disk keeps
+// a follower from applying metadata.
 bool BrokerProbes::CheckOwnDisk(bool has_witnesses) {
   const bool hangs = has_witnesses && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
@@ -247,7 +247,8 @@ void BrokerProbes::OnProbed(NodeId broker, Instant sent_at, bool responded) {
   target.probing = false;
   if (!responded) return;
   const Instant now = parts_.clock->Now();
-  // A late response neither clears the suspicion nor extends the timeout.
+  // A suspected broker stays suspected if its response took longer than the timeout. Such a response doesn't raise the
+  // timeout either.
   if (target.suspected && now - sent_at > target.timeout.Get(now, parts_.bounds)) return;
   target.timeout.Observe(now, std::min(now - sent_at, parts_.bounds.min / 2));
   target.silence = absl::ZeroDuration();

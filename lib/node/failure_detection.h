@@ -1,7 +1,7 @@
 // File: node/failure_detection.h
 //
-// A broker detects that another broker has failed in two ways (docs/internals/failure-detection.md): BrokerWatch
-// watches connections, and BrokerProbes sends probes.
+// A broker has two ways to detect another broker's failure (docs/internals/failure-detection.md): BrokerWatch watches
+// connections, and BrokerProbes sends probes.
 #ifndef QUORATE_NODE_FAILURE_DETECTION_H_
 #define QUORATE_NODE_FAILURE_DETECTION_H_
 
@@ -29,17 +29,18 @@ namespace quorate::node {
 //
 // Detects another broker's death at once, when the connections to that broker break and a new connection is refused.
 // This node then reports the dead broker to the active controller. The dead broker's partitions get new leaders within
-// milliseconds, without waiting for its session to expire. This node usually fetches from only a few brokers, so
-// BrokerWatch keeps a connection open to every unfenced broker. A broker that is silent but doesn't refuse connections
-// is left to BrokerProbes.
+// milliseconds, without waiting for its session to expire. Replication usually connects this node to only a few
+// brokers. BrokerWatch therefore keeps a connection open to every unfenced broker. A broker that is silent but doesn't
+// refuse connections is left to BrokerProbes.
 //
 // If the controller doesn't fence the reported broker, BrokerWatch tries to connect again after a third of the session
 // timeout. It keeps trying for as long as the broker is unfenced and unreachable. A report that gets no response is
 // repeated within moments, because the dead broker may have been the active controller itself.
 //
 // After all brokers lose power, no registered broker is left to report the dead brokers. Yet a restarted broker can't
-// register while the controller considers its previous process alive (F-B06). So a restarted broker checks the other
-// brokers even while its registration is refused. Its reports carry the broker epoch of its previous process.
+// register while the controller considers its previous process alive (F-B06). So restarted brokers check and report
+// other brokers even while the controller refuses their registration. Such a report carries the broker epoch of the
+// reporter's previous process.
 //
 // Thread-safe.
 
@@ -56,7 +57,7 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   // Probes all active brokers. Call it when this broker can't register because its previous incarnation still counts as
-  // alive: other brokers may have died with it.
+  // alive. Other brokers may have died at the same time as that incarnation.
   void OnDuplicateRegistration();
   // Called when the broker's port refuses connections.
   void OnGone(NodeId broker);
@@ -118,7 +119,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
  private:
   struct Target {
     BrokerEpoch epoch = kNoBrokerEpoch;
-    absl::Duration silence;  // Time since the last timely response; each check adds to it.
+    absl::Duration silence;  // Time since the last response that met the timeout; each check adds to it.
     partition::AdaptiveTimeout timeout;
     bool probing = false;
     bool reporting = false;

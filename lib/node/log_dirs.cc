@@ -46,9 +46,9 @@ absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::s
   return files->List(path);
 }
 
-// Fails if `path` is a directory of Apache Kafka. meta.properties looks the same in both systems, so the check looks
-// for Kafka's other files. quorate writes some of those files too. So a directory always passes if it has quorate's
-// election state or checkpoint file.
+// Fails if `path` is a directory of Apache Kafka. The file meta.properties is the same in Kafka and quorate, so the
+// check searches for Kafka's other files. But quorate writes some of those files too. So a directory always passes if
+// it has quorate's election state or checkpoint file.
 absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -84,9 +84,9 @@ absl::StatusOr<DirectoryId> CheckLogDir(FileSystem* files, const std::string& pa
   return identity.directory_id;
 }
 
-// Two signs show that a directory has records: a catalog file (the manifest of its partitions), and a mark in
-// meta.properties that a journal (a write-ahead log) was created. Either sign is enough, because one file may have been
-// lost.
+// A directory has records if it contains a catalog file, the manifest of its partitions. It also has records if
+// meta.properties says that a journal (a write-ahead log) was created. Both files are checked, because either may have
+// been lost.
 absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();

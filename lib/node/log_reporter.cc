@@ -30,8 +30,8 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
   for (const journal::EpochStart& epoch : state.epochs) {
     if (epoch.start < state.end) log.last_epoch = epoch.epoch.value();
   }
-  // If retention has emptied the log, report an epoch anyway. The controller could otherwise prefer a stale replica
-  // that still holds the deleted records.
+  // If retention has emptied the log, report an epoch anyway. Without an epoch, this log would look older than a stale
+  // replica that still holds the deleted records.
   if (log.last_epoch < 0 && state.end > Offset(0) && !state.epochs.empty())
     log.last_epoch = state.epochs.front().epoch.value();
   if (!state.damaged.empty()) {

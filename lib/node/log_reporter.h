@@ -1,12 +1,12 @@
 // File: node/log_reporter.h
 //
-// Reports the state of this broker's logs to the active controller, which uses it to choose leaders
+// Reports the state of this broker's logs to the active controller, which uses the reports to choose leaders
 // (controller/log_recovery.h). Three kinds of log are reported: logs of leaderless partitions, damaged logs of eligible
 // leader replicas (ELR), and logs in a failed directory. The state comes from the journal (the shared write-ahead log),
 // so no replica has to be opened for a report.
 //
-// One round reports all these logs, in as many consecutive requests as it takes. The controller keeps reports only in
-// memory, so the rounds repeat, with a backoff, while there is anything to report.
+// The reporter works in rounds. One round reports all these logs, in as many consecutive requests as it takes. The
+// controller keeps reports only in memory, so the rounds repeat, with a backoff, while there is anything to report.
 //
 // Thread-safe. The work runs on the executor.
 #ifndef QUORATE_NODE_LOG_REPORTER_H_

@@ -48,8 +48,8 @@ std::vector<http::BrokerFacts> BrokersOf(const MetadataImage& image) {
   return brokers;
 }
 
-// Returns the bootstrap servers for a survey. If this node is an unfenced broker, that is only this node. Otherwise it
-// is all unfenced brokers.
+// Returns the bootstrap servers for a survey. If this node is an unfenced broker, the list holds only this node.
+// Otherwise the list holds all unfenced brokers.
 std::vector<Endpoint> SurveyServers(const MetadataImage& image, const NodeOptions& options) {
   const std::string listener = config::InterBrokerListener(options);
   std::vector<Endpoint> servers;
@@ -121,7 +121,7 @@ absl::Status Monitor::Start(bool has_sockets) {
 }
 
 void Monitor::Stop() {
-  // Destroy these without the lock held, because their threads take it.
+  // Destroy the executors and the listener without holding mutex_, because their threads take mutex_.
   std::unique_ptr<Executor> surveyor;
   std::unique_ptr<Executor> watcher;
   std::unique_ptr<http::Listener> listener;
@@ -437,8 +437,8 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
 }
 
 // Among the leaders that are alone in their ISR, finds those that have a damaged log or refuse to lead. A refusal is
-// detected with ListOffsets, which makes the leader open the partition. To leave unused partitions closed, the request
-// covers only partitions for which a running follower has records.
+// detected with ListOffsets, which makes the leader open the partition. Unused partitions should stay closed, so the
+// request covers a partition only if a running follower has records of it.
 void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
   std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
   for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;

@@ -5,7 +5,7 @@
 //
 // Some facts aren't available locally: other brokers' disks, the voters' progress and the consumer groups' lag. The
 // monitor gets them from a survey, which is a round of admin requests to the cluster. A survey runs on its own thread,
-// and only when a snapshot is requested. An unmonitored node therefore sends no such requests.
+// and only when a snapshot is requested. A node that no client monitors therefore sends no admin requests.
 //
 // Thread-safe. Call Start first.
 #ifndef QUORATE_NODE_MONITOR_H_
@@ -38,8 +38,8 @@ namespace quorate::node {
 // Calls block, and any thread may make them.
 
 // The key of a read-only broker config. A broker sets the value if it leads a partition with a long-running open
-// transaction. The value is that partition's name. The config thus also reveals hanging transactions, which no
-// coordinator knows about.
+// transaction. The value is that partition's name. The partition's leader supplies the value, so the config also
+// reveals hanging transactions, which no coordinator knows about.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 
 // Adds the disks of the unfenced brokers to `facts`, and marks the brokers that don't respond. Also checks each leader
@@ -78,7 +78,7 @@ class Monitor {
   void Stop();
 
   // Waits up to a second for a new survey. If there is still no recent survey, waits up to `wait_max` more for the
-  // survey's health facts.
+  // survey's first part, which covers everything except the consumer groups.
   http::Snapshot TakeSnapshot(absl::Duration wait_max = absl::ZeroDuration());
   [[nodiscard]] std::optional<Endpoint> http_endpoint() const;
 

@@ -36,8 +36,8 @@ struct NetworkContext {
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
   PeerAuthorizer authorize_peer = {};
   // One entry per controller listener. A PeerDoor hands the listener's incoming Raft connections to the transport.
-  // Every controller listener accepts such connections, because nodes move from one listener to another when security
-  // is enabled on a running cluster.
+  // Every controller listener accepts Raft connections, because the nodes switch listeners when an operator enables
+  // security on a running cluster.
   std::vector<std::shared_ptr<transport::PeerDoor>> doors = {};
 };
 

@@ -3,10 +3,10 @@
 // Manages the TLS contexts of a running node's listeners: renews them on AlterConfigs, and reports when their
 // certificates expire.
 //
-// The location of a key store or trust store may be set for one broker, and is kept in the metadata. If that broker
-// receives the AlterConfigs request, it first checks that the store loads, and then forwards the change to the
-// controller. If another node receives the request, the broker loads the store once the change appears in its metadata.
-// A broker that can't load the store at that point keeps its old certificate.
+// AlterConfigs can set the location of a broker's key store or trust store. The location is kept in the metadata. If
+// the affected broker receives the request itself, it first checks that the store loads, and then forwards the change
+// to the controller. If another node receives the request, the broker loads the store once the change appears in its
+// metadata. A broker that can't load the store at that point keeps its old certificate.
 // Passwords and keys never enter the metadata, where they would be readable.
 //
 // Thread-safe. Files are read on a dedicated thread, which exists only if the node uses TLS.
@@ -49,7 +49,7 @@ class NodeTls {
                     AlterDone done);
 
   // Reloads the stores whose files have changed. Listening ports reload their own stores. This call is therefore needed
-  // only for TLS contexts that have no listening port and only make outgoing connections. The call may read files on
+  // only for the TLS contexts that serve outgoing connections and have no listening port. The call may read files on
   // the calling thread.
   void ReloadChangedFiles() const;
   [[nodiscard]] std::vector<http::CertificateFacts> Certificates() const;

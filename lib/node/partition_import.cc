@@ -48,8 +48,8 @@ absl::Status Wait(Call call) {
   return response->get_future().get();
 }
 
-// Returns true if a Kafka broker runs on the parent of `directory`. Java locks the file .lock there with fcntl(2), and
-// File::TryLock doesn't see such a lock.
+// Returns true if a Kafka broker runs on the parent of `directory`. Kafka locks the file `.lock` in that parent
+// directory with fcntl(2). File::TryLock doesn't see an fcntl lock, so this function calls fcntl itself.
 bool IsKafkaRunning(FileSystem* files, const std::string& directory) {
   const absl::StatusOr<std::unique_ptr<File>> file =
       files->Open(journal::JoinPath(directory, "../.lock"), OpenMode::kRead);
@@ -80,7 +80,7 @@ class KafkaTransactionFiles {
   std::map<std::string, std::string> Encode(const journal::CopiedLog& log, ExportedPartition* result) const {
     std::map<std::string, std::string> files;
     for (const partition::Producers::Aborted& aborted : producers_.AbortedIn(log.start, log.end)) {
-      // An unknown last stable offset is written as 0. Kafka uses this field only to end its search of the index early,
+      // Write 0 if the last stable offset is unknown. Kafka uses that field only to end its search of the index early,
       // so a 0 just makes the search longer.
       const auto stable = last_stable_.find(aborted.last);
       wire::Writer entry;
@@ -136,14 +136,15 @@ absl::Status ReplaceKafkaFile(FileSystem* files, const std::string& path, absl::
   return status.ok() ? files->Rename(draft, path) : status;
 }
 
-// A running broker would keep appending to the segment that the export removes, and would lose those records.
+// A running Kafka broker would keep appending to the segment that the export removes, and would lose those records.
 absl::Status CheckKafkaStopped(const PartitionExport& job) {
   if (!IsKafkaRunning(job.files, job.directory)) return absl::OkStatus();
   return MakeError(Reason::kInUse, Outcome::kNotApplied,
                    absl::StrCat("a Kafka broker is running on ", job.directory, ": stop it first"));
 }
 
-// Returns the files that the copy replaces: the files of empty segments, and the leftovers of an interrupted export.
+// Returns the files in Kafka's directory that the export replaces: the files of empty segments, and the leftovers of an
+// interrupted export.
 absl::StatusOr<std::vector<std::string>> FilesToReplace(FileSystem* files, const std::string& directory) {
   const absl::StatusOr<std::vector<std::string>> names = files->List(directory);
   if (!names.ok() || std::ranges::find(*names, journal::kPartitionMetadataName) == names->end()) {
@@ -377,9 +378,10 @@ absl::Status Transfer::CheckOutside() const {
 
 absl::Status Transfer::CheckPlaces() {
   for (const journal::DirectoryState& directory : records_.journal->Directories()) {
-    // Use the directory that already holds the partition, or else the first directory. The journal (the node's
-    // write-ahead log) spreads new partitions over the directories only from a certain quorate.version on. During an
-    // import the journal doesn't know that version, so it creates partitions in the first directory.
+    // Use the directory that already holds the partition, or else the first directory. During an import, the journal
+    // (the node's write-ahead log) always creates a new partition in the first directory. The journal spreads
+    // partitions over the directories only if quorate.version allows that, and an import doesn't give the journal that
+    // version.
     const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
                                     [&](const journal::KnownPartition& known) { return known.key == key_; });
     if (target_.empty() || has_it) target_ = directory.path;

@@ -232,7 +232,8 @@ void RecordAccess::RouteToCoordinator(const std::string& key, const Request& req
     }
     const std::optional<TopicInfo> topic = image->FindTopic(name);
     if (!topic.has_value()) {
-      // Respond with a retriable error even if the creation succeeds. The client's retry then looks the topic up again.
+      // Create the internal topic, and then respond with a retriable error, even if the creation succeeds. The client's
+      // retry then looks the topic up again.
       return parts_.create_internal_topic(name, [name, done = std::move(*done)]() mutable {
         std::move(done)(NoCoordinator(absl::StrCat(name, " couldn't be created")));
       });

@@ -85,7 +85,7 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
   CondVar client_unused_;
 };
 
-// Concatenates buffer slices, and reads from disk the slices that refer to a file.
+// Concatenates buffer slices. A slice that refers to a file is read from disk.
 absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices);
 
 // Serves the RPC methods Fetch, ListOffsets and Produce. Nodes of release 0.2.0 call them instead of kKafkaCall.
@@ -106,8 +106,8 @@ inline constexpr char kKafkaCall[] = "/quorate.v1.Kafka/Ask";
 
 // Serves kKafkaCall on the listener named `listener`. If a request would make the broker close a real connection, the
 // call fails instead. A request that expects no response gets an empty reply. All calls fail once `is_stopped` returns
-// true. A halted node keeps its listeners open, so it would otherwise pass liveness probes, and keep leading its
-// partitions until its broker session expired.
+// true. That check is needed because a halted node keeps its listeners open. Without it, the node would pass liveness
+// probes, and would keep leading its partitions until its broker session expired.
 void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
                      Clock* clock, std::function<bool()> is_stopped = nullptr);
 

@@ -1,10 +1,10 @@
 // File: node/scram_users.h
 //
-// The SCRAM credentials against which a node checks logins. They are stored in the metadata log. However, controllers
-// must log in to each other before they can form the quorum that commits that log. So a node keeps a copy in the file
-// `scram-users` of its metadata directory, and uses the copy until the node has caught up with the log. `storage format
-// --add-scram` writes the first copy. The node rewrites the file whenever the users change, so a deleted user doesn't
-// come back with a restart.
+// The SCRAM credentials against which a node checks logins. They are stored in the metadata log. However, that log
+// needs a quorum, and controllers must log in to each other before they can form a quorum. So a node keeps a copy in
+// the file `scram-users` of its metadata directory, and uses the copy until the node has caught up with the log.
+// The first copy comes from `storage format --add-scram`. The node rewrites the file whenever the users change, so a
+// deleted user doesn't come back with a restart.
 //
 // A cluster that never had a SCRAM user has no such file. docs/internals/formats/records.md has its format.
 //
@@ -31,7 +31,8 @@ namespace quorate::node {
 
 class ScramUsers final : public MetadataPublisher {
  public:
-  // The call blocks. With an empty `directory` nothing is stored. A damaged file gives kCorruption.
+  // Reads the file `scram-users`, and blocks meanwhile. Fails with kCorruption if the file is damaged. If `directory`
+  // is the empty string, no file is read or written.
   static absl::StatusOr<std::shared_ptr<ScramUsers>> Open(FileSystem* files, std::string directory,
                                                           std::shared_ptr<LogSink> log_sink);
   ScramUsers(FileSystem* files, std::string directory, std::shared_ptr<LogSink> log_sink);
@@ -43,8 +44,8 @@ class ScramUsers final : public MetadataPublisher {
   // the log.
   [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
 
-  // Call it on the quorum's strand (its serial executor) for each new image. If it returns true, the caller must
-  // register this object as a MetadataPublisher. It returns true at most once, and never in a cluster without SCRAM
+  // Call it on the quorum's strand (its serial executor) for each new image. If the method returns true, the caller
+  // must register this object as a MetadataPublisher. That happens at most once, and never in a cluster without SCRAM
   // users.
   [[nodiscard]] bool BeginsPublishing(const MetadataImage& image);
   // The node calls this method only after its metadata has caught up with the log.

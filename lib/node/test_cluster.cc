@@ -204,7 +204,8 @@ absl::Status TookTooLong(absl::string_view what, absl::Duration limit) {
 // The metadata of the nodes that are running and aren't isolated.
 using ReachableImages = std::map<NodeId, MetadataImagePtr>;
 
-// Describes the first thing that is still out of sync. Returns an empty string if the reachable nodes are in sync.
+// Describes the first node or partition that is still out of sync. Returns an empty string if the reachable nodes are
+// in sync.
 std::string WhatIsOutOfSync(const ReachableImages& images) {
   if (images.empty()) return "all nodes are down or isolated";
   const MetadataImage& image = *images.begin()->second;
@@ -369,8 +370,8 @@ absl::Status Cluster::Prepare() {
     options.broker.transaction_log_replication_factor = replicas;
     options.broker.group_initial_rebalance_delay = absl::ZeroDuration();
     options.metadata_segment_bytes = 8u << 20;
-    // Keep the interval short. If a broker restarts immediately, the controller admits it only after the other brokers'
-    // next heartbeats.
+    // Keep the interval short. A broker may restart immediately, and the controller then admits it only after the other
+    // brokers' next heartbeats.
     options.broker_heartbeat_interval = absl::Milliseconds(100);
     if (!kept_cluster.empty()) {
       // A static quorum stores no addresses, so a cluster in the caller's directory can restart on different ports.

@@ -19,7 +19,8 @@ namespace quorate::node {
 
 class TestSecurity {
  public:
-  // Reuses the certificate authority and the admin password in `directory`, so that existing client files stay valid.
+  // If `directory` already has a certificate authority and an admin password, Open reuses them, so that existing client
+  // files stay valid.
   static absl::StatusOr<TestSecurity> Open(SecurityProtocol protocol, const std::string& directory);
 
   // Secures all listeners of the node.
