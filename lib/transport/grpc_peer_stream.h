@@ -22,8 +22,8 @@
 
 namespace quorate::transport {
 
-// Returns the reactor of a new stream. `door` owns the stream. Returns null if too many streams haven't sent their
-// first message yet, or if the listener is stopping.
+// Returns the reactor of a new stream. `door` owns the stream. Returns null if too many streams are still waiting for
+// their first message, or if the listener is stopping.
 grpc::ServerGenericBidiReactor* ServeGrpcPeer(const std::shared_ptr<PeerDoor>& door,
                                               grpc::GenericCallbackServerContext* context, const GrpcCaller& caller);
 

@@ -56,8 +56,8 @@ class GrpcRelays {
   explicit GrpcRelays(std::shared_ptr<LogSink> log_sink) : log_sink_(std::move(log_sink)) {}
   ~GrpcRelays() { Stop(); }
 
-  // Takes ownership of `connection`. Returns the descriptor for gRPC, or nullopt after closing the connection and
-  // logging why. All relays together hold about `descriptors_max` descriptors at most.
+  // Takes ownership of `connection`. Returns the descriptor for gRPC. On failure, closes the connection, logs the
+  // reason and returns nullopt. `descriptors_max` is the approximate limit on the descriptors of all relays together.
   std::optional<int> Add(net::Connection connection, int descriptors_max);
   // `peer` is the peer name that gRPC reports for a call. Returns nullopt if that connection has closed.
   [[nodiscard]] std::optional<GrpcCaller> Find(const std::string& peer) const;
@@ -88,19 +88,18 @@ class GrpcRelays {
 // credentials would ignore the configured TLS versions, cipher suites and reloads, and would hide the cause of a failed
 // handshake. A tunnel connects once: after it has closed, the gRPC channel that uses it can't reconnect.
 //
-// All tunnels of the process share one thread, which ends with the last of them. Thread-safe.
+// All tunnels of the process share one thread, which ends when the last tunnel is destroyed. Thread-safe.
 
 class GrpcTunnel {
  public:
-  // Begins to connect. `*socket` is the end for gRPC, or -1 if the tunnel has failed already.
+  // Begins to connect. Sets `*socket` to gRPC's end of the socket pair, or to -1 if the tunnel has failed already.
   GrpcTunnel(const Endpoint& to, net::DialOptions options, int* socket);
   ~GrpcTunnel();
   GrpcTunnel(const GrpcTunnel&) = delete;
   GrpcTunnel& operator=(const GrpcTunnel&) = delete;
 
   [[nodiscard]] bool closed() const;
-  // Returns the error if the tunnel failed to connect, which proves that no request reached the server. Otherwise
-  // returns OK.
+  // Returns OK unless the tunnel failed to connect. An error therefore proves that no request reached the server.
   [[nodiscard]] absl::Status failure() const;
 
  private:

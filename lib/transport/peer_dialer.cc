@@ -66,7 +66,7 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.unreachable = false;
     link.loss_reported = false;
     if (std::exchange(link.detour, false)) ReportLost(peer, &link);  // stop borrowing another link's stream
-    old = link.stream;                                               // cancelling it schedules the next attempt
+    old = link.stream;                                               // its cancellation leads to the next attempt
     Wake();
   }
   if (old != nullptr) old->Cancel();
@@ -252,7 +252,7 @@ void PeerDialer::NoAddress(NodeId peer, Link* link, const absl::Status& why, Wor
   if (ReportLost(peer, link)) work->failures.push_back({peer, link->endpoint, why});
 }
 
-// Runs on one of the resolver's (names_) lookup threads, with the resolver's lock held.
+// Runs with the lock of names_ held, usually on a DNS lookup thread.
 void PeerDialer::OnNameResolved(NodeId peer, const std::string& host,
                                 const absl::StatusOr<net::Names::Addresses>& answer) {
   const std::lock_guard<std::mutex> lock(mutex_);

@@ -3,20 +3,20 @@
 // Keeps an outbound connection (a "link") to each peer. The dialer decides when to dial and how long to wait, and
 // reports connects and disconnects to the PeerHandler.
 //
-// Outbound links are a small state machine each, stepped by one thread ("quorate-dial"):
+// Each link is a small state machine. One thread, "quorate-dial", drives all links:
 //
 //   waiting --(time to try, address known)--> dialing --(hello answered)--> up --(stream ends)--> reported --> waiting
 //
 // A host name's addresses are tried in turn (AddressRounds), and a slow DNS lookup may span several attempts
 // (lib/net/names.h). The peer is unreachable only when all addresses have failed.
 //
-// Peers move. A quorum that restarts at other addresses has the old addresses in its log, and the new addresses in its
-// bootstrap servers. A link may therefore fail to reach its peer, while a second link reaches that same peer at
-// another address. The first link then uses the second link's stream. This is called a "detour".
+// A peer's address can change. A quorum that restarts at other addresses has the old addresses in its log, and the new
+// addresses in its bootstrap servers. A link may therefore fail to reach its peer, while a second link reaches that
+// same peer at another address. The first link then uses the second link's stream. This is called a "detour".
 //
-// Each attempt makes a new gRPC channel, so that it doesn't inherit gRPC's own backoff. The old channel is destroyed on
-// the dialer's thread, because gRPC's threads must not destroy it (lib/transport/grpc_channel.h). The first attempt
-// after the loss of a long-lived stream is made at once. Later attempts back off, up to reconnect_backoff_max. An
+// Over gRPC, each attempt makes a new channel, so that the attempt doesn't inherit gRPC's own backoff. The old channel
+// is destroyed on the dialer's thread, because gRPC's threads must not destroy it (lib/transport/grpc_channel.h). When
+// a long-lived stream breaks, the dialer redials at once. Later attempts back off, up to reconnect_backoff_max. An
 // inbound stream's hello (its first message) proves that the peer is alive, so the link to that peer retries at once.
 // Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
 //
@@ -54,12 +54,12 @@ namespace quorate::transport {
 
 // ---- Address rounds -------------------------------------------------------------------------------------------------
 //
-// The addresses of one peer, which are tried one after the other, in rounds.
+// The addresses of one peer. The dialer tries them one after the other. One pass through all addresses is a round.
 //
-// A host name may resolve to a dead address: a firewall drops its packets, or the machine has IPv6 and its network
-// doesn't. No error reports that, so the dialer tries the next address only after a timeout. The timeout is short in
-// the first round, to find the good address soon. It doubles each round, up to the whole connect timeout, so that a
-// slow address can succeed too. A single address gets the whole timeout at once.
+// A host name may resolve to a dead address: a firewall may drop the packets, or the network may not route IPv6.
+// Neither case causes an error, so the dialer tries the next address only after a timeout. The timeout is short in the
+// first round, to find the good address soon. It doubles each round, up to the whole connect timeout, so that a slow
+// address can succeed too. A single address gets the whole timeout at once.
 //
 // The class does no I/O, and is not thread-safe.
 
@@ -144,14 +144,14 @@ class PeerDialer {
     Instant attempt_deadline;  // while dialing
     Instant up_since;
     absl::Duration backoff;
-    absl::Duration refusal_backoff;  // each failure sets a minimum backoff; this is the round's smallest one
+    absl::Duration refusal_backoff;  // the shortest backoff that any failure in this round requires
     uint32_t attempts = 0;
   };
   struct Report {
     NodeId peer;
     bool connected = false;
   };
-  // The work that the thread does without the lock.
+  // The work that the dialer's thread does after it has released mutex_.
   struct Work {
     struct Question {
       NodeId peer;
@@ -182,7 +182,7 @@ class PeerDialer {
   void Tell(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
   bool ReportLost(NodeId peer, Link* link);  // returns false if the peer isn't lost, or was already reported
   void UpdateDetours();
-  // Passes the queued reports to the handler. Stop waits for any thread that calls this method.
+  // Passes the queued reports to the handler. No thread is inside this method once AwaitStop has returned.
   void DeliverReports();
   void LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up);
 

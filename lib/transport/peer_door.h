@@ -30,7 +30,7 @@ class PeerDoor {
   bool Enter(const std::shared_ptr<InboundStream>& stream);
   // Closes each stream whose hello is overdue, or whose peer is no longer authorized.
   void EndOverdue(Instant now);
-  // Ends all streams that came through this door. Call it when the listener stops.
+  // Ends all inbound streams, including those that a hub has taken over. Call it when the listener stops.
   void Close();
 
   // -- For the streams --

@@ -1,5 +1,6 @@
-// The Transport that applications see. It delegates to a PeerHub. A stream may destroy the hub on a StreamOpener's
-// thread, but an opener can't be destroyed on its own thread. So PeerTransport owns the openers, and the hub doesn't.
+// The Transport that applications see. It delegates to a PeerHub. PeerTransport, not the hub, owns the StreamOpeners. A
+// stream may drop the last reference to the hub on an opener's thread, and an opener can't be destroyed on its own
+// thread.
 #include <memory>
 #include <utility>
 

@@ -13,8 +13,9 @@
 namespace quorate::transport {
 namespace {
 
-// The client pings after 1 to 2 s of silence, and closes the connection 2 s later. The client counts liveness checks
-// instead of measuring elapsed time. Otherwise a pause of this process would look like a silent server.
+// The client pings after 1 to 2 s of silence, and closes the connection after 2 more seconds of silence. The client
+// counts liveness checks instead of measuring elapsed time. With elapsed time, a pause of this process would look like
+// a silent server.
 constexpr absl::Duration kLivenessInterval = absl::Seconds(1);
 constexpr int kSilentChecksUntilPing = 1;
 constexpr int kSilentChecksUntilClose = 3;

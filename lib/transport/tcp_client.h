@@ -54,7 +54,7 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
 
   // Call it once. `timeout` limits the total time for dialling, the TLS handshake and the login.
   void Start(absl::Duration timeout);
-  // Any thread may call it, even before Start.
+  // Any thread may call Close, even before Start.
   void Close(std::string why);
   // Valid after OnReady, on any thread.
   [[nodiscard]] net::FrameStream& stream() const { return *stream_; }

@@ -38,7 +38,7 @@ namespace quorate::transport {
 
 inline constexpr uint8_t kTcpProtocolVersion = 1;
 
-// The preamble's last byte. It lets the server choose a thread before it reads a frame.
+// The preamble's last byte. The server uses this byte to choose a thread before reading any frame.
 enum class TcpPurpose : char { kPeer = 'P', kCalls = 'C' };
 
 enum class FrameType : uint8_t {

@@ -86,8 +86,8 @@ class TcpRpcClient final : public RpcClient {
   const std::unique_ptr<net::IoThread> thread_;  // declared last, so the thread is joined first
 };
 
-// One connection and its calls. Calls are sent only once the server has accepted the connection. So if the connection
-// fails earlier, the server has received none of the calls.
+// One connection and its calls. Calls are sent only after the server's kAccept frame has arrived. So if the connection
+// fails before that, the server has received none of the calls.
 class TcpRpcClient::Channel final : private TcpClient::User {
  public:
   Channel(TcpRpcClient* owner, const Endpoint& to)

@@ -13,7 +13,8 @@
 
 namespace quorate::transport {
 
-// `security` is used instead of `options.tls`. `fallback` may be null; otherwise it must be as secure as `security`.
+// `security` is used instead of `options.tls`. `fallback` may be null. A non-null fallback must be as secure as
+// `security`.
 // If a server declines the TCP protocol, the client sends that server's calls through `fallback`. Resending is safe,
 // because that server has received none of those calls. TCP is tried again when the fallback loses its connection, or
 // after a minute.

@@ -23,7 +23,8 @@
 namespace quorate::transport {
 namespace {
 
-// A tick comes about once a second, and a live client pings at least every 5 s.
+// The server closes a connection after this many ticks without traffic. A tick comes about once a second, and a live
+// client pings at least every 5 s.
 constexpr int kSilentTicksUntilClose = 15;
 constexpr size_t kLoggedUserBytesMax = 64;
 constexpr uint64_t kLoginBacklogBytesMax = 2 * limits::kPeerSendQueueBytesMax;

@@ -1,8 +1,9 @@
 // File: transport/tcp_server.h
 //
 // Serves the connections of one port that speak quorate's own TCP protocol (tcp_frames.h). It handles logins and
-// liveness checks. After the login, a connection carries either a peer stream or RPC calls. The two kinds run on
-// separate threads, so that a slow call doesn't delay a commit. Each thread starts with its first connection.
+// liveness checks. After the login, a connection carries either a peer stream or RPC calls. Peer streams and RPC calls
+// run on separate threads, so that a slow call doesn't delay a Raft commit. Each thread starts with its first
+// connection.
 //
 // The port's accept loop calls OnConnection and Tick. Call Handle, RequireLogin and Disable before that loop starts.
 // Stop the loop before calling BeginStop.
