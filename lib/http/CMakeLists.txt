@@ -1,4 +1,4 @@
-# http: the rules of health, and a read-only listener for metrics, health checks and the status page.
+# http: the rules that detect health problems, and a read-only listener for metrics, health checks and the status page.
 set(page ${CMAKE_CURRENT_SOURCE_DIR}/status_page.html)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
 file(READ ${page} STATUS_PAGE)

@@ -1,8 +1,8 @@
 // File: http/cluster_facts.h
 //
 // Defines the facts that describe a cluster's health, and the rules that turn those facts into a list of problems. A
-// node gathers the facts from its own state, and CheckHealth gathers them through an AdminClient. Both use these rules,
-// so they report a fault in the same way.
+// node gathers the facts from its own state, and CheckHealth gathers them through an AdminClient. Both apply the same
+// rules, so both report a fault in the same way.
 //
 // A new kind of problem needs a fact here, a name in kProblemKinds, and a rule in FindProblems.
 //
@@ -80,8 +80,8 @@ struct DiskFacts {
   int64_t reserve_bytes = 0;  // records are refused when `free_bytes` falls to this value
 };
 
-// The certificate whose expiry breaks a listener's TLS. In the listener's own chain, that is the certificate that
-// expires first. In the listener's trust store, it is the certificate that expires last.
+// Describes the certificate whose expiry would make a listener's TLS fail. In the listener's own chain, that is the
+// certificate that expires first. In the listener's trust store, it is the certificate that expires last.
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};
@@ -107,12 +107,12 @@ struct ClusterFacts {
   std::vector<CertificateFacts> certificates = {};
   absl::Time now = {};  // the time against which certificates are checked
   // Partitions, such as "orders-3", in which a long transaction holds back consumers. Each broker reports at most one
-  // of the partitions that it leads.
+  // such partition, and only a partition that it leads.
   std::vector<std::string> held_partitions = {};
 };
 
-// Whether the leader hasn't heard from this replica for a few seconds. IsSilent compares only timestamps from the
-// leader's clock, so clock skew doesn't matter.
+// Returns true if `replica` hasn't fetched from the quorum's leader for a few seconds. IsSilent compares only
+// timestamps from the leader's clock, so clock skew doesn't matter.
 bool IsSilent(const QuorumDescription& leaders_view, const ReplicaStatus& replica);
 
 // Returns the problems in the order of kProblemKinds.

@@ -280,8 +280,9 @@ class MemoryStream final : public httplib::Stream {
   std::string output_;
 };
 
-// Drops the request's byte ranges, and every accepted encoding except gzip. A client could otherwise multiply the
-// response's size by repeating a range, or demand Brotli, which takes seconds for a large response.
+// Removes the byte ranges from the request. Also removes every encoding except gzip from Accept-Encoding. A client
+// could otherwise multiply the response's size by repeating a range, or demand Brotli, which takes seconds for a large
+// response.
 void DropCostlyWishes(httplib::Request& request) {
   request.ranges.clear();
   const bool takes_gzip = absl::StrContains(request.get_header_value("Accept-Encoding"), "gzip");

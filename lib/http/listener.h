@@ -54,7 +54,8 @@ struct Response {
 };
 
 using Handler = std::function<Response(const Request&)>;
-// Takes the request line and headers, and returns the bytes of the response, which says "Connection: close".
+// Takes the request line and headers, and returns the bytes of the response. Every response tells the client that the
+// connection will close.
 using Responder = std::function<std::string(absl::string_view head)>;
 
 // `handler` gets the GET and HEAD requests, possibly several at once. Other methods are refused.
