@@ -1,6 +1,6 @@
-// Defines the ACL permissions that each Kafka API needs. The table is at the end; the rules that need more than a line
-// come before it.
-// Checks run in the same order as in Kafka. They run before the handler, so that a response can't reveal whether a
+// Defines the ACL permissions that each Kafka API needs. The table kRules at the end of this file has one rule per API.
+// A rule that needs more than one line is a function above the table.
+// The checks run in the same order as in Kafka. They run before the handler, so that a response can't reveal whether a
 // forbidden resource exists. No rule runs for a super user.
 #include <algorithm>
 #include <cstdint>
@@ -33,8 +33,8 @@ namespace quorate::kafka {
 
 // ---- Ruling ---------------------------------------------------------------------------------------------------------
 //
-// A Ruling authorizes one request. Its methods are the steps that make up the rules below. The steps chain, and do
-// nothing once the request is refused:
+// A Ruling authorizes one request. Each rule below is a chain of calls to a Ruling's methods. Once the request is
+// refused, the remaining calls do nothing:
 //
 //   ruling.Need(kRead, Resource::Group(request.group_id)).EachTopic(kRead, &Request::topics, &Response::topics);
 // Calls must all come from one thread.
@@ -65,7 +65,8 @@ class AnyRuling {
       return Judge(operation, security::Resource::Topic(topic.topic));
     }
   }
-  // Logs no refusal, because a client without this right may still pass the other checks.
+  // Whether the client may perform `operation` on the cluster. A refusal isn't logged, because the client may still be
+  // authorized by a later check.
   [[nodiscard]] bool HasOnCluster(AclOperation operation) const {
     return access.Allows(operation, security::Resource::Cluster());
   }
@@ -85,7 +86,7 @@ class AnyRuling {
   bool has_responded_ = false;
 };
 
-// Adds Kafka's message to a response or item that has an authorization error.
+// If a response or one of its items has an authorization error, sets the error message to Kafka's text for that error.
 template <typename Result>
 void ExplainRefusal(Result* result) {
   if constexpr (requires { result->error_message; }) {
@@ -240,8 +241,9 @@ void Fetch(QUORATE_RULING(Fetch) & r) {
   }
 }
 
-// A request with a replica id reveals the log end and counts as that broker's heartbeat, so it needs CLUSTER_ACTION.
-// Without that permission, it is treated as a consumer's request.
+// A request with a replica id needs CLUSTER_ACTION, for two reasons: the response reveals the log end offset, and the
+// request counts as a heartbeat from the broker with that id. Without that permission, the request is treated as a
+// consumer's.
 void ListOffsets(QUORATE_RULING(ListOffsets) & r) {
   if (r.request.replica_id >= 0 && r.HasOnCluster(kClusterAction)) return;
   r.request.replica_id = std::min(r.request.replica_id, -1);
@@ -316,8 +318,8 @@ void DescribeConfigs(QUORATE_RULING(DescribeConfigs) & r) {
          [&](const auto& item) { return r.Judge(kDescribeConfigs, ResourceOfConfig(item)); });
 }
 
-// requests/access_rules.cc authorizes changes to the configs of topics and brokers. Other resource types never reach
-// that file's rules, so they are checked here.
+// requests/access_rules.cc authorizes changes to the configs of topics and brokers. This rule checks the other resource
+// types, because the handler doesn't forward them to the requests module.
 template <typename Request, typename Response>
 void AlterConfigs(Ruling<Request, Response>& r) {
   r.Each(&Request::resources, &Response::responses, [&](const auto& item) {
@@ -350,8 +352,8 @@ void ConsumerGroupHeartbeat(QUORATE_RULING(ConsumerGroupHeartbeat) & r) {
   r.call.context.topic_filter = r.access.Quiet().FilterFor(kDescribe);
 }
 
-// Hides the offsets of topics that the client may not describe. A listing of all topics omits them; a topic that the
-// client named gets an error.
+// Hides the offsets of topics that the client may not describe. If the client requested all topics (`is_listing`), such
+// a topic is omitted. If the client named the topic, its partitions get an error.
 template <typename Topic>
 void HideOffsets(const Access& access, const MetadataImage& image, bool is_listing, std::vector<Topic>* topics) {
   const auto judge = [&](const Topic& topic) {
@@ -496,8 +498,8 @@ template <typename Typed, typename Steps>
 constexpr Rule MakeRule(Steps /*steps*/) {
   return {Typed::Request::kKey,
           [](const GuardParts& parts, const Access& access, const std::shared_ptr<Exchange>& exchange, void* request) {
-            // The authorizer isn't ready yet. Close the connection, which makes every client retry. An error response
-            // wouldn't do, because many APIs have no retriable error.
+            // The authorizer isn't ready yet. Close the connection, because every kind of client retries after that. An
+            // error response isn't an option, because many APIs have no retriable error.
             if (const absl::Status early = access.readiness(); !early.ok()) {
               exchange->Close(early.message());
               return false;
@@ -510,8 +512,8 @@ constexpr Rule MakeRule(Steps /*steps*/) {
 
 bool Pass(const GuardParts&, const Access&, const std::shared_ptr<Exchange>&, void*) { return true; }
 
-// Builds a table entry. Within its steps, `r` is the Ruling, Q the request type and A the response type. If r.Need()
-// gets no resource, it checks the permission on the cluster.
+// Builds a table entry. In the code that is passed to this macro, `r` is the Ruling, Q the request type and A the
+// response type. If r.Need() gets no resource, it checks the permission on the cluster.
 #define QUORATE_RULE(Api, ...)                                \
   MakeRule<QUORATE_RULING(Api)>([](QUORATE_RULING(Api) & r) { \
     using Q [[maybe_unused]] = wire::Api##Request;            \
@@ -521,9 +523,10 @@ bool Pass(const GuardParts&, const Access&, const std::shared_ptr<Exchange>&, vo
 #define QUORATE_GROUP Resource::Group(r.request.group_id)
 #define QUORATE_TRANSACTIONAL_ID Resource::TransactionalId(r.request.transactional_id)
 
-// The API needs no right.
+// The rule for an API that needs no permission.
 constexpr Rule Open(wire::ApiKey key) { return {key, &Pass}; }
-// The API's handler only passes the request on, and a row of the table in requests/access_rules.cc authorizes it.
+// The rule for an API whose handler only forwards the request to the requests module. This rule checks nothing, because
+// a row of the table in requests/access_rules.cc authorizes the request.
 constexpr Rule ByRow(wire::ApiKey key) { return {key, &Pass}; }
 
 // clang-format off

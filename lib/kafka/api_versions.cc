@@ -43,7 +43,8 @@ wire::ApiVersionsResponse::ApiVersion RangeOf(const wire::Api& api, int16_t newe
 
 void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsResponse* response) {
   for (const FeatureRange& feature : facts.supported_features) {
-    // Older Java clients fail on a minimum of 0, so only version 4 and later list such a feature (K-B8).
+    // Older Java clients fail on a feature whose minimum level is 0. Such a feature is therefore listed only in
+    // response versions 4 and later (K-B8).
     if (feature.min == 0 && version < 4) continue;
     response->supported_features.push_back({feature.name, feature.min, feature.max});
   }
@@ -60,7 +61,7 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
     response->supported_features.push_back({"transaction.version", kLevel, kLevel});
     response->finalized_features.push_back({"transaction.version", kLevel, kLevel});
   }
-  // Clients treat the response with the higher epoch as the newer one.
+  // A client that has several responses uses this epoch to find the newest feature levels.
   response->finalized_features_epoch = image->provenance().end.value() - 1;
 }
 

@@ -1,7 +1,7 @@
 // File: kafka/api_versions.h
 //
 // Builds the ApiVersions response: this node's identity, APIs, versions and features. The response lists only the APIs
-// that have a handler, because clients use it to decide which requests to send.
+// that have a handler, because clients use this list to decide which requests to send.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_KAFKA_API_VERSIONS_H_

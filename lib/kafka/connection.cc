@@ -137,8 +137,8 @@ void Connection::OnClosed(absl::Status why) {
     thread_->Cancel(mute_timer_);
   }
   thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
-  // Three causes of a close count as a refused request: a frame's length is invalid, a frame or login never completed,
-  // or a frame exceeds the memory budget.
+  // The close counts as a refused request in three cases: a frame's length is invalid, a frame or login timed out, or a
+  // frame exceeds the memory budget.
   if (absl::IsInvalidArgument(why) || absl::IsAborted(why) || absl::IsResourceExhausted(why)) {
     ++state_->refused_requests;
     Log(nullptr, why.message());
@@ -367,7 +367,8 @@ void Connection::OnEnded() {
       if (request->end == End::kClose) {
         finishing_ = true;
         refused = std::move(request);
-        // The later requests get no response. The client would mistake the next response for this request's.
+        // Send no response to the requests behind this one. The client matches responses to requests by their order, so
+        // it could mistake a later response for the response to this request.
         std::move(in_flight_.begin(), in_flight_.end(), std::back_inserter(ended));
         in_flight_.clear();
         in_flight_bytes_ = 0;

@@ -1,11 +1,12 @@
 // File: kafka/connection.h
 //
-// One client's connection. Responses leave in request order (K-B4). Requests are handled one at a time, except for
-// Produce and a follower's Fetch, which are pipelined. A pipelined request may begin while earlier requests of the same
-// API are in flight.
+// One client's connection. Responses leave in request order (K-B4). Most requests are handled one at a time. Produce is
+// pipelined. So are Fetch, AddPartitionsToTxn and WriteTxnMarkers, if they come from another broker. A pipelined
+// request may begin while earlier requests of the same API are in flight.
 //
 // The thread that produces a response also writes it to the socket. That thread wakes the I/O thread only if another
-// request is waiting to begin. A client that waits for each response never causes such a wake-up.
+// request is waiting to begin. So if a client waits for each response before it sends its next request, no wake-up is
+// needed.
 //
 // kafka/server.cc creates the connections. A connection receives requests on its I/O thread. Responses may come from
 // any thread.
@@ -109,7 +110,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
     std::function<void()> on_closed;
   };
   void Start(std::shared_ptr<net::FrameStream> stream, Events events);
-  // Accepts no more requests, and closes once those in flight have their responses.
+  // Stops accepting requests. The connection closes once the requests in flight have their responses.
   void Finish();
   void CloseNow();
   // Throttles the client: no request begins for `time`, but responses are still sent.

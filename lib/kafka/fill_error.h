@@ -42,7 +42,7 @@ inline void FillError(const wire::ProduceRequest& request, wire::ErrorCode error
   }
 }
 
-// Leaves the session id unset, which makes the client send a full fetch request next.
+// Leaves the session id unset, so the client's next fetch is a full one, not an incremental one.
 inline void FillError(const wire::FetchRequest& request, wire::ErrorCode error, wire::FetchResponse* response) {
   if (request.topics.empty() || error == wire::kFetchSessionIdNotFound || error == wire::kInvalidFetchSessionEpoch) {
     response->error_code = error;

@@ -78,7 +78,7 @@ bool Guard::Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, vo
       call.header.api->key == wire::ApiKey::kProduce ? exchange->writable_topics() : nullptr;
   const auto* const produce = writable == nullptr ? nullptr : static_cast<const wire::ProduceRequest*>(request);
   // Read the ACL version before the permissions. If the ACLs change between the two reads, the topics are cached under
-  // the old version, and the next request checks them again.
+  // the old version, and so are checked again for the next request.
   const uint64_t version = parts_.authorizer->version();
   if (produce != nullptr && writable->Covers(version, call.context.principal, *produce)) return true;
   const security::Access access = parts_.authorizer->AccessOf(call.context, call.header.api->name);

@@ -69,7 +69,7 @@ class Exchange {
   virtual void RespondWithNothing() = 0;
   virtual void Close(absl::string_view why) = 0;
 
-  // Keeps the connection from starting another request for this long.
+  // Keeps the connection from starting another request until `time` has passed.
   virtual void Mute(absl::Duration /*time*/) {}
   // Returns null if the request didn't come from a connection.
   virtual WritableTopics* writable_topics() { return nullptr; }
@@ -109,8 +109,8 @@ class Reply {
     Amend(exchange.get(), &response);
     exchange->Respond(wire::EncodeResponseFrame(exchange->call.header, response));
   }
-  // Like the overload above, for a request that may have failed as a whole. If the caller is quorate's own admin
-  // client, a failed `outcome` is also sent in the response header.
+  // Like the overload above, for a request that may have failed as a whole. If the request came from quorate's own
+  // admin client, a failed `outcome` is also sent in the response header.
   void operator()(Response response, const absl::Status& outcome) && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
     if (KafkaErrorOf(outcome) == wire::kThrottlingQuotaExceeded) exchange->Throttle(DetailOf(outcome)->retry_after);
@@ -119,7 +119,8 @@ class Reply {
     exchange->Respond(
         wire::EncodeResponseFrame(exchange->call.header, response, wants_status ? EncodeStatus(outcome) : ""));
   }
-  // Completes a request whose client expects no response: Produce with acks=0 (K-P1).
+  // Completes a request whose client expects no response: Produce with acks=0 (K-P1). If the Guard refused some of the
+  // request's topics, the connection is closed instead.
   void Nothing() && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
     exchange->amendments.empty() ? exchange->RespondWithNothing() : exchange->Close("a part of it was refused");
@@ -144,8 +145,9 @@ struct ServeOptions {
   Listeners listeners = kBrokerListeners;
   // The newest version to offer. The default is the newest version that wire/api.h lists.
   int16_t newest = std::numeric_limits<int16_t>::max();
-  // If set, a request of this API may begin while the previous one is still in flight. The handler still sees a
-  // connection's requests in order. Without this flag a connection has one request in flight at a time (K-B4).
+  // If set, a request of this API may begin while an earlier request of the same API is still in flight. The handler
+  // still sees a connection's requests in order. Without this flag a connection has one request in flight at a time
+  // (K-B4).
   bool pipelined = false;
   bool pipelined_for_brokers = false;  // like `pipelined`, but only for requests from other brokers
 };

@@ -51,8 +51,8 @@ Login::Step Login::OnUnexpected(const Call& call) const {
     step.why = "SaslAuthenticate came without a SaslHandshake";
     step.response = wire::EncodeResponseFrame(call.header, UnexpectedAuthenticate(step.why));
   } else if (call.context.client_id == wire::kAdminClientId && call.header.api->key != wire::ApiKey::kApiVersions) {
-    // Send quorate's own admin client the error in a response header. That client then fails at once instead of timing
-    // out.
+    // The request comes from quorate's own admin client, which reads errors from the response header. Send the error
+    // there, so that the client fails at once instead of timing out.
     wire::Writer out;
     wire::BeginResponseFrame(call.header, &out,
                              EncodeStatus(MakeKafkaError(kafka_errors::kIllegalSaslState, step.why)));

@@ -69,7 +69,8 @@ class Login {
 };
 
 // Adds SaslHandshake and SaslAuthenticate to the table. During a login, the connection's Login handles these requests
-// itself. The handlers in the table get only unexpected requests, and respond with ILLEGAL_SASL_STATE.
+// itself. The handlers in the table therefore get only the SASL requests that arrive outside a login. They respond with
+// ILLEGAL_SASL_STATE.
 void ServeSasl(ApiTable* table);
 
 }  // namespace quorate::kafka

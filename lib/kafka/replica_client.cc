@@ -37,7 +37,7 @@ constexpr int16_t kOffsetsOldest = 9;
 constexpr int16_t kMembershipOldest = 3;  // the first version in which LeaveGroup lists its members
 
 // A request is parked while the broker delays its response. This client may have this many consumer fetches parked at
-// each broker. JoinGroup and SyncGroup requests share a second allowance of the same size.
+// each broker. The same limit applies separately to JoinGroup and SyncGroup requests, which are counted together.
 constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {

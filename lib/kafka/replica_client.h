@@ -1,9 +1,9 @@
 // File: kafka/replica_client.h
 //
-// Connects followers to their leaders over the inter-broker listener. In-process producers and consumers use it too, to
-// reach leaders and coordinators. A broker handles one request per connection at a time, and some requests take long.
-// For example, a Fetch waits for records, and a Produce waits for replication. Each kind of request therefore gets its
-// own connection to a broker. Each consumer fetch in flight also gets its own connection.
+// Connects followers to their leaders over the inter-broker listener. In-process producers and consumers use this
+// client too, to reach leaders and coordinators. A broker handles one request per connection at a time, and some
+// requests take long. For example, a Fetch waits for records, and a Produce waits for replication. Each kind of request
+// therefore gets its own connection to a broker. Each consumer fetch in flight also gets its own connection.
 //
 //   auto channel = kafka::ReplicaClient::Make(threads, {.image = …, .listener = "INTERNAL", …});
 //   … broker::ReplicasDependencies::channel = channel.get();
@@ -41,7 +41,8 @@ class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChan
  public:
   static std::unique_ptr<ReplicaClient> Make(net::IoThreads* threads, ReplicaClientOptions options);
   // Keeps a connection to this broker open, even without requests, to detect when the broker dies. The connection opens
-  // once `after` has passed. If the broker is gone then, `on_broker_gone` runs, even if it has run before.
+  // after the delay `after`. If the broker is gone at that time, `on_broker_gone` runs, even if it has already reported
+  // this broker.
   virtual void Watch(NodeId broker, absl::Duration after) = 0;
   // Probes now whether the broker is gone, even if there was never a connection to it.
   virtual void CheckAlive(NodeId broker) = 0;

@@ -169,7 +169,8 @@ std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address
   const MutexLock lock(mutex_);
   if (!clients_.Acquire(address)) return std::nullopt;
   const auto& options = state_->options;
-  // On a SASL listener the login timeout applies too, because only a client that has logged in may idle.
+  // This connection has sent nothing yet. On a SASL listener the login timeout applies too, because only a client that
+  // has logged in may stay idle.
   return options.accounts.contains(listener) ? std::min(options.idle_max, options.login_timeout) : options.idle_max;
 }
 
@@ -242,7 +243,8 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
     entry.slot = Slot::kUnidentified;
     unidentified_.push_back(connection.get());
   }
-  // Close the oldest unidentified connection, so that clients that never finish a request can't lock out a follower.
+  // If there are too many unidentified connections, close the oldest. Otherwise clients that never finish their first
+  // request could lock out a follower.
   if (static_cast<int>(unidentified_.size()) > descriptors_.unidentified_connections()) {
     Entry& oldest = connections_.at(unidentified_.front());
     ReleaseSlotLocked(&oldest);

@@ -1,7 +1,7 @@
 // File: kafka/server.h
 //
-// A node's Kafka server, on all of its ports. It accepts the connections that begin with Kafka's protocol, and calls
-// the handlers in the table. A node assembles it like this:
+// A node's Kafka server, on all of its ports. It accepts the connections whose first bytes are a Kafka request, and
+// calls the handlers in the table. A node assembles it like this:
 //
 //   std::unique_ptr<net::IoThreads> threads = *net::IoThreads::Start();          // outlives the server
 //   auto server = kafka::Server::Make(threads.get(), std::move(table), options);
@@ -68,8 +68,9 @@ struct ServerOptions {
   absl::Duration failed_login_delay = absl::Milliseconds(100);
   size_t login_frame_bytes_max = 512u << 10;
   // Returns whether a connection's listener and principal could belong to another node. If null, every connection
-  // could. A true result has two effects. With a broker's client id or on a controller listener, the connection counts
-  // against the cluster's reserve. With a broker's client id, the connection's fetches are pipelined.
+  // could. A true result has two effects. First, the connection counts against the cluster's reserve if it has a
+  // broker's client id or is on a controller listener. Second, if it has a broker's client id, its fetches and other
+  // inter-broker requests are pipelined.
   std::function<bool(const CallContext&)> may_be_node = {};
   // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
   // connection.
@@ -86,8 +87,9 @@ class Server {
   // Returns the handler for one port's connections. `name` is the listener's name in `listeners`.
   virtual std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) = 0;
 
-  // Listen makes the broker ports accept connections, and Open starts serving them (see `waits_for_open`). Both are
-  // idempotent. Listen fails if another process has started to listen on a port since this node bound that port.
+  // Listen() makes the broker ports accept connections, and Open() starts serving those connections (see
+  // `waits_for_open`). Both are idempotent. The ports are bound earlier, so Listen() fails if another process has
+  // meanwhile started to listen on one of them.
   virtual absl::Status Listen() = 0;
   virtual void Open() = 0;
 

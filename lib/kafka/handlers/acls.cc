@@ -1,4 +1,5 @@
-// DescribeAcls, CreateAcls and DeleteAcls (KIP-140, KIP-290).
+// DescribeAcls, CreateAcls and DeleteAcls (KIP-140, KIP-290). DescribeAcls reads the metadata in this file. The active
+// controller validates and makes the changes, in controller/security.cc.
 #include <cstdint>
 #include <utility>
 

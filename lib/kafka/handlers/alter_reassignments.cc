@@ -1,4 +1,5 @@
-// AlterPartitionReassignments: starts and cancels reassignments (KIP-455).
+// AlterPartitionReassignments: starts and cancels reassignments (KIP-455). The active controller does the work, in
+// controller/reassignments.cc.
 #include <cstdint>
 #include <utility>
 

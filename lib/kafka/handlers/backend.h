@@ -5,8 +5,8 @@
 //   ApiTable table;
 //   ServeBrokerApis({.cluster_id = …, .self = …, .requests = …, .clock = …}, &table);
 //
-// Each API's handler is in a file named after the API. Each Serve function below adds one or more handlers to the
-// table.
+// Each API's handler is in a file named after the API. A few closely related APIs share a file, such as acls.cc. Each
+// Serve function below adds one or more handlers to the table.
 //
 // Threads: the table is filled at the start. The handlers run on any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_BACKEND_H_
@@ -142,8 +142,8 @@ void ServeGroups(const Backend& backend, ApiTable* table);
 // Registers all of the above.
 void ServeBrokerApis(const Backend& backend, ApiTable* table);
 
-// The property that holds the cluster id as the operator typed it. It is set only on a node that was formatted with a
-// free-text id. It isn't a configuration key.
+// This entry of Backend::properties holds the cluster id as the operator typed it. The entry exists only on a node that
+// was formatted with a free-text id instead of a UUID. The entry isn't a configuration key.
 
 inline constexpr char kClusterIdProperty[] = "cluster.id";
 

@@ -1,4 +1,5 @@
-// DescribeClientQuotas and AlterClientQuotas (KIP-546).
+// DescribeClientQuotas and AlterClientQuotas (KIP-546). DescribeClientQuotas reads the metadata in this file. The
+// active controller validates and makes the changes, in controller/security.cc.
 #include <cstddef>
 #include <utility>
 #include <vector>

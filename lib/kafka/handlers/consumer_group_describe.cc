@@ -1,5 +1,5 @@
-// ConsumerGroupDescribe: returns the state and members of groups that use the consumer protocol of KIP-848
-// (groups/consumer/consumer_group.h).
+// ConsumerGroupDescribe: returns the state and members of groups that use the consumer protocol (KIP-848).
+// groups/consumer/consumer_group.cc builds each group's description.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

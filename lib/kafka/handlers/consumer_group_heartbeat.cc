@@ -1,5 +1,5 @@
-// ConsumerGroupHeartbeat: in the consumer protocol of KIP-848, a member sends this request to join its group, to get
-// its assignment and to leave (groups/consumer/consumer_heartbeat.h).
+// ConsumerGroupHeartbeat: a member sends this request to join its group, to get its assignment and to leave (KIP-848).
+// groups/consumer/consumer_heartbeat.cc does the work.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

@@ -1,4 +1,5 @@
-// CreatePartitions: adds partitions to existing topics.
+// CreatePartitions: adds partitions to existing topics. The active controller does the work, in
+// controller/new_partitions.cc.
 #include <optional>
 #include <string>
 #include <utility>

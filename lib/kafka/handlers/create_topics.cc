@@ -1,4 +1,4 @@
-// CreateTopics: each topic succeeds or fails on its own.
+// CreateTopics. Each topic succeeds or fails on its own. The active controller does the work, in controller/topics.cc.
 #include <cstddef>
 #include <optional>
 #include <string>

@@ -1,4 +1,5 @@
-// DeleteRecords: advances the log start offset (broker/node_replicas.cc).
+// DeleteRecords: advances the log start offset. broker/node_replicas.cc splits the request by partition, and
+// partition/leading.cc does the work for each partition.
 #include <utility>
 
 #include "broker/replicas.h"

@@ -1,4 +1,5 @@
-// DeleteTopics: deletes topics, which the request identifies by name or by topic id.
+// DeleteTopics: deletes topics, which the request identifies by name or by topic id. The active controller does the
+// work, in controller/topics.cc.
 #include <optional>
 #include <string>
 #include <utility>

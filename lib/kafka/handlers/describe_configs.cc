@@ -1,4 +1,5 @@
-// DescribeConfigs. The response combines the cluster metadata with this node's static configuration.
+// DescribeConfigs. requests/describe_configs.cc computes each value from the cluster metadata and this node's static
+// configuration.
 
 #include <optional>
 #include <string>

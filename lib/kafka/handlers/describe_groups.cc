@@ -1,4 +1,5 @@
-// DescribeGroups: the state and members of classic groups (groups/classic/classic_group.h).
+// DescribeGroups: returns the state and members of classic groups. groups/classic/classic_group.cc builds each group's
+// description.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

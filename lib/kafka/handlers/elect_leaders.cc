@@ -1,4 +1,5 @@
-// ElectLeaders: preferred and unclean elections (KIP-183, KIP-460).
+// ElectLeaders: preferred and unclean elections (KIP-183, KIP-460). The active controller does the work, in
+// controller/leader_elections.cc.
 #include <optional>
 #include <string>
 #include <utility>

@@ -1,5 +1,5 @@
-// Fetch, for consumers and followers. FetchSession (broker/serve/fetch_session.h) reads the partitions, and holds the
-// request until there are records.
+// Fetch, for consumers and followers. broker/serve/fetch_session.cc does the work: it reads the partitions, and parks
+// the request until there are enough records or the request's wait time is over.
 #include "wire/messages/fetch.h"
 
 #include <utility>

@@ -52,8 +52,9 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
   }
   if (const absl::Status early = CheckLevel(image, type); !early.ok()) {
-    // librdkafka sends old request versions, and retries every error except an authorization error until it times out.
-    // So old versions get an authorization error, which makes librdkafka fail at once and show the message.
+    // librdkafka sends old versions of this request. It fails at once on an authorization error, but retries any other
+    // error until it times out. So old versions get an authorization error, which makes librdkafka show the message
+    // without delay.
     const bool is_old = version < kFirstVersionOfNewClients;
     return Refuse(key, is_old ? wire::kTransactionalIdAuthorizationFailed : wire::kUnsupportedVersion, early.message());
   }
@@ -104,8 +105,8 @@ controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::stri
   if (!properties.contains(absl::StrCat(prefix, "replication.factor"))) {
     topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
   }
-  // The broker config accepts smaller segment sizes than the topic config segment.bytes does. Raise the size to the
-  // topic config's minimum, or the topic could never be created.
+  // The broker's setting may be below the minimum of the topic config segment.bytes. Raise the size to that minimum, or
+  // the topic could never be created.
   const int64_t segment_bytes =
       std::max(number("segment.bytes"), config::FindKey(config::Resource::kTopic, "segment.bytes")->min);
   topic.configs = {{"cleanup.policy", "compact"},

@@ -1,7 +1,7 @@
 // File: kafka/handlers/group_routing.h
 //
-// Routes the group APIs to their coordinators (broker/coordinator/coordinators.h). A request that names several
-// groups is split, and the responses are merged in request order.
+// Routes each group request to its group's coordinator on this broker (broker/coordinator/coordinators.h). A request
+// that names several groups is split, and the responses are merged in request order.
 // Calls may come from any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_
 #define QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_

@@ -1,5 +1,6 @@
-// Heartbeat: a member of a classic group extends its session, and learns of rebalances
-// (groups/classic/classic_group.h).
+// Heartbeat: a member on the classic protocol extends its session, and learns of rebalances.
+// groups/classic/classic_group.cc does the work, or groups/consumer/consumer_group.cc if the member is in a KIP-848
+// group.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

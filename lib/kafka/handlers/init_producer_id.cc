@@ -1,4 +1,6 @@
-// InitProducerId: an id for an idempotent producer (broker/serve/producer_id_pool.h).
+// InitProducerId: assigns a producer id and epoch. broker/node_replicas.cc passes the request to
+// transactions/coordinator.cc if it has a transactional id. Otherwise the id comes from
+// broker/serve/producer_id_pool.cc.
 #include <utility>
 
 #include "broker/replicas.h"

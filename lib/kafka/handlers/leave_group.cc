@@ -1,4 +1,6 @@
-// LeaveGroup: members leave a classic group, or a tool removes them (groups/classic/classic_group.h).
+// LeaveGroup: members on the classic protocol leave their group, or a tool removes them.
+// groups/classic/classic_group.cc does the work, or groups/consumer/consumer_group.cc if the members are in a KIP-848
+// group.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

@@ -1,4 +1,5 @@
-// ListGroups: the groups that this broker coordinates.
+// ListGroups: lists the groups that this broker coordinates. This file merges the lists that groups/group_table.cc
+// builds for each partition of __consumer_offsets.
 #include <algorithm>
 #include <iterator>
 #include <memory>
@@ -20,7 +21,7 @@ void ListGroups(const Backend& backend, const Call& call, const wire::ListGroups
   const auto pending = broker::PendingResponse<wire::ListGroupsResponse>::Make(
       [parts, reply = std::move(reply)](wire::ListGroupsResponse response) mutable {
         for (wire::ListGroupsResponse& part : *parts) {
-          // Skip a partition that this broker no longer leads. The new leader lists that partition's groups.
+          // Skip a partition whose leadership this broker has just lost. The new leader lists that partition's groups.
           if (part.error_code == wire::kNotCoordinator) continue;
           if (part.error_code != wire::kNone) response.error_code = part.error_code;
           std::move(part.groups.begin(), part.groups.end(), std::back_inserter(response.groups));

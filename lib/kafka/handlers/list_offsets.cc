@@ -1,5 +1,5 @@
-// ListOffsets: looks up a partition's earliest offset, its latest offset, or the offset for a timestamp
-// (broker/serve/offset_handlers.h).
+// ListOffsets: looks up a partition's earliest offset, its latest offset, or the offset for a timestamp.
+// broker/serve/offset_handlers.cc does the work.
 #include <utility>
 
 #include "broker/replicas.h"

@@ -29,9 +29,9 @@ class ListenerView {
   [[nodiscard]] const std::vector<Broker>& reachable() const { return reachable_; }
   [[nodiscard]] const Broker* Find(NodeId id) const;  // null if the broker is unreachable
 
-  // Returns the broker to report to clients as the controller, or -1 if no broker is reachable. Any broker will do,
-  // because every broker forwards requests to the controller. `self` is preferred, because the client is already
-  // connected to it.
+  // Returns the id of the broker that clients are shown as the controller, or -1 if no broker is reachable. Any broker
+  // will do, because every broker forwards requests to the controller. `self` is preferred, because the client is
+  // already connected to it.
   [[nodiscard]] int32_t ControllerId(NodeId self) const;
 
   // The fields of a partition that Metadata and DescribeTopicPartitions responses have in common.
@@ -49,7 +49,7 @@ class ListenerView {
   std::vector<Broker> reachable_;
 };
 
-// Whether brokers keep their own state in this topic.
+// Whether this is one of Kafka's internal topics, such as __consumer_offsets.
 bool IsInternalTopic(absl::string_view name);
 
 // Bit masks of all operations on each resource type, as reported to a client that is authorized for everything.

@@ -1,4 +1,4 @@
-// OffsetCommit: stores a group's offsets (groups/committed_offsets.h).
+// OffsetCommit: stores a group's offsets. groups/committed_offsets.cc does the work.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

@@ -1,4 +1,4 @@
-// OffsetFetch: the committed offsets of one or several groups (groups/committed_offsets.h).
+// OffsetFetch: returns the committed offsets of one or several groups. groups/committed_offsets.cc does the work.
 #include <utility>
 
 #include "kafka/handlers/group_routing.h"

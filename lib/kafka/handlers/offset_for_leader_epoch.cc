@@ -1,4 +1,4 @@
-// OffsetForLeaderEpoch: returns the end offset of a leader epoch (broker/serve/offset_handlers.h).
+// OffsetForLeaderEpoch: returns the end offset of a leader epoch. broker/serve/offset_handlers.cc does the work.
 #include <utility>
 
 #include "broker/replicas.h"

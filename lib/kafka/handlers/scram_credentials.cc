@@ -1,4 +1,5 @@
-// DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554). No response contains a salt or a key.
+// DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554). No response contains a salt or a key. The
+// active controller validates and makes the changes, in controller/security.cc.
 #include <cstdint>
 #include <map>
 #include <set>

@@ -1,4 +1,5 @@
-// UnregisterBroker (KIP-631): the active controller removes a broker's registration.
+// UnregisterBroker: removes a broker's registration (KIP-631). The active controller does the work, in
+// controller/registry.cc.
 #include <utility>
 
 #include "kafka/handlers/backend.h"

@@ -1,4 +1,5 @@
-// UpdateFeatures: sets feature levels for an operator (KIP-584). Either all features are updated, or none is.
+// UpdateFeatures: sets feature levels for an operator (KIP-584). Either all features are updated, or none is. The
+// active controller does the work, in controller/features.cc.
 #include <string>
 #include <utility>
 #include <vector>
