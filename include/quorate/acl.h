@@ -63,7 +63,8 @@ enum class AclOperation : int8_t {
 
 enum class AclPermission : int8_t { kUnknown = 0, kAny = 1, kDeny = 2, kAllow = 3 };
 
-// As a literal resource name, the wildcard covers every resource of that type. As a host, it covers every address.
+// As a literal resource name, the wildcard covers every resource of that type. As a binding's host, it covers every
+// address.
 inline constexpr absl::string_view kAclWildcard = "*";
 inline constexpr absl::string_view kAclWildcardPrincipal = "User:*";
 // The name of the one resource of type kCluster.

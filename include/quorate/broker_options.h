@@ -1,8 +1,8 @@
 // File: quorate/broker_options.h
 //
 // A broker's settings for records, replicas and clients. An application sets them in NodeOptions::broker. The comment
-// on each field gives its key in server.properties (docs/manual/configuration.md). The defaults are Kafka's unless that
-// page says otherwise. These types only hold data, and do no locking.
+// on each field gives its key in server.properties (docs/manual/configuration.md). The defaults are Kafka's unless the
+// manual says otherwise. These types only hold data, and do no locking.
 #ifndef QUORATE_BROKER_OPTIONS_H_
 #define QUORATE_BROKER_OPTIONS_H_
 

@@ -1,7 +1,7 @@
 // File: quorate/broker_versions.h
 //
-// Lists the Kafka APIs and versions that each broker of a cluster advertises. Listing them is also the quickest way to
-// check that a broker accepts client requests. The command `quorate broker-api-versions` does the same
+// Lists the Kafka APIs and versions that each broker of a cluster advertises. The call is also the quickest way to
+// check that a broker accepts client requests. The command `quorate broker-api-versions` prints the same list
 // (docs/manual/cli.md).
 //
 //   const auto brokers = DescribeBrokerVersions({{"", "localhost", 9092}}, absl::Seconds(15));

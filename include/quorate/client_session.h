@@ -7,8 +7,8 @@
 //   // Propose it, on whichever node leads, until the outcome is known.
 //
 // A retried proposal doesn't reach the state machine again. The retry gets the offset and the results of the first
-// attempt, so the results must depend only on the records. A remote client can set ProposalClientOptions::exactly_once,
-// and ProposalClient then manages the session and the retries.
+// attempt. Any member may have to supply those results, so they must depend only on the records. A remote client can
+// set ProposalClientOptions::exactly_once, and ProposalClient then manages the session and the retries.
 //
 // The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When the quorum holds too
 // many sessions or proposals, the least recently used session expires, and its proposals fail with kSessionExpired. No

@@ -23,7 +23,7 @@
 
 namespace quorate {
 
-// Fails with kInvalidArgument if the text is empty, unreadable or longer than 255 bytes.
+// Fails with kInvalidArgument if the text is blank, isn't printable UTF-8, or is longer than 255 bytes.
 absl::StatusOr<ClusterId> ParseClusterId(absl::string_view text);
 
 // Whether the id was derived from a cluster name. Derived ids are UUIDs of version 8, and random ids have version 4.

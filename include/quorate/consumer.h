@@ -7,7 +7,7 @@
 //   (*consumer)->Assign({{"orders", 0}, {"orders", 1}}, quorate::ReadFrom::Beginning());
 //   while (running) {
 //     auto polled = (*consumer)->Poll(absl::Milliseconds(100));
-//     if (!polled.ok()) { Log(polled.status()); continue; }         // names the partition; the others go on
+//     if (!polled.ok()) { Log(polled.status()); continue; }         // other partitions can still be read
 //     for (const auto& [partition, fetched] : *polled) {
 //       for (const quorate::ConsumerRecord& record : fetched.records) Handle(partition, record);
 //     }
@@ -21,9 +21,9 @@
 //   (*consumer)->Commit({{partition, fetched.next}}, [](absl::Status stored) { … });
 //   (*consumer)->Committed({partition}, [](absl::StatusOr<quorate::Positions> positions) { … });   // then Seek
 //
-// With Assign, the application chooses the partitions, and Kafka's tools still show the group's lag. With Subscribe,
-// the consumer joins the group and shares the topics' partitions with the other members. Those members may be any Kafka
-// clients:
+// With Assign, the application chooses the partitions. The consumer doesn't join the group, but Kafka's tools still
+// show the group's lag. With Subscribe, the consumer joins the group and shares the topics' partitions with the other
+// members. Those members may be any Kafka clients:
 //
 //   auto consumer = quorate::Consumer::Create(node.get(), {.group_id = "billing"});
 //   (*consumer)->Subscribe({"orders"}, {});   // then Poll as above
@@ -32,7 +32,7 @@
 // OffsetReset::kError, Poll reports OFFSET_OUT_OF_RANGE instead.
 //
 // Only records below the high watermark are returned, so a record that was read is never rolled back. Records arrive
-// decompressed, and point into memory that their FetchedRecords owns.
+// decompressed, and point into memory that the enclosing FetchedRecords object owns.
 //
 // All methods are thread-safe. Each callback runs exactly once, with no lock held. Callbacks run on the node's apply
 // thread, which is the thread that the node uses for all application code. Once the node is shut down, every callback
@@ -111,7 +111,7 @@ enum class OffsetReset : uint8_t { kBeginning, kEnd, kError };
 // The names in comments are those of Kafka's consumer.
 struct ConsumerOptions {
   bool read_committed = false;  // isolation.level: hide records of open and aborted transactions
-  // auto.offset.reset, for Poll. The default skips no record that still exists.
+  // auto.offset.reset, for Poll. The default resumes at the oldest record that still exists.
   OffsetReset offset_reset = OffsetReset::kBeginning;
   int32_t partition_bytes = 1 << 20;  // max.partition.fetch.bytes, for Poll; the first batch may exceed it
   size_t buffer_bytes = 50u << 20;    // fetch.max.bytes: the total that is prefetched for Poll
@@ -131,7 +131,8 @@ struct ConsumerOptions {
 // all partitions are revoked before new ones are assigned.
 struct RebalanceCallbacks {
   using Callback = std::function<void(const std::vector<TopicPartition>&)>;
-  // Assigned partitions start at their committed offsets, or else as offset_reset says. Call Seek to override that.
+  // An assigned partition starts at its committed offset. Without one, offset_reset decides. Call Seek to start
+  // elsewhere.
   Callback on_assigned = {};
   Callback on_revoked = {};  // a Commit made in this callback is stored before another member takes over
   Callback on_lost = {};     // the membership has ended, so it is too late to commit; if null, on_revoked runs
@@ -179,7 +180,8 @@ class Consumer {
 
   // Blocks until an assigned partition has records. Returns an empty result after `timeout`. With a zero timeout, Poll
   // returns only prefetched records and never blocks, so it also works on a simulated clock. An error concerns either
-  // the group or a single partition, such as a missing partition. If the error persists, it is reported again.
+  // the group or a single partition, for example a partition that doesn't exist. If the error persists, it is reported
+  // again.
   virtual absl::StatusOr<Polled> Poll(absl::Duration timeout) = 0;
 
   // Commits positions for the group. `done` gets OK once the positions are on the disks of all in-sync replicas.
@@ -197,19 +199,20 @@ class Consumer {
   virtual absl::Status Subscribe(const std::vector<std::string>& /*topics*/, const RebalanceCallbacks& /*callbacks*/) {
     return Unimplemented();
   }
-  // Revokes the partitions, completes the pending commits, and leaves the group. Waits up to five seconds for that,
-  // unless it is called from a node's callback or on the application's own executors.
+  // Revokes the partitions, completes the pending commits, and leaves the group. The call waits up to five seconds for
+  // these steps. It doesn't wait if it is called from a node's callback or on the application's own executors.
   virtual absl::Status Unsubscribe() { return Unimplemented(); }
-  // The partitions that Poll reads, including paused ones, ascending.
+  // The partitions that Poll reads, including paused ones, in ascending order.
   [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }
   // Returns the generation and member id that this consumer had when Poll last returned records. Put the result into
   // TransactionOffsets (producer.h).
   [[nodiscard]] virtual GroupMembership CurrentMembership() const { return {}; }
 
-  // Poll returns no records of a paused partition until Resume, Assign or a rebalance. Its position stays.
+  // Poll returns no records of a paused partition until Resume, Assign or a rebalance. The partition keeps its
+  // position.
   virtual absl::Status Pause(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
   virtual absl::Status Resume(const std::vector<TopicPartition>& /*partitions*/) { return Unimplemented(); }
-  // Makes the waiting Poll, or else the next Poll, return at once without records.
+  // Makes a waiting Poll return at once without records. If no Poll is waiting, the next Poll returns at once.
   virtual void Wake() {}
 
   // The topic's partitions in this node's metadata, or UNKNOWN_TOPIC_OR_PARTITION.

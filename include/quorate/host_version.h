@@ -4,8 +4,8 @@
 // records during a rolling upgrade.
 //
 // During a rolling upgrade, two releases of your program read the same log. A state machine has to stop at a record
-// that it can't parse. Suppose that the new release wrote its new format as soon as it became leader. Every member that
-// isn't upgraded yet would stop, and the quorum could lose its majority.
+// that it can't parse. Suppose that an upgraded member wrote the new format as soon as it became leader. Every member
+// that isn't upgraded yet would stop, and the quorum could lose its majority.
 // To prevent this, give your program a version number, called the host version. Raise it with each release that writes
 // a new format, and check the members' versions before you write that format:
 //
@@ -29,7 +29,7 @@ namespace quorate {
 struct HostVersion {
   enum class Source : uint8_t {
     kNotHeard,    // the member hasn't connected since this node started, and counts as version 0
-    kRemembered,  // the member reported the version, then disconnected; it may return with another one
+    kRemembered,  // the member reported the version, then disconnected; it may return with another version
     kConnected,   // the member reported the version on a connection that is still open
     kItself,      // the member is this node
   };

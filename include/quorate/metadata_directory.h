@@ -15,11 +15,11 @@
 
 namespace quorate {
 
-// Normally returns options.metadata_dir(). It searches the other entries of log.dirs only if metadata.log.dir isn't set
-// and the first entry has never held the metadata log. If another entry holds the log, the function returns that entry.
-// Fails if several entries hold a log. Also fails if metadata.log.dir has no log, an entry of log.dirs has one, and
-// this node is the only voter: the node would otherwise start a new, empty cluster. The function changes nothing and
-// takes no lock.
+// Normally returns options.metadata_dir(). The function changes nothing and takes no lock. Two cases are special.
+// * metadata.log.dir isn't set, and the first entry of log.dirs has never held the metadata log. If another entry holds
+//   the log, the function returns that entry. If several entries hold a log, the function fails.
+// * metadata.log.dir is set and has no log, but an entry of log.dirs has a log. If this node is the only voter, the
+//   function fails, because the node would otherwise start a new, empty cluster.
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files);
 
 // Reads the metadata of a stopped node. The result includes records that may not be committed. Fails with kInUse if the

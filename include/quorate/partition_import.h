@@ -70,7 +70,7 @@ struct ExportedPartition {
 };
 
 // Copies this node's replica to a stopped Kafka broker, and writes Kafka's indexes of aborted transactions. The call
-// blocks, and fails with the same errors as ImportPartition. It also fails with kInUse if that broker is running.
+// blocks, and fails with the same errors as ImportPartition. It also fails with kInUse if the Kafka broker is running.
 absl::StatusOr<ExportedPartition> ExportPartition(const NodeOptions& options, const PartitionExport& job);
 
 }  // namespace quorate

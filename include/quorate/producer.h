@@ -113,8 +113,8 @@ class Producer {
   virtual ~Producer() = default;
 
   // Copies the record. `done` may be null. A later record may be stored even if this one is refused with kOverloaded.
-  // The callbacks of refused records wait in a queue. If thousands pile up behind a slow callback, Send blocks for a
-  // millisecond each time it refuses a record.
+  // The callbacks of refused records wait in a queue. If thousands of these callbacks pile up behind a slow callback,
+  // Send blocks for a millisecond each time it refuses a record.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
   // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed. Returns
@@ -126,16 +126,16 @@ class Producer {
   virtual absl::Status TrySend(const ProducerRecord& record, Done&& done) {
     return SendOrWait(record, std::move(done), absl::ZeroDuration());
   }
-  // Like TrySend, but blocks for up to `timeout` while the buffer is full. If it is called from a callback, it doesn't
-  // wait, because space is freed only when the next callback begins. Don't call it on a simulated clock. The default
-  // implementation calls Send.
+  // Like TrySend, but blocks for up to `timeout` while the buffer is full. A call from a callback doesn't wait: space
+  // is freed only when the next callback begins, so the wait couldn't succeed. Don't call it on a simulated clock. The
+  // default implementation calls Send.
   virtual absl::Status SendOrWait(const ProducerRecord& record, Done&& done, absl::Duration /*timeout*/) {
     Send(record, std::move(done));
     return absl::OkStatus();
   }
 
-  // ---- Transactions. These calls retry each of their requests for up to delivery_timeout. PRODUCER_FENCED is final,
-  // because a newer producer has taken over the transactional id. After any other error, begin a new transaction.
+  // ---- Transactions. These calls retry each of their requests for up to delivery_timeout. PRODUCER_FENCED is fatal:
+  // it means that a newer producer has taken over the transactional id. After any other error, begin a new transaction.
   // Wait until `done` has run with OK before you send records. The first BeginTransaction fences earlier producers with
   // the same transactional id, and aborts their open transaction.
   virtual void BeginTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }

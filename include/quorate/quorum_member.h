@@ -53,7 +53,7 @@ struct QuorumMemberOptions {
   std::shared_ptr<LogSink> log_sink = {};                // used by every component whose options set no log sink
   // Like `attach`, but can add only RPC methods. With OpenTcp, use this callback instead of `attach`.
   std::function<absl::Status(QuorumNode* node, RpcServer* server)> attach_rpc = {};
-  // TLS for the port and for connections to other members. Set client_auth, or every client is User:ANONYMOUS.
+  // TLS for the port and for connections to other members. Without client_auth, every client is User:ANONYMOUS.
   std::optional<TlsOptions> tls = {};
   PeerAuthorizer authorize_peer = {};  // if null, every peer that reaches the port is allowed
 };

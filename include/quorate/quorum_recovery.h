@@ -4,15 +4,15 @@
 // never automatic. Stop all surviving members first (docs/manual/operations.md, "A lost majority").
 //
 //   auto stored = InspectQuorumDirectory({.path = "/var/lib/counter"});   // on each survivor; compare log_end
-//   auto epoch = FormNewQuorum({.path = "/var/lib/counter"});             // on the one with the highest
+//   auto epoch = FormNewQuorum({.path = "/var/lib/counter"});             // on the one with the highest log_end
 //   auto kept = RejoinQuorum({.path = "/var/lib/counter"}, *epoch);       // on each of the others
 //
 // The new quorum has one voter, and grows through AddVoter or auto_join. A member that still has the old quorum's log
 // halts when the new quorum contacts it. That member keeps its files, and can join only after RejoinQuorum.
 //
 // Link quorate::quorum. The functions block, and need executors with real threads. Each function fails with kInUse
-// while a node is running on the directory. Each also repairs a torn write at the end of the log, as a starting node
-// does.
+// while a node is running on the directory. Each function also repairs a torn write at the end of the log, as a
+// starting node does.
 #ifndef QUORATE_QUORUM_RECOVERY_H_
 #define QUORATE_QUORUM_RECOVERY_H_
 

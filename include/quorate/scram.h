@@ -39,7 +39,7 @@ constexpr absl::string_view ScramMechanismName(ScramMechanism mechanism) {
 // Returns the size of the mechanism's hash. The keys and the salted password have the same size.
 constexpr size_t ScramKeyBytes(ScramMechanism mechanism) { return mechanism == ScramMechanism::kSha256 ? 32 : 64; }
 
-// Keep a credential secret. An attacker who has it can guess the password offline, and can pose as the server. The
+// Keep a credential secret. An attacker who has it can test password guesses offline, and can pose as the server. The
 // strings hold raw bytes.
 struct ScramCredential {
   std::string salt = {};
@@ -64,8 +64,8 @@ absl::StatusOr<ScramUser> ParseScramUser(absl::string_view text, Random* random)
 
 // Stores a new cluster's first users in a node's metadata directory, and creates the directory if it is missing. Call
 // this function before FormatDirectory. The first active controller copies the users from its directory into the
-// metadata log. Any controller may be the first, so give all controllers the same users. Until a node has caught up
-// with the log, it checks logins against the users in its directory. The call blocks.
+// metadata log. Any controller may become active first, so give all controllers the same users. Until a node has caught
+// up with the log, it checks logins against the users in its directory. The call blocks.
 absl::Status FormatScramUsers(FileSystem* files, const std::string& path, const std::vector<ScramUser>& users);
 
 }  // namespace quorate

@@ -96,7 +96,8 @@ struct NodeSecurity {
 };
 
 // ---- SCRAM (RFC 5802) ------------------------------------------------------------------------------------
-// Below, `mechanism` must be a SCRAM mechanism. With kPlain, the keys come out empty and match no password.
+// In the functions below, `mechanism` must be a SCRAM mechanism. With kPlain, the keys come out empty and match no
+// password.
 
 // Returns 25 random letters and digits, for a salt or a password. Returns an empty string if the system's random number
 // generator fails.

@@ -8,14 +8,14 @@
 //   (*cluster)->CreateTopic({.name = "orders", .partitions = 4, .replication_factor = 3});
 //   MyService service((*cluster)->bootstrap_servers());
 //   service.TakeOrder(…);
-//   (*cluster)->Kill(2);            // does it get over that?
+//   (*cluster)->Kill(2);            // does the service survive a broker's crash?
 //   service.TakeOrder(…);
 //   (*cluster)->FailRequests({.api = quorate::KafkaApi::kProduce, .error = quorate::kafka_errors::kNotEnoughReplicas});
 //   service.TakeOrder(…);
 //
 // By default the cluster keeps its files in a temporary directory, and deletes them in its destructor. It doesn't sync
-// them, so data survives a node's crash but not the machine's. Apart from that and the defaults listed at
-// TestClusterOptions::configure, the nodes behave as in production.
+// the files, so data survives a node's crash but not a crash of the machine. Some defaults differ too (see
+// TestClusterOptions::configure). Otherwise the nodes behave as in production.
 //
 // All methods are thread-safe. Kill, Stop, WipeDisk and the destructor invalidate the pointer that node() returned.
 #ifndef QUORATE_TEST_CLUSTER_H_
@@ -48,8 +48,8 @@ struct TestClusterOptions {
   absl::Duration start_timeout = absl::Seconds(30);  // the time limit of each call that waits
   // The port on which node 1 serves clients. The other nodes use the following ports. 0 picks free ports.
   uint16_t first_port = 0;
-  // The nodes keep their data in this directory and sync it, so that a later cluster with the same number of nodes can
-  // reuse it. With an empty string, the cluster uses a temporary directory.
+  // The nodes keep their data in this directory and sync their files. A later cluster with the same number of nodes can
+  // reuse the directory. With an empty string, the cluster uses a temporary directory.
   std::string directory = {};
   // The security protocol of all listeners. With any protocol but PLAINTEXT, the cluster enforces ACLs. It also creates
   // certificates and the super user "admin", and stores them in `directory`. See client_security() and
@@ -104,11 +104,12 @@ class TestCluster {
   // Returns when all running nodes know the topic and the leaders of its partitions.
   virtual absl::Status CreateTopic(NewTopic topic) = 0;
 
-  // Simulates a crash of the node's process. Connections break, and the node hands over no leadership. Data that it has
-  // written is kept. The node's ports close first, so the other nodes notice at once. No-op while the node is down.
+  // Simulates a crash of the node's process. Connections break, and the node hands over no leadership. The node's
+  // written data is kept. The node's ports close first, so the other nodes notice at once. No-op while the node is
+  // down.
   virtual void Kill(int id) = 0;
   // Restarts the node with its old ports and data. Returns when the running nodes are unfenced. If the running nodes
-  // aren't a majority yet, it returns at once, so that you can restart a killed cluster one node at a time.
+  // aren't a majority yet, the call returns at once, so that you can restart a killed cluster one node at a time.
   virtual absl::Status Start(int id) = 0;
 
   // The methods below have default implementations only so that subclasses written for older releases still compile.
@@ -127,7 +128,7 @@ class TestCluster {
   // Shuts the node down gracefully: it hands its leaderships over first. No-op while the node is down.
   virtual absl::Status Stop(int /*id*/) { return Unimplemented(); }
   // Kills the node and deletes its data. After Start, the node copies its replicas from the other nodes and becomes a
-  // voter again. The call is refused unless a majority of the nodes keep their disks. A cluster of one node is the
+  // voter again. A majority of the nodes must keep their disks, or the call is refused. A cluster of one node is the
   // exception, and restarts empty.
   virtual absl::Status WipeDisk(int /*id*/) { return Unimplemented(); }
   // Cuts a running node off from the other nodes and from clients, until you call Reconnect or the node stops. The
@@ -147,7 +148,7 @@ class TestCluster {
   virtual absl::Status DelayResponses(int /*id*/, absl::Duration /*delay*/) { return Unimplemented(); }
 
   // Makes node `id` the partition's leader, and waits until it leads. If the node has no replica of the partition, the
-  // call first reassigns the partition, so that the node replaces the preferred leader as a replica.
+  // call first reassigns the partition, and replaces the preferred leader's replica with a replica on node `id`.
   virtual absl::Status MoveLeader(const TopicPartition& /*partition*/, int /*id*/) { return Unimplemented(); }
   // Makes node `id` the coordinator of a group or a transactional id. The call moves the leader of the matching
   // partition of __consumer_offsets or __transaction_state. All other groups or transactional ids in that partition
