@@ -15,9 +15,9 @@
 
 namespace quorate {
 
-// Selects the topics that a client may use. Some requests don't name their topics, because they list all topics, use a
-// fetch session or give a regular expression. The handlers of those requests apply this filter to the topics that they
-// find. Thread-safe.
+// Selects the topics that a client may use. Some requests don't name their topics. Instead they request all topics, use
+// a fetch session, or give a regular expression. The handlers of those requests apply this filter to the topics that
+// they find. Thread-safe.
 struct TopicFilter {
   std::function<bool(absl::string_view topic)> allows = {};
   uint64_t version = 0;  // changes whenever the ACLs change

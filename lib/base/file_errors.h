@@ -1,7 +1,7 @@
 // File: base/file_errors.h
 //
 // Classifies file system errors by their errno. The errno is stored in the error's message (quorate/file_system.h), so
-// it is preserved when a caller wraps that message in a new error.
+// the errno is preserved when a caller wraps that message in a new error.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_FILE_ERRORS_H_
@@ -31,7 +31,8 @@ inline absl::Status ErrnoError(absl::string_view call, absl::string_view path, i
   return not_found;
 }
 
-// Returns the errno in the error's message. Without one, returns ENOENT for a NotFound status, and 0 otherwise.
+// Returns the errno in the error's message. If the message has no errno, returns ENOENT for a NotFound status, and 0
+// otherwise.
 inline int ErrnoOf(const absl::Status& error) {
   constexpr absl::string_view kMark = "(errno ";
   absl::string_view text = error.message();
@@ -48,19 +49,19 @@ inline bool IsOutOfDescriptors(const absl::Status& error) {
   return number == EMFILE || number == ENFILE;
 }
 
-// Blocks, inodes or quota are used up.
+// Whether the disk has run out of blocks, inodes or quota.
 inline bool IsOutOfSpace(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return number == ENOSPC || number == EDQUOT;
 }
 
-// The file, or a directory on its path, doesn't exist.
+// Whether the file, or a directory on its path, doesn't exist.
 inline bool IsMissingFile(const absl::Status& error) {
   const int number = ErrnoOf(error);
   return number == ENOENT || number == ENOTDIR;
 }
 
-// The kernel, the file system or a sandbox doesn't offer the call.
+// Whether errno `number` means that the kernel, the file system or a sandbox doesn't offer the system call.
 constexpr bool IsUnsupportedCall(int number) {
   return number == ENOSYS || number == EPERM || number == EACCES || number == EOPNOTSUPP || number == EINVAL ||
          number == ESPIPE;

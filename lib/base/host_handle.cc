@@ -18,7 +18,8 @@ namespace {
 class Leftovers {
  public:
   Leftovers() {
-    // The objects passed to DestroyElsewhere use these singletons. A singleton that is created here outlives Leftovers.
+    // The objects passed to DestroyElsewhere use these singletons. Create them first, so that they are destroyed after
+    // Leftovers.
     (void)PosixFileSystem();
     (void)SystemClock();
     (void)SystemRandom();
@@ -32,7 +33,8 @@ class Leftovers {
 
   void Run(Task destroy) {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // Held by raw pointer: if the thread can't be started, the task's captures must not be destroyed here.
+    // A raw pointer holds the task, so the task leaks if the thread can't be started. Destroying its captures on this
+    // thread could deadlock.
     auto* const task = new Task(std::move(destroy));
     try {
       StartThread("quorate-end", [this, task] {

@@ -2,14 +2,16 @@
 //
 // HostHandle owns an object that runs the application's callbacks, and destroys that object safely. The object's
 // destructor waits for running callbacks, so it would deadlock if the application released the handle inside a
-// callback. A callback can also release the handle while the call that triggered it is still running on another thread.
-// The handle therefore counts the calls in flight, and waits for them before it destroys the object.
+// callback. There is a second danger. An application's call may trigger a callback on another thread, and that callback
+// may release the handle before the call has returned. The handle therefore counts the calls in flight, and waits for
+// them before it destroys the object.
 //
 //   HostHandle<Engine> engine(std::make_unique<Engine>(…));
 //   engine->Run();   // counted until it returns
 //
 // `T::IsCalling()` must return whether the current thread is inside a callback. If the application releases the handle
-// inside a callback, the handle calls `T::Abandon()`, and then destroys the object on another thread.
+// inside a callback, the handle first calls `T::Abandon()`, which waits for the callbacks on other threads. The handle
+// then destroys the object on another thread.
 //
 // As thread-safe as T.
 #ifndef QUORATE_BASE_HOST_HANDLE_H_
@@ -26,9 +28,9 @@ namespace quorate {
 
 // ---- Destroy elsewhere ----------------------------------------------------------------------------------------------
 //
-// Destroys an object on a new thread, because its destructor would wait for the calling thread. This happens when an
-// application drops the last reference to a node inside one of that node's callbacks. The process waits for the new
-// thread before it exits.
+// Destroys an object on a new thread. Use it if the object's destructor would wait for the calling thread, and so
+// deadlock. That case arises when an application drops the last reference to a node inside one of that node's
+// callbacks. The process waits for the new thread before it exits.
 //
 // Thread-safe.
 

@@ -1,8 +1,8 @@
 // File: base/invariant.h
 //
 // QUORATE_INVARIANT states a condition that must hold no matter what users, networks and disks do. A broken invariant
-// is a bug in quorate. It stops only the affected node, because the process belongs to the application that embeds
-// quorate.
+// is a bug in quorate. It stops only the affected node and not the process, because the process belongs to the
+// application that embeds quorate.
 //
 //   QUORATE_INVARIANT(durable_end <= log_end, "durable_end=", durable_end.value(), " log_end=", log_end.value());
 //   if (!QUORATE_INVARIANT(found != calls.end(), "id=", id)) return;   // if continuing would be undefined behavior
@@ -39,7 +39,7 @@
 
 namespace quorate {
 
-// Scopes nest: the thread's innermost one records a broken invariant.
+// Records the invariants that break on this thread. Scopes may nest, and only the innermost scope records.
 class InvariantScope {
  public:
   InvariantScope() : outer_(innermost_) { innermost_ = this; }

@@ -8,11 +8,11 @@
 //   no_leader_.Holds(clock->Now(), [&](absl::string_view lasts) { Log("event=no_leader epoch=7", lasts); });
 //   no_leader_.Ends(clock->Now(), [&](absl::string_view lasts) { Log("event=leader_found", lasts); });
 //
-// Call Holds each time that the condition is observed. The callback runs only if a line is due. Holds adds its
-// argument `times` to the logged count. Pass 0 if a periodic check finds the condition unchanged.
+// Call Holds() each time that the condition is observed. The callback runs only if a line is due. Holds() adds its
+// argument `times` to the logged count. Pass 0 for `times` if a periodic check finds the condition unchanged.
 //
-// A flapping condition counts as persistent, and is logged at most once a minute. Ends logs a line only if Holds has
-// logged one since the previous Ends.
+// A flapping condition counts as persistent, and is logged at most once a minute. Ends() logs a line only if Holds()
+// has logged a line since the previous Ends().
 //
 // The caller supplies the time and writes the line. Calls must come from one thread at a time.
 #ifndef QUORATE_BASE_LASTING_H_

@@ -68,7 +68,8 @@ int EnableDirectIo(int file) {
     errno = EOPNOTSUPP;
     return -1;
   }
-  // ext2 and ext3 report the same file system type as ext4. They lack fallocate, so a trial call rules them out.
+  // ext2 and ext3 report the same file system type as ext4. ext2 and ext3 lack fallocate, so a trial call rules them
+  // out.
   if (::fallocate(file, FALLOC_FL_KEEP_SIZE, 0, 1) != 0) return -1;
   const int flags = ::fcntl(file, F_GETFL);
   return flags < 0 ? -1 : ::fcntl(file, F_SETFL, flags | O_DIRECT);
@@ -130,7 +131,7 @@ void WriteAndSync(AioContext context, AioWrite* writes, size_t count) {
   }
 }
 
-// getrandom never returns a partial result for up to 256 bytes, so the loop only repeats after an error.
+// For requests of up to 256 bytes, getrandom never returns a partial result, so the loop only repeats after an error.
 uint64_t Entropy() {
   uint64_t value = 0;
   while (::getrandom(&value, sizeof(value), 0) != static_cast<ssize_t>(sizeof(value))) {
@@ -251,7 +252,7 @@ void AcknowledgeNow(int) {}
 
 namespace quorate::platform {
 
-// A failed write is harmless: the pipe is full, so its reader wakes anyway.
+// A write fails only if the pipe is full. That is harmless, because a full pipe wakes its reader anyway.
 void Wake(const Wakeup& wakeup) {
   const uint64_t one = 1;
   while (::write(wakeup.write, &one, sizeof(one)) < 0 && errno == EINTR) {

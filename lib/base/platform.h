@@ -1,7 +1,8 @@
 // File: base/platform.h
 //
 // Wraps the system calls that only Linux has, and gives each a POSIX fallback. Other systems use the fallbacks. To test
-// the fallbacks on Linux, build with -DQUORATE_POSIX_FALLBACKS=ON. They are slower, but just as durable.
+// the fallbacks on Linux, build with -DQUORATE_POSIX_FALLBACKS=ON. The fallbacks are slower, but give the same
+// durability.
 //
 // Functions that return -1 set errno. Thread-safe.
 #ifndef QUORATE_BASE_PLATFORM_H_
@@ -21,8 +22,8 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length);
 // Elsewhere the function fails with ENOSYS, and the caller must sync each file.
 int SyncFileSystem(int directory);
 
-// Sets O_DIRECT, on ext4 and XFS from Linux 5.8 on. Elsewhere it fails with EOPNOTSUPP. Other file systems are excluded
-// because a write there may need new space even after fallocate. Fallback: ENOSYS.
+// Sets O_DIRECT. Fails with EOPNOTSUPP unless the file is on ext4 or XFS and the kernel is Linux 5.8 or newer. On other
+// file systems, a write may need new space even after fallocate. Fallback: ENOSYS.
 int EnableDirectIo(int file);
 int DisableDirectIo(int file);
 // fallocate. Fallback: ENOSYS.

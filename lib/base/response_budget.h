@@ -1,13 +1,13 @@
 // File: base/response_budget.h
 //
-// Limits the memory and the open files that responses hold. A response counts from the moment its records are read
-// until its last byte is written to the socket. The budget reacts to rising usage in three steps:
+// Limits the memory and the open files that responses hold. A response counts against this budget from the time when
+// its records are read until its last byte is written to the socket. The budget reacts to rising usage in three steps:
 //
 // 1. A response is granted a part of the free budget, so responses shrink as the budget fills.
 // 2. Above half of the limit, a fetch responds as soon as it has any records, and stalled connections are closed.
 // 3. Above the limit, the connections that have made no progress for the longest time are closed at once.
 //
-// A request never waits for the budget, so clients that stop reading can't starve the others.
+// A request never waits for the budget, so clients that stop reading can't starve other clients.
 //
 // Thread-safe.
 #ifndef QUORATE_BASE_RESPONSE_BUDGET_H_

@@ -5,7 +5,7 @@
 // A retry must be safe, which means that the call is idempotent or the error says "not applied". A retry must also have
 // a chance to succeed. The functions below map each error to a RetryCondition, and each caller lists the conditions
 // under which it retries. For example, a caller that can look for the leader lists kOtherNode. A dry run doesn't wait
-// for other operations, so it omits kPendingOperation.
+// for other operations, so it doesn't list kPendingOperation.
 //
 //   if (MayTryAgain(error, call.idempotent, {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) …
 //
@@ -108,9 +108,9 @@ constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
   }
 }
 
-// Whether the caller couldn't connect to the node. kUnreachable alone doesn't prove that: a leader also returns
-// kUnreachable when a new voter can't be reached. The leader's error carries a Kafka error code, and a connection
-// failure doesn't.
+// Whether the caller failed to connect to the node. The reason kUnreachable alone doesn't prove a connection failure,
+// because a leader also returns kUnreachable when it can't reach a new voter. The leader's error carries a Kafka error
+// code, and a connection failure doesn't.
 inline bool WasNotReached(const absl::Status& error) {
   return ReasonOf(error) == Reason::kUnreachable && KafkaErrorOf(error) == 0;
 }

@@ -1,7 +1,7 @@
 // File: base/send_scope.h
 //
-// Lets a thread that completes many requests in a row send each connection's responses with one system call. While a
-// SendScope exists, a connection may defer its send until the scope ends.
+// Combines sends when a thread completes many requests in a row. While a SendScope exists, a connection may defer its
+// sends until the scope ends. The connection then sends all its responses with one system call.
 //
 // A scope belongs to the thread that created it. Scopes may nest, and the outermost one runs the deferred sends.
 #ifndef QUORATE_BASE_SEND_SCOPE_H_

@@ -1,19 +1,20 @@
 // File: base/strand.h
 //
-// A strand: tasks that never run at the same time, without a thread of their own.
+// A strand is a serial executor without a thread of its own. Its tasks never run at the same time.
 //
-// If the strand is idle, the thread that submits a task runs the task itself, and is called the runner. Otherwise the
-// thread queues the task for the current runner, and returns. This avoids waking a sleeping thread, which costs about
-// 40 µs, a sixth of an fsync. For example, the transport thread that reads a message also handles it and writes the
-// response. A mutex around the state would avoid the wake-up too, but would block all other submitting threads.
+// If the strand is idle, the thread that submits a task runs the task itself. That thread is called the runner. If the
+// strand is busy, the submitting thread queues the task for the current runner, and returns. Neither case wakes a
+// sleeping thread. A wake-up costs about 40 µs, a sixth of an fsync. For example, the transport thread that reads a
+// message also handles it and writes the response. A mutex around the state would avoid the wake-up too, but would
+// block all other submitting threads.
 //
 // The runner works in rounds. A round runs the tasks that were queued when it began, and then calls the `flush` hook,
-// still inside the strand. The hook combines the output of those tasks into one write or one message, which produces
-// batching under load.
+// still inside the strand. The hook combines the output of those tasks into one write or one message, so the output is
+// batched under load.
 //
 // The runner must not be kept busy for ever by other threads' tasks. After kRoundsMax rounds, it therefore hands the
-// strand to the fallback executor `relief`. If a thread is waiting in RunAndWait, that thread takes the strand over
-// instead. Waiting for the fallback executor could take long, or deadlock if the waiting thread is the executor's own.
+// strand to the fallback executor `relief`. A thread that is waiting in RunAndWait may take the strand over first. That
+// thread can't rely on the fallback executor, which may be busy, or may run on that very thread.
 //
 // The object that owns the strand may be released while the strand still runs its last task. To keep that owner alive,
 // the fallback executor holds the reference from the `owner` callback while it runs the strand. A caller of Run must
@@ -44,7 +45,7 @@ class Strand {
          absl::AnyInvocable<std::shared_ptr<const void>()> owner = nullptr)
       : relief_(relief), flush_(std::move(flush)), on_turn_(std::move(on_turn)), owner_(std::move(owner)) {}
 
-  // Runs `task` before returning if the strand is idle, else soon, on another thread or later on this one.
+  // If the strand is idle, runs `task` before returning. Otherwise queues `task` for the current runner.
   void Run(Task task);
 
   // Like Run, but takes any function object, and allocates nothing if the strand is idle.
@@ -59,7 +60,7 @@ class Strand {
     }
   }
 
-  // Returns after `task` has run. Called from inside the strand, it runs the task at once.
+  // Returns after `task` has run. A call from inside the strand runs the task at once.
   void RunAndWait(absl::AnyInvocable<void()> task);
 
   // Whether the calling thread is inside the strand.

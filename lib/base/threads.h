@@ -1,9 +1,9 @@
 // File: base/threads.h
 //
 // All threads of this library must be started through this file. Signals belong to the application, so the library's
-// threads block them. The kernel then delivers each signal to an application thread, no matter when the application
-// sets up its handlers. Signals for a thread's own faults, such as SIGSEGV and SIGILL, stay unblocked. The
-// application's crash handlers then run on the stack of the faulting thread.
+// threads block them. The kernel therefore delivers each signal to an application thread, even if the application sets
+// up its signal handling after the library's threads have started. Signals for a thread's own faults, such as SIGSEGV
+// and SIGILL, stay unblocked, so that the application's crash handlers run on the stack of the faulting thread.
 //
 //   thread_ = StartThread("quorate-dial", [this] { Run(); });
 //

@@ -1,6 +1,6 @@
 // File: base/utf8.h
 //
-// UTF-8 helpers for text from outside: files that may be in an older encoding, and names that a user typed.
+// UTF-8 helpers for untrusted text, such as files that may be in an older encoding, and names that a user typed.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_UTF8_H_

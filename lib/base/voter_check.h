@@ -5,11 +5,11 @@
 //
 // A wrong address in a voter set can keep a quorum from ever electing a leader again (fault F-N15). Some wrong
 // addresses look right on the machine where they were typed: "0.0.0.0" and "localhost" connect every caller to its own
-// machine. They work only as long as all voters run on one machine.
+// machine. These addresses work only as long as all voters run on one machine.
 //
 // The Find functions return a finding, or an empty string if nothing is wrong. A finding is the second half of an error
 // message. The caller puts the input's name in front ("voter 3 " + finding). Values from disk or from peers don't need
-// these checks, because they were validated when they first entered the cluster. They are checked only against
+// these checks, because they were validated when they first entered the cluster. Those values are checked only against
 // limits.h.
 //
 // The functions keep no state, so any thread may call them.
@@ -25,8 +25,8 @@
 
 namespace quorate {
 
-// Whether `host` is a wildcard address: "0.0.0.0" or "::", in any spelling. It is valid for binding, but a connection
-// to it reaches the caller's own machine.
+// Whether `host` is a wildcard address: "0.0.0.0" or "::", in any spelling. A server can bind to such an address, but a
+// connection to it reaches the caller's own machine.
 bool IsAnyAddress(absl::string_view host);
 // Whether a connection reaches the caller's own machine: `host` is a wildcard address, or a loopback name or address.
 bool IsOwnMachine(absl::string_view host);
@@ -41,9 +41,10 @@ std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
 // Checks for a voter set that mixes remote addresses with loopback or wildcard addresses. Reports a voter with a
 // loopback or wildcard address, which remote nodes may be unable to reach. An example finding is "has voter 1 at
 // localhost, …". `reader` is the node that uses the set, and its own entry isn't reported. Pass kNoNode to check all
-// entries. A finding warrants only a warning, because the remote address may be another name of the same machine.
+// entries. A finding warrants only a warning, because an address that looks remote may be another name of the same
+// machine.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
-// Like FindLocalAddress, but finds only wildcard addresses. These warrant an error.
+// Like FindLocalAddress, but finds only wildcard addresses. Such a finding warrants an error.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 
 // ---- Same address ---------------------------------------------------------------------------------------------------
