@@ -15,8 +15,8 @@ bool IsOrphan(const std::optional<TopicInfo>& topic, const OffsetValue& offset) 
   return !topic.has_value() || (!offset.topic_id.is_zero() && TopicId(offset.topic_id) != topic->id);
 }
 
-// Returns the time at which an offset expires, or -1 if the broker's default retention applies. Only old clients (2018
-// and earlier) send their own `retention_ms`.
+// Returns the time at which an offset expires, or -1 if the broker's default retention applies. Only OffsetCommit
+// versions up to 4 carry their own `retention_ms`.
 int64_t ExpiresAt(int64_t now_ms, int64_t retention_ms) {
   return retention_ms < 0 || retention_ms > INT64_MAX - now_ms ? -1 : now_ms + retention_ms;
 }
@@ -108,13 +108,13 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
   const wire::OffsetCommitRequest plain = AsPlainCommit(request);
   const bool is_newest = caller.version >= kTxnCommitVersionWithTopicIds;
   wire::ErrorCode refused = wire::kNone;
-  // Check the group membership only if the request carries a member's id or epoch. Otherwise only the
-  // transactional id can fence the producer.
+  // Check the group membership only if the request carries a member's id or epoch. A producer that sends neither can be
+  // fenced only through its transactional id.
   if (plain.generation_id_or_member_epoch >= 0 || !plain.member_id.empty() || plain.group_instance_id.has_value()) {
     refused = group->CheckCommit(event, {kCommitVersionForTransactions, caller.client_id, caller.host}, plain);
   }
-  // A transactional commit is safe during a rebalance. The partition's next owner fetches offsets with require_stable,
-  // so it waits until the transaction has ended.
+  // Accept a transactional commit during a rebalance. This is safe, because the partition's next owner fetches its
+  // offset with require_stable, and so waits until the transaction has ended.
   if (refused == wire::kRebalanceInProgress) refused = wire::kNone;
   if (refused == wire::kGroupIdNotFound && !empty()) refused = wire::kUnknownMemberId;
   const wire::OffsetCommitResponse written =

@@ -7,8 +7,9 @@
 // at once, and deleted soon after (DropUnused).
 //
 // An offset that is committed in a transaction stays pending until the transaction ends. If two commits are for the
-// same partition, the later one in the log wins, regardless of which transaction ends first. Only one thread at a time
-// may use each object.
+// same partition, the later one in the log wins, regardless of which transaction ends first.
+//
+// Only one thread at a time may use each object.
 #ifndef QUORATE_GROUPS_COMMITTED_OFFSETS_H_
 #define QUORATE_GROUPS_COMMITTED_OFFSETS_H_
 
@@ -62,7 +63,8 @@ class CommittedOffsets {
     OffsetValue value;
   };
 
-  // `refused` is the result of Group::CheckCommit. `producer_id` is -1 outside of a transaction.
+  // Stores the request's offsets, and appends their records. `refused` is the error from Group::CheckCommit, or kNone.
+  // `producer_id` is -1 outside of a transaction.
   wire::OffsetCommitResponse Write(Event* event, const Group& group, const wire::OffsetCommitRequest& request,
                                    bool by_id, wire::ErrorCode refused, int64_t producer_id, size_t new_offsets_max);
   void PutCommitted(const std::string& topic, int32_t partition, OffsetValue value);

@@ -118,8 +118,8 @@ class Coordinator {
   virtual void Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) = 0;
   virtual void OnTime(Now now, Effects* out) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
-  // Call it when topics were created, deleted or given more partitions. Drops the offsets of deleted topics, and
-  // rechecks subscriptions.
+  // Call OnMetadata when topics were created, deleted or given more partitions. The next OnTime calls drop the offsets
+  // of deleted topics. A KIP-848 group notices the change at a later heartbeat.
   virtual void OnMetadata(Now now, MetadataImagePtr image, Effects* out) = 0;
   // Replaces Options::batch_bytes_max, for the events that follow.
   virtual void SetBatchBytesMax(size_t /*bytes*/) {}

@@ -29,7 +29,7 @@
 
 namespace quorate::groups {
 
-// An upper bound on the size of a record in a batch.
+// An upper bound on the size of a record in a batch, given the sizes of its key and value.
 constexpr size_t RecordBytes(size_t key, size_t value) { return key + value + 32; }
 
 // The inputs and outputs of a group during one event.
@@ -41,8 +41,9 @@ struct Event {
   Effects& out;
   size_t appended_bytes = 0;
 
-  // A batch's size limit is split in two: SliceBytes() for all small records together, and RecordBytesMax() for one
-  // large record. Code that appends several records must check `appended_bytes`, so that the batch doesn't overflow.
+  // All records of one event go into one batch. The batch's size limit is split into two parts. Small records may
+  // together take SliceBytes(), and one large record may take RecordBytesMax(). Code that appends several records must
+  // check `appended_bytes`, so that the batch doesn't overflow.
   [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max - SliceBytes(); }
   [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= SliceBytes(); }
   [[nodiscard]] size_t SliceBytes() const { return std::min<size_t>(options.batch_bytes_max / 10, 100'000); }
@@ -80,13 +81,13 @@ class Group {
   [[nodiscard]] const std::string& id() const { return id_; }
   [[nodiscard]] virtual GroupKind kind() const = 0;
 
-  // ---- Before Start: the group's records in log order. A group gets only the keys of its own kind (records.h). ----
+  // ---- Loading: Replay gets the group's records in log order, but only the record types of this GroupKind. ----
   virtual absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) = 0;
   virtual void Start(Event* event) = 0;  // appends nothing
 
   // ---- Members ----
-  // Handles every request except offset requests, ListGroups and DeleteGroups. Requests for the other kind of group are
-  // refused as in Kafka.
+  // Handles every request except offset requests, ListGroups and DeleteGroups. A request that doesn't apply to this
+  // GroupKind is refused as in Kafka.
   virtual void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) = 0;
   virtual void OnTime(Event* event) = 0;
   // Called when topics were created, deleted or given more partitions. It must not append records, because the records
@@ -105,8 +106,8 @@ class Group {
     return false;
   }
   [[nodiscard]] virtual wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& request) const = 0;
-  // Whether an offset of `topic` may be deleted: NONE, GROUP_SUBSCRIBED_TO_TOPIC, or NON_EMPTY_GROUP if the members'
-  // subscriptions are unknown.
+  // Returns NONE if an offset of `topic` may be deleted. Returns GROUP_SUBSCRIBED_TO_TOPIC if a member may be reading
+  // the topic. Returns NON_EMPTY_GROUP if the group has members that aren't consumers.
   [[nodiscard]] virtual wire::ErrorCode CheckDelete(absl::string_view topic) const = 0;
   // Returns the wall-clock time from which an offset of `topic` counts as unused, for expiry. `committed_ms` is the
   // offset's commit time. Returns nullopt if the offset is still in use.
@@ -116,15 +117,15 @@ class Group {
   [[nodiscard]] virtual wire::ListGroupsResponse::ListedGroup List() const = 0;
   // The coordinator doesn't delete a group that has members.
   [[nodiscard]] virtual bool has_members() const = 0;
-  // Also counts the clients that have received a member id but haven't joined yet.
+  // The number of members, plus the clients that have received a member id but haven't joined yet.
   [[nodiscard]] virtual size_t member_count() const = 0;
 
   // ---- Deletion ----
-  // Whether the log has records of the group, besides offsets.
+  // Whether the log has any record of the group that isn't a committed offset.
   [[nodiscard]] virtual bool logged() const = 0;
   // Whether the group must be kept even without records in the log, for example because it has issued a member id.
   [[nodiscard]] virtual bool busy() const = 0;
-  // Appends tombstones for the group's records. The group has no members, and isn't used again.
+  // Appends tombstones for the group's records. The group must have no members.
   virtual void Delete(Event* event) = 0;
 
  protected:
@@ -138,8 +139,8 @@ class Group {
 // Creates a group without members or records.
 std::unique_ptr<Group> MakeGroup(GroupKind kind, std::string id);
 
-// The static members of a group (KIP-345). An instance id survives a restart of its client. The member id changes,
-// which fences the previous incarnation.
+// The static members of a group (KIP-345). When a static member's client restarts, it keeps its instance id but gets a
+// new member id. Requests with the old member id are then fenced.
 // Only one thread at a time may use each object.
 class StaticMembers {
  public:

@@ -26,7 +26,8 @@
 namespace quorate::groups {
 namespace {
 
-// The empty group id is allowed for old consumers that never join a group (K-C33).
+// Validates the group id. JoinGroup, SyncGroup, Heartbeat and LeaveGroup need a non-empty id. Other requests may have
+// an empty id, because old consumers that never join a group send one (K-C33).
 wire::ErrorCode CheckName(const std::string& id, const Request& request) {
   const bool joins = std::holds_alternative<wire::JoinGroupRequest>(request) ||
                      std::holds_alternative<wire::SyncGroupRequest>(request) ||
@@ -35,8 +36,8 @@ wire::ErrorCode CheckName(const std::string& id, const Request& request) {
   return id.size() > kRecordTextMax || (joins && id.empty()) ? wire::kInvalidGroupId : wire::kNone;
 }
 
-// Returns the response to a describe or delete request for a group that doesn't exist. Returns nullopt for any other
-// request. GroupTable passes such a request to a temporary empty group.
+// Returns the response to a describe or delete request for a group that doesn't exist. Returns nullopt for all other
+// requests, which GroupTable passes to a temporary empty group.
 std::optional<Response> ResponseForUnknown(const std::string& id, int16_t version, const Request& request) {
   Response response = Refuse(request, version, wire::kGroupIdNotFound);
   const std::string message = absl::StrCat("Group ", id, " not found.");
@@ -82,14 +83,13 @@ bool IsForgotten(const Event& event, const Group& group) {
   return empty_since <= event.now.wall_ms - absl::ToInt64Milliseconds(least);
 }
 
-// The groups of a coordinator. Routes requests to them, schedules their timers, and removes those that are no longer
-// needed.
+// Implements Coordinator (groups/coordinator.h). GroupTable routes requests to the groups, schedules their timers, and
+// removes unneeded groups.
 //
 // A group stays in the table while it has members, issued member ids, records in the log, or offsets. For a request
 // about a group that isn't in the table, a temporary empty group is created.
 //
-// Long work is split into steps (slices). One call appends at most one batch to the log, and OnTime does the rest
-// later.
+// One call appends at most one batch to the log. If a job needs more than one batch, later OnTime calls continue it.
 //
 // Calls must come from one thread at a time.
 class GroupTable final : public Coordinator {
@@ -120,8 +120,8 @@ class GroupTable final : public Coordinator {
 
   Event Begin(Now now, Effects* out) { return {options_, random_, now, image_, *out}; }
   Entries::iterator Enter(const std::string& id);
-  // Call it after a group has handled a request or a timer. Removes the group if it is no longer needed. Otherwise
-  // schedules the group's timer, at least `backoff` from now. Returns the next entry.
+  // Must be called after a group has handled a request or a timer. Removes the group if it isn't needed any more.
+  // Otherwise schedules the group's timer, at least `backoff` from now. Returns the next entry.
   Entries::iterator Settle(Now now, Entries::iterator entry, absl::Duration backoff = absl::ZeroDuration());
 
   absl::Status ReplayOffset(absl::string_view key, std::optional<absl::string_view> value);
@@ -254,8 +254,8 @@ absl::Status GroupTable::ReplayGroup(GroupKind kind, const std::string& id, absl
   const auto entry = Enter(id);
   Entry& known = entry->second;
   absl::Status status;
-  // A group can change between the classic and the consumer protocol. The tombstones for the old protocol's records may
-  // come before or after the new protocol's records, so a tombstone never changes the group's GroupKind.
+  // A group can change between the classic and the consumer protocol. Only a record with a value changes the group's
+  // GroupKind. A tombstone doesn't, because the old protocol's tombstones may come after the new protocol's records.
   if (known.group->kind() != kind && value.has_value()) {
     if (std::unique_ptr<Group> other = MakeGroup(kind, id)) known.group = std::move(other);
   }
@@ -311,7 +311,8 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
   const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
   const bool joins =
       (join != nullptr && join->member_id.empty()) || (heartbeat != nullptr && heartbeat->member_epoch == 0);
-  // Exempt a static member from the member limit, because it may be replacing its previous incarnation.
+  // Exempt a static member from the member limit, because it may be rejoining after a restart. In that case it replaces
+  // an existing member.
   const bool is_static = join != nullptr ? join->group_instance_id.has_value()
                                          : heartbeat != nullptr && heartbeat->instance_id.has_value();
   const bool may_return = is_static && known != nullptr && known->group->has_members();
@@ -448,7 +449,7 @@ void GroupTable::OnMetadata(Now now, MetadataImagePtr image, Effects* out) {
   next_sweep_ = now.time;
 }
 
-// Called repeatedly until the deletion is complete, because a batch holds a limited number of tombstones.
+// Carries out DeleteGroups. If the group's tombstones don't fit into one batch, OnTime calls this function again.
 void GroupTable::Delete(Event* event, Entry* entry) {
   wire::ErrorCode error = wire::kNone;
   if (entry->group->has_members()) {

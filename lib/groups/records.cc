@@ -70,8 +70,8 @@ bool IsOffsetKey(absl::string_view key) {
 
 std::string EncodeOffsetKey(const OffsetKey& key) { return EncodeKey(RecordType::kOffset, key); }
 
-// Writes version 1 if the offset has an explicit expiry time, because no other version has that field. Clients haven't
-// requested an expiry time since 2018.
+// Writes version 1 if the offset has an explicit expiry time, because no other version has that field. Only
+// OffsetCommit versions up to 4 can request an expiry time.
 std::string EncodeOffsetValue(const OffsetValue& value) {
   return EncodeValue(value, value.expire_ms >= 0 ? 1 : 4, kOffsetVersions);
 }

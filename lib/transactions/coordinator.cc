@@ -10,7 +10,8 @@
 namespace quorate::transactions {
 namespace {
 
-// This epoch is reserved for markers, so that a producer at its last epoch can still be fenced.
+// The highest epoch is reserved for markers. Fencing a producer means bumping its epoch, and this must work even for a
+// producer at its last usable epoch.
 constexpr int16_t kEpochMax = INT16_MAX;
 constexpr int16_t kEndVersionWithEpochBump = 5;
 // OnTime stops after appending this many bytes of records, and continues in the next event.
@@ -170,8 +171,8 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     if (!id.has_value()) return;
     if (is_full) ExpireOldest(out);
     at = entries_.try_emplace(*request.transactional_id).first;
-    // A producer whose transactional id has expired sends its old producer id and epoch. Store them, so that a retry of
-    // this request is recognized and isn't fenced.
+    // If the transactional id has expired, the request carries the producer's old id and epoch. Store both, so that a
+    // retry of this request is recognized and isn't fenced.
     at->second.transaction = {.producer_id = *id,
                               .producer_epoch = 0,
                               .previous_producer_id = request.producer_id,
@@ -266,8 +267,8 @@ void Coordinator::AddPartitions(Now now, Call call, Effects* out) {
   out->responses.push_back({call.token, std::move(response), lacks_some && request.verify_only});
 }
 
-// Handles EndTxn. A retry must ask for the same outcome (K-T23). Under transaction.version 2, EndTxn bumps the
-// producer's epoch, so that each transaction has its own epoch (K-T11).
+// Handles EndTxn. A retry must have the same outcome, commit or abort, as the original request (K-T23). Under
+// transaction.version 2, EndTxn bumps the producer's epoch, so that each transaction has its own epoch (K-T11).
 void Coordinator::EndTransaction(Now now, Call call, Effects* out) {
   const auto& request = std::get<wire::EndTxnRequest>(call.request);
   const auto at = entries_.find(request.transactional_id);

@@ -9,8 +9,9 @@
 //   Ongoing → Prepare…             EndTxn arrives, the transaction times out, or a new producer takes over the id
 //   Prepare… → Complete…           every partition has its marker
 //
-// A request that arrives while the markers are being written waits briefly for them. Kafka responds
-// CONCURRENT_TRANSACTIONS instead, and the client's backoff then takes longer than the transaction itself.
+// A request that arrives while the markers are being written waits briefly for them. Kafka refuses such a request at
+// once with CONCURRENT_TRANSACTIONS. Waiting is faster, because the client's backoff before its retry takes longer than
+// a whole transaction.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_TRANSACTIONS_COORDINATOR_H_
@@ -88,7 +89,8 @@ class Coordinator {
 
   // ---- Before Start: call Replay for each record of the log, in order. It fails if it can't decode the record. ----
   absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value);
-  // Requests the markers of decided transactions again, and restarts the timeouts of ongoing transactions.
+  // Resumes the previous coordinator's work. For each transaction in a Prepare state, the markers are requested again.
+  // Each ongoing transaction gets the rest of its timeout.
   void Start(Now now, MetadataImagePtr image, Effects* out);
 
   // ---- After Start ----
@@ -117,14 +119,15 @@ class Coordinator {
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
 
-  // Each of these either responds to the call or parks it for a later event.
+  // Each of the next six functions either responds to the call or parks it for a later event.
   void Dispatch(Now now, Call call, Effects* out);
   void InitProducer(Now now, Call call, Effects* out);
   void AddPartitions(Now now, Call call, Effects* out);
   void EndTransaction(Now now, Call call, Effects* out);
   void EndAgain(Now now, Entries::iterator at, Call call, Effects* out);
   static void WaitForMarkers(Entry* entry, Call call, Effects* out);
-  // Returns the spare producer id. If there is none, parks the call until OnProducerId and returns nullopt.
+  // Returns the unused producer id that OnProducerId has supplied. If there is none, parks the call until OnProducerId
+  // and returns nullopt.
   std::optional<int64_t> TakeProducerId(Call* call, Effects* out);
   static void RespondWithError(const Call& call, wire::ErrorCode error, Effects* out);
 
@@ -132,8 +135,8 @@ class Coordinator {
   [[nodiscard]] Response Describe(const DescribeRequest& request) const;
   [[nodiscard]] Response List(Now now, const wire::ListTransactionsRequest& request) const;
 
-  // Aborts the ongoing transaction and bumps the epoch. If `may_continue`, the producer may obtain the new epoch;
-  // otherwise it is fenced.
+  // Aborts the ongoing transaction and bumps the epoch. If `may_continue` is true, the producer may request the new
+  // epoch and carry on. Otherwise the producer is fenced.
   void Abort(Now now, Entries::iterator at, bool may_continue, Effects* out);
   void Prepare(Now now, Entries::iterator at, bool commit, Effects* out);
   void RequestMarkers(Now now, Entries::iterator at, Effects* out);

@@ -18,7 +18,7 @@ namespace quorate::transactions {
 
 // At this transaction.version and above, the producer's epoch is bumped at the end of each transaction (K-T11).
 inline constexpr int16_t kBumpsEpochs = 2;
-// From this version on, only brokers send AddPartitionsToTxn, on a client's behalf. Clients use the earlier versions.
+// Brokers use this and later versions of AddPartitionsToTxn, on a client's behalf. Clients use the earlier versions.
 inline constexpr int16_t kAddVersionOfBrokers = 4;
 
 using AddRequest = wire::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction;
@@ -45,7 +45,7 @@ const std::string& IdOf(const Request& request);
 // Returns a response that carries only `error`. For old versions, PRODUCER_FENCED becomes INVALID_PRODUCER_EPOCH.
 Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
 
-// The response's error. If several partitions have one, returns the first.
+// Returns the response's error code. For an AddResponse, returns the first error among its partitions.
 wire::ErrorCode ErrorOf(const Response& response);
 
 }  // namespace quorate::transactions

@@ -4,7 +4,7 @@
 // advertises only the APIs that it serves, because clients cope better with a missing API than with a failing API.
 //
 // The APIs that Kafka's nodes use among themselves (Vote, BrokerHeartbeat and others) are listed only so that their
-// keys have names. They have no messages here, because quorate's nodes use their own protocol.
+// keys have names. This library has no message structs for them, because quorate's nodes use their own protocol.
 //
 // These are constants, so any thread may read them.
 #ifndef QUORATE_WIRE_API_H_
@@ -99,8 +99,8 @@ struct Api {
   int16_t max_version;
   int16_t flexible_since;  // the first version that uses compact lengths and tagged fields (KIP-482)
   // Versions below served_since are advertised in ApiVersions, but a request in such a version closes the connection.
-  // This exists for Produce v0. No client sends it any more, but librdkafka 2.0 compresses only if the broker
-  // advertises it.
+  // Only Produce needs this distinction. No current client sends Produce v0, but librdkafka 2.0 compresses its batches
+  // only if the broker advertises that version.
   int16_t served_since = min_version;
 
   [[nodiscard]] constexpr bool Serves(int16_t version) const {

@@ -58,7 +58,8 @@ class BatchBuilder {
   Writer batch_;  // space for the header, then the records
 };
 
-// Builds a batch that occupies one offset but holds no records. Compaction leaves such batches behind.
+// Builds a batch that occupies one offset but holds no records. Such a batch stands in for records that are missing
+// from a log.
 std::string EmptyBatch(int64_t offset, int32_t leader_epoch);
 
 // Builds the control batch that ends a transaction in a partition (K-T1).

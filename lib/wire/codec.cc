@@ -143,8 +143,8 @@ class FieldReader final : public Fields {
   }
 
   void FillArray(Value array, size_t count) {
-    // Each element takes at least a byte, so a count above the bytes left must be wrong. Reject it before allocating
-    // memory.
+    // Each element takes at least one byte, so a valid count can't exceed the number of bytes left. Check this before
+    // allocating memory.
     if (count > in_.rest().size()) return in_.Fail();
     if (!in_.TakeMemory(count * array.type->element->size)) return;
     void* const first = array.type->reset(array.address, count);

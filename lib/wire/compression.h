@@ -1,7 +1,7 @@
 // File: wire/compression.h
 //
-// Implements the four codecs of record batches: gzip, snappy, lz4 frames and zstd frames. Like Kafka's clients, it
-// compresses all of a batch's records as one block. Snappy input may be framed, as the Java client sends it, or
+// Implements the four codecs of record batches: gzip, snappy, lz4 frames and zstd frames. As in Kafka's clients, all
+// records of a batch are compressed together as one block. Snappy input may be framed, as the Java client sends it, or
 // unframed, as librdkafka sends it.
 //
 // A few compressed bytes can claim to expand to gigabytes. Decompression therefore stops at a limit, and allocates
@@ -22,9 +22,8 @@ namespace quorate::wire {
 
 inline constexpr int32_t kDecompressionRatioDefault = 200;
 
-// Returns the size to which a block of `compressed` bytes may expand. That is `compressed` * `ratio_max` or 16 MiB,
-// whichever is larger, capped at `configured_max`. The default ratio leaves a margin: even repetitive logs compress
-// only about 100-fold.
+// Returns the size to which a block of `compressed` bytes may expand: min(configured_max, max(compressed * ratio_max,
+// 16 MiB)). The default ratio leaves a margin: even repetitive logs compress only about 100-fold.
 size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t ratio_max = kDecompressionRatioDefault);
 
 // Fails with kResourceExhausted if the output exceeds `max` bytes, and with kInvalidArgument if the block is malformed

@@ -2,10 +2,11 @@
 //
 // Connects a struct's Describe function (wire/describe.h) to the code that reads, writes and prints messages. Each
 // field is passed as an address and a constant that describes its type. This type erasure lets the reader, writer and
-// printer be compiled once for all messages. A new message costs only about one call per field.
+// printer be compiled once for all messages. A new message adds only about one function call per field to the compiled
+// code.
 //
-// If the reader, writer and printer were templates, they would be instantiated for each of 330 structs. That would take
-// half a megabyte of code, and be the longest step of the build.
+// If the reader, writer and printer were templates, they would be instantiated for each of 330 structs. The result
+// would be half a megabyte of code, and compiling it would be the longest step of the build.
 //
 // These are constants and plain values, so any thread may use them.
 #ifndef QUORATE_WIRE_FIELDS_H_

@@ -21,9 +21,9 @@
 
 namespace quorate::wire {
 
-// The memory limit for the arrays of one message. In the worst case, an element takes four bytes in the frame and 72 in
-// memory. Small frames may expand that much. Large frames may not, because no real client sends megabytes of such
-// elements.
+// The memory limit for the arrays of one message. In the worst case, an array element takes 4 bytes in the frame and 72
+// bytes in memory. The limit for a small frame allows for that expansion. The limit for a large frame is tighter,
+// because no real client sends megabytes of such elements.
 constexpr size_t ArrayMemoryMax(size_t frame_bytes) {
   return std::min<size_t>(frame_bytes * 40, frame_bytes * 4 + (size_t{16} << 20));
 }

@@ -56,7 +56,7 @@ size_t ParseRecord(absl::string_view bytes, RecordView* record) {
   RecordFields front(bytes);
   int64_t length = 0;
   if (!front.TakeZigZag(&length) || length < 1 || static_cast<uint64_t>(length) > front.rest().size()) return 0;
-  // Skip the first byte, the record's attributes, because Kafka defines none.
+  // Skip the first byte. It holds the record's attributes, and Kafka defines none.
   RecordFields body({front.rest().data() + 1, static_cast<size_t>(length) - 1});
   int64_t offset_delta = 0;
   int64_t headers = 0;

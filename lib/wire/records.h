@@ -80,14 +80,14 @@ absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::str
 // portable, or is damaged.
 std::optional<std::string> MakePortable(const Batch& batch);
 
-// Whether a control batch commits (true) or aborts (false) its producer's transaction (K-T1). Returns nullopt if the
-// batch isn't a transaction marker.
+// Returns true if the control batch is a commit marker, and false if it is an abort marker (K-T1). Returns nullopt if
+// the batch isn't a transaction marker.
 std::optional<bool> CommitsTransaction(const Batch& control);
 // The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
 int32_t CoordinatorEpochOf(const Batch& marker);
 // Detects that the marker of an open transaction was lost. The transaction's records have producer epoch `open_epoch`,
-// and its marker has that epoch or the next. `epoch` and `is_marker` describe a later batch of the same producer.
-// Returns true if `epoch` is too high for the batch to belong to the open transaction.
+// and the transaction's marker has that epoch or the next higher one. `epoch` and `is_marker` describe a later batch of
+// the same producer. Returns true if `epoch` is too high for the batch to belong to the open transaction.
 constexpr bool FollowsLostMarker(int16_t epoch, bool is_marker, int16_t open_epoch) {
   return epoch > open_epoch + (is_marker ? 1 : 0);
 }

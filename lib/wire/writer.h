@@ -1,8 +1,8 @@
 // File: wire/writer.h
 //
 // Encodes Kafka's primitive types into a list of buffer slices for a socket. Small values are copied into one buffer.
-// Large record batches aren't copied, but stay in their owner's memory or file. A slice that refers to such a batch is
-// called "foreign".
+// Large record batches aren't copied: the list only refers to them, and they stay in their owner's memory or file.
+// These references are called "foreign" slices.
 //
 // Not thread-safe.
 #ifndef QUORATE_WIRE_WRITER_H_

@@ -115,7 +115,7 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   if (!Suits(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
   // Refuse new members once the group is too large to store in one record. metadata_bytes() counts every protocol that
-  // a member lists, but the record stores only the chosen protocol. The factor 4 allows for that difference.
+  // a member lists, but the record stores only the chosen protocol. The factor 4 makes up for that overcount.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;
 }
@@ -162,9 +162,9 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
   rebalance_.OnChange(event, same ? "the leader asked for it" : "a member changed its subscription");
 }
 
-// Handles the JoinGroup of a static member that has restarted. The member gets a new member id, which fences its
-// previous incarnation. In a stable group the member keeps its assignment without a rebalance (KIP-345). If the leader
-// is still computing the assignment, the group rebalances, because that assignment would name the old id.
+// Handles the JoinGroup of a static member that has restarted. The member gets a new member id, and requests with the
+// old id are fenced. In a stable group the member keeps its assignment without a rebalance (KIP-345). If the leader is
+// still computing the assignment, the group rebalances, because that assignment would name the old id.
 void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::string& old_id) {
   const bool led = members_.leader() == old_id;
   ClassicMember* member =
@@ -178,8 +178,8 @@ void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::stri
     if (joining.caller.version >= 9) {
       response.skip_assignment = led;
     } else if (led) {
-      // Versions before 9 have no skip_assignment, so hide from the member that it is the leader. Otherwise it would
-      // compute an assignment that no member waits for.
+      // Versions before 9 have no skip_assignment, so report the old member id as the leader. Otherwise this member
+      // would see itself as the leader, and compute an assignment that isn't needed.
       response.leader = old_id;
       response.members.clear();
     }
@@ -344,8 +344,8 @@ wire::ErrorCode ClassicGroup::CheckCommit(Event* event, const Caller& caller,
       error != wire::kNone)
     return error;
   if (generation != rebalance_.generation()) return wire::kIllegalGeneration;
-  // Members may commit while a rebalance is being prepared. Once it is completing, their partitions may belong to other
-  // members.
+  // Members may commit in the state PreparingRebalance. In CompletingRebalance they may not, because their partitions
+  // may already belong to other members.
   if (rebalance_.state() == ClassicState::kCompleting) return wire::kRebalanceInProgress;
   members_.KeepAlive(event, members_.Find(request.member_id));
   return wire::kNone;

@@ -8,9 +8,9 @@
 // classic_rebalance.h.
 //
 // No member can block a group for ever. The join phase lasts at most as long as the largest rebalance timeout of any
-// member. A member is removed unless it sends SyncGroup within that timeout after the join phase. A member is also
-// removed when its session times out. A member id that was issued with MEMBER_ID_REQUIRED expires if it isn't used
-// within the session timeout.
+// member. After the join phase, each member has the same amount of time to send SyncGroup, or it is removed. A member
+// is also removed when its session times out. A member id that was issued with MEMBER_ID_REQUIRED expires if it isn't
+// used within the session timeout.
 //
 // Rules: K-C1 to K-C37. Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_GROUP_H_
@@ -56,7 +56,8 @@ class ClassicGroup final : public Group {
 
   // Returns the group's current state as a record value, for converting the group to the consumer protocol (KIP-848).
   [[nodiscard]] GroupValue Value() const { return rebalance_.Value(); }
-  // Ends the group even if it has members. Members with a pending request are told to rejoin.
+  // Ends the group even if it has members. Pending JoinGroup and SyncGroup requests fail with REBALANCE_IN_PROGRESS,
+  // which makes their members rejoin.
   void Dissolve(Event* event);
 
  private:

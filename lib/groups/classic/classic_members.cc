@@ -177,7 +177,7 @@ void ClassicMembers::RefuseSync(Event* event, ClassicMember* member, wire::Error
 
 // ---- The members together ----
 
-// The current leader stays the leader if it rejoins.
+// Keeps the current leader if it has rejoined. Otherwise picks the first member that has rejoined.
 void ClassicMembers::ChooseLeader() {
   const auto leader = members_.find(leader_);
   if (leader != members_.end() && leader->second.join.has_value()) return;

@@ -53,7 +53,7 @@ class ClassicMembers {
   // ---- Joining and leaving ----
   // Replaces all members with the members in `group`, which was read from __consumer_offsets.
   void Load(const GroupValue& group);
-  // Reserves an issued member id until the deadline. The join phase waits for that member to join.
+  // Reserves an issued member id until the deadline. The join phase doesn't end early while an id is reserved.
   void Reserve(const std::string& id, Instant until);
   // Returns false if the id wasn't reserved.
   bool Release(const std::string& id) { return pending_.erase(id) > 0; }

@@ -61,14 +61,14 @@ inline wire::LeaveGroupResponse LeaveEach(
 }
 
 // The functions below encode and decode the subscriptions and assignments of protocol type "consumer". In a classic
-// group the broker just relays these messages. It reads only the subscribed topics, to keep their offsets from
-// expiring. In a KIP-848 group the broker computes the assignment itself, and encodes it for the members that use the
-// classic protocol (consumer_group.cc).
+// group the broker just relays these messages. The broker reads only the list of subscribed topics, so that it can keep
+// the offsets of those topics from expiring. In a KIP-848 group the broker computes the assignment itself, and encodes
+// it for the members that use the classic protocol (consumer_group.cc).
 
 inline constexpr absl::string_view kConsumerProtocolType = "consumer";
 
-// Returns the topics of a member's subscription, or nullopt if they can't be parsed. The fields after the topics may be
-// missing, because some clients omit fields that their declared version requires.
+// Returns the topics of a member's subscription, or nullopt if they can't be parsed. Missing fields after the topics
+// are tolerated, because some clients omit fields that the subscription's version requires.
 std::optional<std::vector<std::string>> SubscribedTopics(absl::string_view subscription);
 
 struct NamedPartitions {

@@ -37,7 +37,7 @@ void ClassicRebalance::OnTime(Event* event) {
   alarm_->WakeAt(sync_ends_);
 }
 
-// The members learn of the rebalance from their next heartbeat, and rejoin.
+// Starts a rebalance. The members learn of it from their next heartbeat response, and rejoin.
 void ClassicRebalance::Rebalance(Event* event, const char* reason) {
   event->out.rebalances.push_back({group_id_, reason});
   const Instant now = event->now.time;

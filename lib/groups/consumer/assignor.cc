@@ -39,7 +39,7 @@ class AssignorBoard {
   [[nodiscard]] uint32_t owner(uint32_t partition) const { return owner_[partition]; }
   void Give(uint32_t partition, uint32_t subscriber) { owner_[partition] = subscriber; }
 
-  // Returns the partitions of the subscriber's current assignment that it may keep. A partition qualifies if it still
+  // Returns the partitions that the subscriber may keep from its current assignment. A partition qualifies if it still
   // exists, has no other owner, and belongs to a topic that is still subscribed.
   [[nodiscard]] std::vector<uint32_t> StillOwned(const Subscriber& subscriber) const {
     std::vector<uint32_t> out;
@@ -91,11 +91,11 @@ constexpr Assignor kAssignors[] = {{"uniform", AssignUniformly}, {"range", Assig
 // the member count, with the remainder handed out one per member. Members above their share give up the excess, and
 // unassigned partitions go to the members below their share.
 //
-// If subscriptions differ, the shares are unknown, so partitions are moved until no move helps. A subscriber's load is
-// its total number of partitions. Within each topic, partitions move from the most loaded subscriber to the least
-// loaded one, until their loads differ by at most one. Each move reduces the sum of the squared loads, so the loop
-// ends. Balancing one topic takes time in proportion to its subscribers and partitions. Each topic is balanced a few
-// times.
+// If subscriptions differ, the shares are unknown, so partitions are moved until no move improves the balance. A
+// subscriber's load is its total number of partitions. Within each topic, partitions move from the most loaded
+// subscriber to the least loaded one, until their loads differ by at most one. Each move reduces the sum of the squared
+// loads, so the loop ends. Balancing one topic takes time in proportion to its subscribers and partitions. Each topic
+// is balanced a few times.
 
 // A round visits each topic once. Two or three rounds usually suffice, because one move rarely makes another possible.
 // If the assignment is still slightly uneven after the last round, it is used as it is.
@@ -209,7 +209,8 @@ class Balance {
       if (!read[at_[owner]].empty()) busy.emplace(load_[owner], owner);
       idle.emplace(load_[owner], owner);
     }
-    // When a load changes, a new queue entry is pushed and the old entry stays. This function recognizes old entries.
+    // When a load changes, a new entry is pushed, and the outdated entry stays in the queue. `is_old` detects the
+    // outdated entries.
     const auto is_old = [&](const Entry& entry) { return entry.first != load_[entry.second]; };
     while (true) {
       while (!busy.empty() && (is_old(busy.top()) || read[at_[busy.top().second]].empty())) busy.pop();

@@ -8,8 +8,8 @@
 //            partition counts and the same subscribers are thus co-partitioned: one member reads partition 3 of
 //            both. This assignor ignores the previous assignment.
 //
-// Both take time in proportion to subscriptions and partitions: a thousand members and ten thousand partitions take
-// milliseconds.
+// The running time of both assignors is proportional to the number of subscriptions and partitions. A group with a
+// thousand members and ten thousand partitions takes milliseconds.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_CONSUMER_ASSIGNOR_H_

@@ -103,8 +103,8 @@ void ConsumerEpochs::BeginAssigned(Event* event, int32_t epoch) {
   LogTargetEpoch(event);
 }
 
-// Bumps the group epoch. An empty group has nothing to assign, so the record with its new target epoch is appended at
-// once. The retention period of the group's offsets starts at that record's timestamp.
+// Bumps the group epoch. An empty group has nothing to assign, so its target epoch is bumped at once too. The retention
+// period of an empty group's offsets starts at the timestamp in the target epoch's record.
 void ConsumerEpochs::BeginEpoch(Event* event, const char* reason) {
   event->out.rebalances.push_back({members_.group_id(), reason});
   ++epoch_.epoch;

@@ -61,7 +61,7 @@ class ConsumerEpochs {
 
   // Receives every record of the group, whatever its type.
   absl::Status Replay(RecordType type, std::optional<absl::string_view> value);
-  // Begins the first epoch of a group that was converted from a classic group. Its members already have their targets.
+  // Begins the first epoch after a conversion from a classic group. The members must already have their targets.
   void BeginAssigned(Event* event, int32_t epoch);
   void BeginEpoch(Event* event, const char* reason);
   // Begins a new group epoch if the members or the subscribed topics have changed. Then runs the assignor, if a run is

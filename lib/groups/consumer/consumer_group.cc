@@ -368,8 +368,8 @@ wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller,
 }
 
 // A member may send a commit just before it learns its next epoch from a heartbeat response. Such a commit carries a
-// stale epoch. The coordinator still accepts the commit for a partition if the member already owned that partition in
-// the stale epoch.
+// stale epoch. The coordinator accepts the commit for each partition that the member has owned ever since the stale
+// epoch.
 bool ConsumerGroup::HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
   const MemberAssignmentValue& has = members_.Find(request.member_id)->has;
   const int32_t epoch = request.generation_id_or_member_epoch;

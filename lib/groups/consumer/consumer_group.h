@@ -5,8 +5,8 @@
 // assignment.
 //
 // A group consists of its topics, its members and its epochs (consumer_topics.h, consumer_members.h,
-// consumer_epochs.h). This class forwards requests to those three parts, and replays the log into them. It also
-// validates offset requests, and describes the group for ListGroups and ConsumerGroupDescribe.
+// consumer_epochs.h). This class forwards requests to those three parts, and passes them their records when the log is
+// replayed. It also validates offset requests, and describes the group for ListGroups and ConsumerGroupDescribe.
 //
 // A member is removed if its session expires, or if it doesn't revoke partitions within its rebalance timeout. A static
 // member can leave temporarily by sending member epoch -2. The next member that joins with the same instance id

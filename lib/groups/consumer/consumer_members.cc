@@ -84,7 +84,7 @@ ConsumerMember* ConsumerMembers::Add(const std::string& id, const std::optional<
 
 // Replaces the static member `old`, whose client has stopped. The new member inherits the old member's assignment.
 ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, const std::string& member_id) {
-  // If another member already has the new member id, that member is this client's previous incarnation.
+  // If another member already has the new member id, that member is left over from an earlier join of the same client.
   if (member_id != old->id && members_.contains(member_id)) Remove(event, member_id);
   ConsumerMember taken = std::move(*old);
   members_.erase(taken.id);
@@ -196,7 +196,7 @@ void ConsumerMembers::SetAssignment(Event* event, ConsumerMember* member, Member
   if (next == member->has) return;
   std::string key = EncodeConsumerKey(RecordType::kConsumerAssignmentOfMember, group_id_, member->id);
   std::string value = EncodeMemberAssignment(next);
-  // If the batch is full, the next heartbeat retries.
+  // If the record doesn't fit into the batch, keep the old assignment. The member's next heartbeat tries again.
   if (event->appended_bytes + RecordBytes(key.size(), value.size()) > event->RecordBytesMax()) return;
   event->Append(std::move(key), std::move(value));
   Hold(member->has, -1);

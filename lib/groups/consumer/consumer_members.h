@@ -100,7 +100,7 @@ class ConsumerMembers {
   ConsumerMember* Admit(const Event& event, const Newcomer& newcomer, Refusal* refusal);
   ConsumerMember* TakeOver(Event* event, ConsumerMember* old, const std::string& id);
   void LogEnd(Event* event, const std::string& id) const;
-  // Removes from the target the partitions that the member no longer subscribes to.
+  // Removes the partitions of unsubscribed topics from the member's target assignment.
   void TrimTarget(Event* event, ConsumerMember* member);
   void Hold(const MemberAssignmentValue& assignment, int32_t by);
 
@@ -109,7 +109,8 @@ class ConsumerMembers {
   Alarm* const alarm_;
   std::map<std::string, ConsumerMember> members_;
   StaticMembers instances_;
-  // How many members own each partition, or have yet to revoke it. Each count is 1 if the log is consistent.
+  // The number of owners of each partition. A member that has yet to revoke a partition counts as an owner. Each count
+  // is 1 if the log is consistent.
   absl::flat_hash_map<std::pair<TopicId, int32_t>, int32_t> held_;
 };
 

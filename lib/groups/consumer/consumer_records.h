@@ -2,7 +2,7 @@
 //
 // The records of __consumer_offsets that hold a KIP-848 group, in Kafka's format. They store the group epoch, the
 // members, their target and current assignments, and the resolved regular expressions. "Type N" below is Kafka's record
-// type (RecordType). All keys begin with the group id. The topic's other records are in records.h.
+// type (RecordType). All keys begin with the group id. The other records of __consumer_offsets are in groups/records.h.
 //
 // ConsumerGroup uses the same structs for its in-memory state (consumer_group.h).
 //
@@ -115,7 +115,7 @@ absl::StatusOr<Partitions> DecodeTarget(absl::string_view value);
 absl::StatusOr<MemberAssignmentValue> DecodeMemberAssignment(absl::string_view value);
 absl::StatusOr<RegexValue> DecodeRegex(absl::string_view value);
 
-// Moves a decoded value into `into`, unless it is an error.
+// Moves the value of `decoded` into `*into` if decoding succeeded. Returns the status of `decoded`.
 template <typename Value>
 absl::Status TakeDecoded(absl::StatusOr<Value> decoded, Value* into) {
   if (decoded.ok()) *into = std::move(*decoded);

@@ -15,8 +15,8 @@ namespace {
 
 // RE2's memory limit for one compiled regex. It is enough for a regex that lists a thousand topics, as in "a|b|c".
 constexpr int64_t kMemoryMax = 1 << 20;
-// A search runs in short steps (slices). This limits the work of one slice, measured as the regex's instruction count
-// times the characters scanned. A slice takes about 1 ms, or 20 ms for a deliberately slow regex.
+// A search runs in short steps (slices). This constant limits the work of one slice. Work is measured as the regex's
+// instruction count times the characters scanned. A slice takes about 1 ms, or 20 ms for a deliberately slow regex.
 constexpr int kStepsMax = 10'000'000;
 constexpr int kNameMax = 249;
 
@@ -193,8 +193,8 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
   regex->logged = fits;
 }
 
-// Starts resolving the first regular expression right away, since most groups have only one. The group's timer resolves
-// any others later, through ContinueSearches.
+// If the metadata has changed, this function starts to resolve the first regular expression right away, since most
+// groups have only one. The group's timer resolves any further regular expressions later, through ContinueSearches.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (checked_at_ == newest || event->now.time < next_check_) return false;

@@ -70,7 +70,8 @@ class ConsumerTopics {
   void Count(const MemberValue& info);
   void Start(Instant now);
 
-  // As in Kafka, regular expressions match only the topics that the sender of the last heartbeat is authorized to see.
+  // Restricts regex matches to the topics that `filter` allows. As in Kafka, the filter reflects the ACLs of the member
+  // that sent the group's latest heartbeat.
   void SetFilter(std::shared_ptr<const TopicFilter> filter) { filter_ = std::move(filter); }
   void Subscribe(Event* event, const MemberValue& info);
   void Unsubscribe(Event* event, const MemberValue& info);

@@ -112,7 +112,7 @@ struct AlterUserScramCredentialsResponse {
 
 // ---- ACLs -----------------------------------------------------------------------------------------------------------
 //
-// Describes, creates and deletes access control lists.
+// The requests that describe, create and delete access control lists.
 //
 // These types do no locking; their owner must synchronize access.
 
@@ -220,7 +220,7 @@ struct DeleteAclsResponse {
 
 // ---- Client quotas --------------------------------------------------------------------------------------------------
 //
-// Describes and changes the quotas of users and client ids.
+// The requests that describe and change the quotas of users and client ids.
 //
 // These types do no locking; their owner must synchronize access.
 
