@@ -1,5 +1,5 @@
 // The broker keys of server.properties, in the same order as in docs/manual/configuration.md. Some broker keys only
-// supply the default for a topic key. Most of those are in topic_keys.cc instead.
+// supply the default for a topic key. Most such keys are listed in topic_keys.cc instead.
 #include <cstdint>
 
 #include "config/key_rows.h"

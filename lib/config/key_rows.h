@@ -1,8 +1,8 @@
 // File: config/key_rows.h
 //
 // The rows from which keys.cc builds the table of keys. Some broker keys only supply the default of a topic key. Most
-// of those have no row of their own, and are named in TopicRow::broker_key instead. The rows are constants, so any
-// thread may read them.
+// such broker keys have no row of their own, and are named in TopicRow::broker_key instead. The rows are constants, so
+// any thread may read them.
 #ifndef QUORATE_CONFIG_KEY_ROWS_H_
 #define QUORATE_CONFIG_KEY_ROWS_H_
 

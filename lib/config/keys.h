@@ -8,7 +8,7 @@
 //   if (absl::Status bad = config::CheckValue(*key, "abc"); !bad.ok()) …
 //       // INVALID_CONFIG: "Invalid value abc for configuration retention.ms: Not a number of type LONG"
 //
-// A new key is one row of topic_keys.cc or broker_keys.cc.
+// To add a key, add a row to topic_keys.cc or broker_keys.cc.
 //
 // The functions only read constants, so any thread may call them.
 #ifndef QUORATE_CONFIG_KEYS_H_
@@ -70,13 +70,14 @@ using Values = std::map<std::string, std::string, std::less<>>;
 // All keys of a resource, sorted by name.
 absl::Span<const Key> Keys(Resource resource);
 const Key* FindKey(Resource resource, absl::string_view name);  // returns null if there is no such key
-// Returns the known key of which `name` is probably a misspelling. Returns an empty string if no key is similar enough.
+// Treats `name` as a misspelling, and returns the most similar known key. Returns an empty string if no key is similar
+// enough.
 absl::string_view NearestKey(Resource resource, absl::string_view name);
 absl::string_view NearestName(absl::Span<const absl::string_view> names, absl::string_view name);
 
-// BrokerKeysOf lists the broker keys that supply a topic key's value if the topic doesn't set it. The first key that is
-// set wins; for retention.ms the order is log.retention.ms, log.retention.minutes, log.retention.hours. If the list is
-// empty, the topic key's default applies.
+// BrokerKeysOf lists the broker keys that supply a topic key's value if the topic doesn't set it. The keys are in order
+// of precedence. For retention.ms, the order is log.retention.ms, log.retention.minutes, log.retention.hours. If the
+// list is empty, the topic key's default applies.
 struct BrokerKey {
   absl::string_view name = {};
   int64_t unit = 1;  // the factor that converts this key's value to the topic key's unit
@@ -98,7 +99,7 @@ absl::StatusOr<double> ParseDouble(const Key& key, absl::string_view value);
 // The comma-separated items, without duplicates.
 absl::StatusOr<std::vector<std::string>> ParseList(const Key& key, absl::string_view value);
 
-// Whether a topic may have these values: known keys, valid values, and no contradiction between them.
+// Checks a topic's configuration. The keys must be known, and the values must be valid and consistent with each other.
 absl::Status CheckTopicConfigs(const Values& values);
 // Kafka refuses a default retention of 0. Returns the broker key in `values` that sets such a default, or an empty
 // string if no key does.

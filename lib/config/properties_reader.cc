@@ -20,7 +20,7 @@ bool HasOpenPemBlock(absl::string_view value) {
 }
 
 // Guesses whether a line is a real setting. A password that has slipped onto its own line also parses as a key, but
-// such a key rarely contains dots or has a value.
+// such a key rarely contains dots and rarely has a value.
 bool LooksLikeKey(const Property& property) {
   const auto is_usual = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; };
   return std::ranges::all_of(property.key, is_usual) &&
@@ -51,7 +51,8 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   bool lacks_secret = false;  // the previous key's value is empty, and may have slipped onto this line
   for (Property& property : parsed.properties) {
     // If PEM text lacks its continuation backslashes, its lines are parsed as keys. Those lines are secret, so skip
-    // them instead of quoting them in a warning. A line without a dot counts as PEM text, since real keys have dots.
+    // them instead of quoting them in a warning. Inside a PEM block, a line counts as PEM text if its key has no dot,
+    // since real keys have dots.
     const bool was_in_pem = in_pem;
     const bool is_pem_line = (in_pem && !absl::StrContains(property.key, '.')) || property.key == "-----BEGIN";
     in_pem = is_pem_line ? property.key != "-----END" : HasOpenPemBlock(property.value);

@@ -1,8 +1,8 @@
 // File: config/properties_reader.h
 //
-// Reads one server.properties file. It remembers each value's line number, and collects problems so that all are
-// reported at once. JudgeTheRest checks the keys that the caller didn't read against the key table (keys.h).
-// server_properties.cc gives the keys their meaning.
+// Reads one server.properties file. The reader remembers each value's line number, and collects the problems so that
+// all are reported at once. JudgeTheRest checks the remaining keys against the key table (keys.h). server_properties.cc
+// gives the keys their meaning.
 //
 // Not thread-safe.
 #ifndef QUORATE_CONFIG_PROPERTIES_READER_H_
@@ -60,7 +60,7 @@ class PropertiesReader {
   // Reports a conflict between keys, unless one of them already has an error.
   void Refuse(const OptionProblem& problem);
   void Warn(const OptionProblem& problem);
-  // Reports unknown keys, and those that have no effect.
+  // Reports unknown keys, and keys that have no effect. Skips keys that were marked by Use or already have an error.
   void JudgeTheRest();
   // Returns OK, or an error that lists all problems by line number.
   absl::Status Verdict();

@@ -157,8 +157,8 @@ class SaslReader {
   }
 
  private:
-  // Looks `key` up under each prefix, and returns the first match. The other matches may apply to another listener, so
-  // they are marked as used too and cause no warning about unused keys.
+  // Looks `key` up under each prefix, and returns the first match. Later matches may apply to another listener. They
+  // are therefore marked as used too, so that they cause no warning about unused keys.
   const Property* Find(const std::vector<std::string>& prefixes, absl::string_view key) {
     const Property* first = nullptr;
     for (const std::string& prefix : prefixes) {

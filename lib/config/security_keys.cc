@@ -36,7 +36,7 @@ constexpr absl::string_view kEnforced =
     "listeners listener.security.protocol.map security.inter.broker.protocol max.connections max.connections.per.ip "
     "delete.topic.enable connections.max.reauth.ms";
 
-// Kafka's string-valued TLS and SASL keys; kafka_keys.cc has the numeric and boolean ones. Client keys are included,
+// Kafka's string-valued TLS and SASL keys; kafka_keys.cc has the numeric and boolean keys. Client keys are included,
 // because command-line tools may read a node's file too.
 constexpr absl::string_view kTlsAndSaslKeys =
     "sasl.client.callback.handler.class sasl.enabled.mechanisms sasl.jaas.config sasl.kerberos.kinit.cmd "

@@ -26,7 +26,8 @@ namespace quorate::config {
 //
 // Finds keys that are meant to restrict access but would have no effect: misspelt keys, and keys that quorate doesn't
 // enforce. With such a key the node must refuse to start. Otherwise the node would allow more access than the operator
-// intended. Correctly spelt `ssl.*` and `sasl.*` keys pass here; ReadTls and ReadSasl check them.
+// intended. SecurityObjection accepts correctly spelt `ssl.*` and `sasl.*` keys, because ReadTls and ReadSasl check
+// them.
 //
 // The functions keep no state, so any thread may call them.
 
@@ -40,10 +41,10 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value);
 // unprefixed key. A mechanism's JAAS configuration comes from listener.name.NAME.MECHANISM.sasl.jaas.config, or else
 // from the file that KAFKA_OPTS names. Calls may come from any thread.
 
-// Call it after the listeners have been read into `options`.
+// Reads the SASL keys. Call it after the listeners have been read into `options`.
 void ReadSasl(PropertiesReader& reader, NodeOptions& options);
 
-// Whether NodeOptions::security agrees with the listeners and their protocols.
+// Checks that NodeOptions::security agrees with the listeners and their protocols.
 std::vector<OptionProblem> CheckListenerSecurity(const NodeOptions& options);
 // Checks that user names and passwords are set. Call it only when a node starts. `storage format` needs no credentials,
 // and runs without the KAFKA_OPTS that may supply them.
@@ -52,7 +53,8 @@ std::vector<OptionProblem> CheckLogins(const NodeOptions& options);
 // ---- TLS ------------------------------------------------------------------------------------------------------------
 //
 // Reads the ssl.* keys of a node's listeners. Each key with the prefix "listener.name.NAME." overrides the same key
-// without the prefix. No file is opened here: Node::Create loads the stores. Calls may come from any thread.
+// without the prefix. These functions open no file, because Node::Create loads the key stores and trust stores. Calls
+// may come from any thread.
 
 class PropertiesReader;
 
@@ -61,7 +63,8 @@ inline constexpr char kHttpListenerName[] = "HTTP";
 inline constexpr char kKeyStoreLocationKey[] = "ssl.keystore.location";
 inline constexpr char kTrustStoreLocationKey[] = "ssl.truststore.location";
 
-// Call it after the listeners and the plain fields (fields.h) have been read into `options`.
+// Reads the ssl.* keys. Call it after the listeners and the single-value fields (fields.h) have been read into
+// `options`.
 void ReadTls(PropertiesReader& reader, NodeOptions& options);
 
 // Adds a listener's prefix to a key: CLIENT and "ssl.keystore.location" give

@@ -57,7 +57,7 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
     };
   };
   reader.List("listeners", listeners_into(&options.listeners));
-  // Kafka's default.
+  // Without the key, use Kafka's default listener.
   if (!reader.Has("listeners")) options.listeners.push_back(Endpoint{"PLAINTEXT", "", 9092});
   for (const Endpoint& listener : options.listeners) {
     const Property* limit =
@@ -93,7 +93,7 @@ void ReadListeners(PropertiesReader& reader, NodeOptions& options) {
     } else if (!ParseProtocol(absl::AsciiStrToUpper(absl::StripAsciiWhitespace(property->value)), &protocol)) {
       reader.Refuse(*property, "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
     } else if (protocol != SecurityProtocol::kPlaintext) {
-      // as in Kafka, the listener is named after its protocol
+      // As in Kafka, the listener is named after its protocol.
       options.inter_broker_listener = std::string(ToString(protocol));
     }
   }
@@ -129,7 +129,7 @@ void ReadQuorum(PropertiesReader& reader, NodeOptions& options) {
 
 void ReadData(PropertiesReader& reader, NodeOptions& options) {
   const auto add = [&](const Property&, absl::string_view directory) { options.log_dirs.emplace_back(directory); };
-  // log.dir is only looked at when log.dirs isn't there.
+  // log.dir applies only if log.dirs isn't set.
   if (reader.Has("log.dirs")) {
     reader.List("log.dirs", add);
     reader.Find("log.dir");
@@ -214,7 +214,7 @@ void ReadFields(PropertiesReader& reader, NodeOptions& options) {
   if (!reader.Has("quorate.quorum.silence.min.ms")) {
     options.timeouts.silence_min = std::min(options.timeouts.silence_min, options.timeouts.fetch);
   }
-  // If one of these two keys isn't set, its option stays 0. The value 0 selects the default in limits.h.
+  // If one of the next two keys isn't set, its option stays 0. The value 0 selects the default in limits.h.
   reader.Integer("max.connections", [&](int64_t value) { options.connections_max = static_cast<int>(value); });
   reader.Integer("max.connections.per.ip",
                  [&](int64_t value) { options.connections_per_address_max = static_cast<int>(value); });

@@ -8,7 +8,8 @@
 //   if (now.retention_ms >= 0 && age_ms > now.retention_ms) …
 //
 // Several broker keys may set the same topic key. For example, log.retention.ms, log.retention.minutes and
-// log.retention.hours all set retention.ms. If a layer has more than one of them, the key with the smallest unit wins.
+// log.retention.hours all set retention.ms. If a layer has more than one of these keys, the key with the smallest unit
+// wins.
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_CONFIG_TOPIC_SETTINGS_H_
