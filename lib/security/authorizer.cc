@@ -13,8 +13,8 @@
 namespace quorate::security {
 
 // Logs each refusal. Within each kPeriod, duplicate lines are dropped, and the number of lines is limited per principal
-// and in total. So one client can neither flood the log nor hide other clients' refusals. The next line that is written
-// says how many lines were dropped.
+// and in total. These limits keep one client from flooding the log, and from hiding other clients' refusals. The next
+// line that is written says how many lines were dropped.
 class AuditLog {
  public:
   AuditLog(Clock* clock, std::shared_ptr<LogSink> sink)
@@ -114,7 +114,8 @@ Operations Access::OperationsOn(Resource resource) const {
 }
 
 bool Access::AllowsOnSome(AclOperation operation, AclResourceType type) const {
-  // The empty name represents all resources without an ACL of their own, because only a wildcard ACL matches it.
+  // Only a wildcard ACL matches the empty name. That name therefore stands for all resources without an ACL of their
+  // own.
   if (Allows(operation, {type, ""})) return true;
   return acls_->is_ready && acls_->index().AllowsOnSome(principal_, host_, operation, type);
 }
@@ -306,8 +307,8 @@ bool AclIndex::AllowsOnSome(absl::string_view principal, absl::string_view host,
   const auto concerns = [&](const Pattern& pattern) {
     return !pattern.for_everyone.empty() || pattern.by_principal.contains(principal);
   };
-  // Test each prefix with the made-up name prefix + kOtherName. In practice no literal ACL or longer prefix matches
-  // that name, so such ACLs can't affect the result.
+  // To test a prefix, append kOtherName to it and look the resulting name up. In practice no literal ACL or longer
+  // prefix matches that name, so such ACLs can't affect the result.
   constexpr absl::string_view kOtherName = "\x01";
   const OfType& patterns = types_[static_cast<size_t>(type)];
   return allows(kOtherName) ||

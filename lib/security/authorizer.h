@@ -38,8 +38,8 @@ namespace quorate::security {
 
 // ---- ACL index ------------------------------------------------------------------------------------------------------
 //
-// Matches a set of ACLs as Kafka's StandardAuthorizer does. A lookup's cost doesn't depend on the number of ACLs. It
-// hashes the resource name once per distinct prefix length, and the principal once per matching pattern.
+// Matches a set of ACLs as Kafka's StandardAuthorizer does. A lookup's cost doesn't depend on the number of ACLs. A
+// lookup hashes the resource name once per distinct prefix length, and the principal once per matching pattern.
 //
 // An AclIndex is immutable, so any thread may use it.
 
@@ -112,19 +112,19 @@ class Access {
  public:
   static Access Unrestricted() { return {}; }
 
-  // The client is a super user or the node itself, or there is no authorizer.
+  // True if the client is a super user or the node itself, or if there is no authorizer.
   [[nodiscard]] bool is_unrestricted() const { return acls_ == nullptr; }
   // Returns a retriable error until the node has applied the committed metadata log. Nothing is allowed until then.
   [[nodiscard]] absl::Status readiness() const;
 
-  // The next three methods don't log a refusal. Use them to filter results, as Kafka does. Also use them if the request
-  // has a second way to be authorized.
+  // The next three methods don't log a refusal. Use them to filter results, as Kafka does. Also use them if a second
+  // check may still authorize the request.
   [[nodiscard]] bool Allows(AclOperation operation, Resource resource) const {
     return (OperationsOn(resource) & BitOf(operation)) != 0;
   }
   [[nodiscard]] bool AllowsOnSome(AclOperation operation, AclResourceType type) const;
   [[nodiscard]] Operations OperationsOn(Resource resource) const;
-  // These two log a refusal.
+  // The next two methods log a refusal.
   [[nodiscard]] bool Demand(AclOperation operation, Resource resource) const;
   [[nodiscard]] absl::Status Check(AclOperation operation, Resource resource) const;
 
@@ -153,12 +153,12 @@ class Authorizer {
 
   // Replaces the ACLs. The call takes constant time, because the AclIndex is built later, on first use.
   void SetAcls(AclSource source);
-  // Call it once the node has applied every record that was committed before the node started. Until then only super
-  // users are allowed anything (Q41).
+  // Call it once the node has applied every record that was committed before the node started. Until then, the
+  // authorizer refuses every client that isn't a super user (Q41).
   void SetReady();
 
-  // Returns a counter that grows whenever a client's permissions may have changed. An Access that is created after this
-  // call uses ACLs of this version or a newer one.
+  // Returns a counter that grows whenever a client's permissions may have changed. Any Access that is created after
+  // this call uses at least the returned version.
   [[nodiscard]] uint64_t version() const { return version_; }
   // `api` names the request in the audit log. The Access keeps a view of it, so pass a constant.
   [[nodiscard]] Access AccessOf(const CallContext& context, absl::string_view api) const;

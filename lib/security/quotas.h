@@ -38,8 +38,8 @@ enum class QuotaKind : uint8_t { kProduce, kFetch, kRequestTime, kMutations, kCo
 
 class Quotas {
  public:
-  // Limits memory use. Once this many budgets exist, new clients share a budget if their quotas have the same kind and
-  // the same limit.
+  // Limits memory use. Once this many budgets exist, new clients get no budget of their own. They share one budget for
+  // each combination of quota kind and limit.
   static constexpr size_t kBudgetsMax = 50'000;
 
   // `connection_rate_max` is the value of max.connection.creation.rate, or nullopt for no limit.
@@ -50,7 +50,8 @@ class Quotas {
     return (kinds_.load(std::memory_order_relaxed) >> static_cast<int>(kind) & 1) != 0;
   }
 
-  // Records usage of kProduce or kRequestTime. Returns the throttle time; pass 0 to query it without recording.
+  // Records usage of kProduce or kRequestTime. Returns the throttle time; pass an `amount` of 0 to query it without
+  // recording.
   absl::Duration Record(QuotaKind kind, const CallContext& client, double amount);
 
   // The most bytes that one Fetch can return within the client's quota; nullopt if the client has no fetch quota.
@@ -80,8 +81,8 @@ class Quotas {
   static constexpr size_t kKinds = 5;
   static constexpr int64_t kSamples = 11;  // each sample covers one second
 
-  // Bytes, time and connections are summed over a sliding window. Mutations add to a debt that is repaid at the quota's
-  // rate.
+  // Bytes, time and connections are summed over a sliding window. Mutations are added to a debt, which is repaid at the
+  // quota's rate.
   struct Budget {
     Instant origin = {};  // when the sliding window began, or when the debt was last updated
     int64_t second = 0;   // the newest sample's second, counted from `origin`

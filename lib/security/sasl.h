@@ -40,9 +40,9 @@ namespace quorate::security {
 class SaslServer {
  public:
   virtual ~SaslServer() = default;
-  // Takes the client's next token, and returns the response. It takes microseconds.
+  // Takes the client's next token, and returns the response. The call returns within microseconds.
   virtual absl::StatusOr<std::string> Step(absl::string_view token) = 0;
-  // The client has proved its identity.
+  // Returns true once the client has proved its identity.
   [[nodiscard]] virtual bool done() const = 0;
   // The user name that the client claims, or "" until the client sends it. Trust it only once done() is true.
   [[nodiscard]] virtual const std::string& user() const = 0;
@@ -65,8 +65,9 @@ using ScramLookup = std::function<std::optional<ScramCredential>(SaslMechanism, 
 // The users of one listener.
 class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
  public:
-  // `lookup` may be null. An unknown user gets a fake salt, derived from the user name and `salt_key`. The key should
-  // be the same on all nodes and after a restart. Otherwise the changing salt would reveal that the user doesn't exist.
+  // `lookup` may be null. An unknown user gets a fake salt, derived from the user name and `salt_key`. `salt_key`
+  // should be the same on all nodes and after a restart. Otherwise the changing salt would reveal that the user doesn't
+  // exist.
   SaslAccounts(SaslServerOptions options, ScramLookup lookup, std::string salt_key);
 
   // Fails with UNSUPPORTED_SASL_MECHANISM if the mechanism isn't enabled. `nonce` is a fresh RandomSecret().

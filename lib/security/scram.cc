@@ -194,8 +194,8 @@ class ScramServer final : public SaslServer {
     // The channel binding should repeat the first message's header. Also accept "n,,", because Kafka's Java client
     // always sends that.
     if (*binding != header_ && (*binding != "n,," || header_.front() != 'n')) return Malformed();
-    // Before version 2.6.1, librdkafka repeats the client nonce here. Accepting that is safe, because the proof
-    // covers the server's first message either way.
+    // Before version 2.6.1, librdkafka sends the client nonce twice in this message. Accepting that form is safe,
+    // because the proof still covers the server's first message, and thus the server nonce.
     const std::string both = absl::StrCat(client_nonce_, server_nonce_);
     if (*nonce != both && *nonce != absl::StrCat(client_nonce_, both)) return WrongCredentials();
 
@@ -346,7 +346,8 @@ ScramCredential MakeScramCredential(SaslMechanism mechanism, absl::string_view s
   ScramCredential credential;
   credential.salt = std::move(salt);
   credential.iterations = iterations;
-  // A failed SaltPassword returns an empty string. Leave the keys empty then, because anyone could derive keys from "".
+  // A failed SaltPassword returns an empty string. In that case leave the keys empty, because anyone could derive keys
+  // from "".
   if (salted_password.empty()) return credential;
   const EVP_MD* const digest = security::DigestOf(mechanism);
   credential.stored_key = security::ScramHash(digest, security::ScramHmac(digest, salted_password, "Client Key"));
