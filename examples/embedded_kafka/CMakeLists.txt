@@ -1,4 +1,4 @@
-# Needs an ordinary Kafka client to have something to test, and a test framework.
+# This example needs the test framework, and librdkafka for the program under test.
 pkg_check_modules(RDKAFKAPP IMPORTED_TARGET rdkafka++)
 if(NOT TARGET quorate_node OR NOT QUORATE_BUILD_TESTS OR NOT RDKAFKAPP_FOUND)
   return()

@@ -1,7 +1,7 @@
-// Tests a Kafka client program. Each test starts a real cluster in this process. So a test can kill a broker halfway
-// through, which a mock wouldn't allow. The tests need no Kafka installation, and leave no files behind.
+// Tests a Kafka client program. Each test starts a real cluster in this process. A test can therefore kill a broker
+// halfway through, which a mock wouldn't allow. The tests need no Kafka installation, and leave no files behind.
 //
-// Each test prints the time from the start of the test until it read the first record.
+// Each test prints how long it took to read its first record, including the cluster's start.
 #include <chrono>
 #include <cstdio>
 #include <future>

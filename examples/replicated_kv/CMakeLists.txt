@@ -1,4 +1,4 @@
-# By itself, against an installed quorate: cmake -S . -B build -DCMAKE_PREFIX_PATH=/opt/quorate
+# To build this example against an installed quorate: cmake -S . -B build -DCMAKE_PREFIX_PATH=/opt/quorate
 if(NOT PROJECT_NAME STREQUAL "quorate")
   cmake_minimum_required(VERSION 3.25)
   project(replicated_kv LANGUAGES CXX)

@@ -95,8 +95,8 @@ class Store : public q::StateMachine {
 
 class Server {
  public:
-  // Starts a new quorum if `others` is empty. Otherwise this member joins the quorum of `others` as an observer, until
-  // AddVoter makes it a voter.
+  // Starts a new quorum if `others` is empty. Otherwise this member joins the quorum of `others`. It remains an
+  // observer until AddVoter makes it a voter.
   absl::Status Start(q::NodeId id, const std::string& directory, const q::Endpoint& address,
                      const std::vector<q::Endpoint>& others) {
     const uint64_t high = q::SystemRandom()->Next();
