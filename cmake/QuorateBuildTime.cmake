@@ -1,14 +1,15 @@
-# What keeps a build short. The release preset adds to it: it compiles the files of a target as one.
+# Settings that shorten the build. In addition, the release preset turns on unity builds.
 
-# ccache keeps what was compiled with precompiled headers only if it may look at their names and not at their times.
-# With huge pages the compiler takes a tenth less time.
+# ccache needs CCACHE_SLOPPINESS to cache files that use precompiled headers. GLIBC_TUNABLES gives the compiler huge
+# pages, which saves a tenth of the compile time.
 set(QUORATE_COMPILER_ENVIRONMENT CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
 find_program(QUORATE_CCACHE ccache)
 if(QUORATE_CCACHE AND PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER env ${QUORATE_COMPILER_ENVIRONMENT} ${QUORATE_CCACHE})
 endif()
 
-# gcc spends another tenth on collecting its garbage. Where each compiler can have 2 GiB, it begins at one.
+# gcc spends a tenth of its time on garbage collection. If the machine has more than 2 GiB per core, let gcc's heap grow
+# to 1 GiB before the first collection.
 cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 math(EXPR enough_mib "2048 * ${cores}")
@@ -26,11 +27,12 @@ if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld" AND NO
   endif()
 endif()
 
-# The headers that nearly every file includes are parsed once. Each file still includes what it uses, so a build
-# without it works.
+# The most common headers are precompiled, so that they are parsed only once. Each file still includes the headers that
+# it uses, so the build also works with this option off.
 option(QUORATE_PRECOMPILE "Use precompiled headers" ${PROJECT_IS_TOP_LEVEL})
 
-# quorate_precompile(NAME HEADERS): a library whose precompiled headers others take with quorate_use_precompiled.
+# quorate_precompile(NAME HEADERS): defines a library that precompiles HEADERS. Other targets reuse the result through
+# quorate_use_precompiled.
 function(quorate_precompile name)
   if(NOT QUORATE_PRECOMPILE)
     return()
@@ -47,7 +49,7 @@ function(quorate_use_precompiled target name)
     return()
   endif()
   target_precompile_headers(${target} REUSE_FROM ${name})
-  # They fit only code of their own kind, which is that of libraries.
+  # The headers are precompiled with -fPIC, like library code. A target can reuse them only if it has the same flag.
   target_compile_options(${target} PRIVATE -fPIC)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(${target} PRIVATE -fpch-preprocess -Winvalid-pch)
@@ -61,8 +63,9 @@ set(QUORATE_COMMON_HEADERS <algorithm> <atomic> <condition_variable> <cstdint> <
   <absl/strings/str_format.h> <absl/strings/str_join.h> <absl/strings/str_split.h> <absl/time/time.h> <absl/types/span.h>)
 quorate_precompile(quorate_common_headers ${QUORATE_COMMON_HEADERS})
 
-# For targets on no path that is ever hot: a third less time than -O2. They need precompiled headers of their own, since
-# gcc takes most options of its optimiser from those, without a warning, and not from the command line.
+# quorate_optimize_lightly compiles targets without hot paths at -O1, which takes a third less time than -O2. These
+# targets need their own precompiled headers. The reason is that gcc silently takes most optimiser options from the
+# precompiled headers, and not from the command line.
 quorate_precompile(quorate_cold_headers ${QUORATE_COMMON_HEADERS})
 if(QUORATE_PRECOMPILE)
   target_compile_options(quorate_cold_headers PRIVATE $<$<CONFIG:Release>:-O1>)
@@ -74,7 +77,8 @@ function(quorate_optimize_lightly)
   endforeach()
 endfunction()
 
-# The precompiled headers NAME for all that is built in these folders and below them, and has none yet.
+# Applies the precompiled headers NAME to the targets in the given folders and their subfolders. Skips targets that
+# already reuse precompiled headers.
 function(quorate_use_precompiled_in name)
   foreach(folder IN LISTS ARGN)
     get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)

@@ -1,10 +1,11 @@
-# Finds the libraries that quorate links, for its own build and for the installed package alike.
+# Finds the libraries that quorate links. Both quorate's own build and the installed CMake package use this file.
 #
-# There are four levels, each with the one before it: `core` (raft, quorum, testing), `tcp` (tcp, member), `grpc` (grpc,
-# service) and `node` (the rest). A target that the application has already defined is used as it is. Nothing is made global.
+# The dependencies come in four levels, and each level also needs the previous level. The levels and their targets are
+# `core` (raft, quorum, testing), `tcp` (tcp, member), `grpc` (grpc, service) and `node` (the rest). If the application
+# has already defined a dependency's target, that target is used unchanged. No imported target is made GLOBAL.
 
-# Defines PkgConfig::NAME through pkg-config or, where there is no .pc file, from the library and a header. A last
-# argument OR_HEADER_ONLY accepts the header alone.
+# Defines the target PkgConfig::NAME through pkg-config. If there is no .pc file, searches for `library` and `header`
+# instead. With the extra argument OR_HEADER_ONLY, finding the header is enough.
 function(quorate_find_library name package library header)
   if(TARGET PkgConfig::${name})
     return()
@@ -33,7 +34,7 @@ function(quorate_find_library name package library header)
   endif()
 endfunction()
 
-# Sets `result` to the libraries of this one level that can't be found.
+# Finds the libraries of `level`, but not those of the lower levels. Sets `result` to the list of missing libraries.
 function(quorate_find_dependencies level result)
   set(missing "")
   if(level STREQUAL "core")
@@ -53,7 +54,8 @@ function(quorate_find_dependencies level result)
       list(APPEND missing OpenSSL)
     endif()
     quorate_find_library(LIBRE2 re2 re2 re2/re2.h)
-    # Protobuf's own package comes first: gRPC's loads it, and clashes with the targets of CMake's module.
+    # Prefer Protobuf's own CMake package to CMake's FindProtobuf module. gRPC's package loads Protobuf's package, whose
+    # targets would clash with the module's targets.
     if(NOT TARGET protobuf::libprotobuf)
       find_package(Protobuf CONFIG QUIET)
     endif()

@@ -1,14 +1,16 @@
-# Rooms of lib/ once more, with the hooks of lib/base/simulation.h in them: marks, BUGGIFY, and the seeded bugs that
-# tests/mutants puts into a copy of the sources. Nothing links both builds of a room.
+# Builds modules ("rooms") of lib/ a second time, for the simulator. This build enables the hooks of
+# lib/base/simulation.h: QUORATE_MARK, QUORATE_BUGGIFY and the seeded bugs. The patches in tests/mutants put those bugs
+# into a copy of the sources. No program links both builds of a module.
 #
 #   quorate_simulated(quorate_journal_simulated ROOMS journal DEPENDS quorate::base quorate::wire)
 #
-# PARTS_OF builds only the SEEDED_SOURCES of its rooms, and the program takes the rest from their plain build.
+# For a module listed under PARTS_OF, only its SEEDED_SOURCES are built again. The program links the module's other
+# files from the normal build.
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(QUORATE_MUTANTS_DIR ${PROJECT_SOURCE_DIR}/tests/mutants)
 file(GLOB QUORATE_MUTANTS CONFIGURE_DEPENDS ${QUORATE_MUTANTS_DIR}/*.patch)
-# A patch that begins to change another file brings that one into the copy.
+# Reconfigure when a patch changes, because the patch may touch a file that isn't in the copy yet.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${QUORATE_MUTANTS})
 set(QUORATE_MUTATED)
 foreach(patch IN LISTS QUORATE_MUTANTS)
@@ -39,7 +41,7 @@ function(quorate_simulated target)
     endforeach()
   endforeach()
   if(mutated)
-    # One call for all: it takes a tenth of a second. A copy that stays the same isn't compiled again.
+    # A single command writes all copies, and takes only a tenth of a second. An unchanged copy isn't compiled again.
     list(TRANSFORM mutated PREPEND ${copy}/ OUTPUT_VARIABLE copies)
     list(TRANSFORM mutated PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE originals)
     add_custom_command(OUTPUT ${copies}

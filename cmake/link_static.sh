@@ -3,10 +3,10 @@
 #
 #   link_static.sh c++ … -o quorate … /usr/lib/…/libgrpc.so.29 …
 #
-# A short quorate command would spend three quarters of its run time loading these 50 shared libraries. The script
-# replaces all of them or none, because a program with two copies of Protocol Buffers doesn't start. If an archive is
-# missing, the linker command runs unchanged. OpenSSL and the other libraries stay shared, so that their updates apply
-# without a rebuild.
+# Otherwise a short quorate command would spend three quarters of its run time loading these 50 shared libraries. The
+# script replaces all of them or none, because a program with two copies of Protocol Buffers doesn't start. If an
+# archive is missing, the linker command runs unchanged. OpenSSL and the other libraries stay shared, so that their
+# updates apply without a rebuild.
 set -euo pipefail
 command=()
 for word in "$@"; do

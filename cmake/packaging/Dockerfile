@@ -1,4 +1,4 @@
-# An image that takes the variables of the image apache/kafka. From the top of the repository:
+# An image that accepts the same environment variables as the image apache/kafka. In the repository's root, run:
 #
 #   docker build -f cmake/packaging/Dockerfile -t quorate .
 #   docker run -p 9092:9092 -p 9404:9404 quorate

@@ -1,10 +1,11 @@
-# The files that go with the program, and the Debian packages `quorate` and `libquorate-dev`, which `cpack` builds.
+# Installs the program's supporting files. Also defines the Debian packages `quorate` and `libquorate-dev`, which
+# `cpack` builds.
 #
 #   share/quorate/config/, share/quorate/monitoring/    sample configurations, alert rules and a dashboard
 #   share/quorate/quorate.service                       a systemd unit to copy
 #   share/man/man1/, share/bash-completion/             the man page and completion
 #
-# The component `system` has absolute paths, so only the package installs it.
+# The component `system` has absolute paths, so only the Debian package installs it.
 set(packaging ${CMAKE_CURRENT_LIST_DIR})
 install(DIRECTORY ${packaging}/config ${packaging}/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/quorate COMPONENT program)
 install(FILES ${packaging}/quorate.service DESTINATION ${CMAKE_INSTALL_DATADIR}/quorate COMPONENT program)

@@ -1,7 +1,7 @@
 # Three nodes: docker compose -f cmake/packaging/compose.yaml up
 #
-# Containers reach the brokers through the inner listener, at quorate-1:19092. Programs on this machine use the outer
-# one, at localhost:9092. The status page is at http://localhost:9404/.
+# Containers reach the brokers through the listener INNER, at quorate-1:19092. Programs on the Docker host use the
+# listener OUTER, at localhost:9092. The status page is at http://localhost:9404/.
 x-node: &node
   image: quorate
   build:

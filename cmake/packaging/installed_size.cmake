@@ -1,5 +1,5 @@
-# Corrects the Installed-Size of the package `quorate`. CPack counts each of Kafka's tool names, which are symbolic
-# links, as another copy of the program. It runs this script after it has built the packages.
+# Corrects the Installed-Size of the package `quorate`. The package has symbolic links with the names of Kafka's tools,
+# and CPack counts each link as another copy of the program. CPack runs this script after building the packages.
 list(FILTER CPACK_PACKAGE_FILES INCLUDE REGEX "/quorate_[^/]*\\.deb$")
 foreach(package IN LISTS CPACK_PACKAGE_FILES)
   set(tree ${package}.tree)

@@ -1,10 +1,10 @@
-# Writes the man page OUTPUT from the --help of PROGRAM, so that the two can't differ.
+# Generates the man page from PROGRAM's --help texts, so that the two can't differ. OUTPUT is the page's path.
 function(help_of result)
   execute_process(COMMAND ${PROGRAM} ${ARGN} --help OUTPUT_VARIABLE help COMMAND_ERROR_IS_FATAL ANY)
   set(${result} "${help}" PARENT_SCOPE)
 endfunction()
 
-# Appends a section for each subcommand of the command ARGN to COMMANDS.
+# Appends one section to the variable COMMANDS for each subcommand. ARGN names the parent command.
 function(describe_subcommands help)
   string(FIND "${help}" "\nSubcommands:" start)
   if(start LESS 0)

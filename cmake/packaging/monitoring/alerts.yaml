@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. They expect one job named quorate for each cluster's nodes.
+# Alert rules for Prometheus. They expect a Prometheus job named quorate that scrapes all nodes of one cluster.
 groups:
   - name: quorate
     rules:
