@@ -1,4 +1,4 @@
-# Records through a broker, quorate's beside Kafka's.
+# Benchmarks that send records through a broker, and compare quorate with Apache Kafka.
 if(NOT TARGET quorate)
   return()
 endif()
@@ -7,7 +7,7 @@ target_include_directories(quorate_bench_brokers PUBLIC ${PROJECT_SOURCE_DIR}/li
 target_link_libraries(quorate_bench_brokers PUBLIC quorate::wire quorate_bench_cluster quorate_bench_support
                       PRIVATE OpenSSL::SSL quorate_build_flags)
 set(programs)
-# With an ordinary client of Kafka's.
+# These programs need librdkafka.
 pkg_check_modules(RDKAFKAPP IMPORTED_TARGET rdkafka++)
 if(RDKAFKAPP_FOUND)
   list(APPEND programs compacted in_process transactions)

@@ -56,7 +56,7 @@ BrokerOptions Quorate(const std::string& program, const std::string& folder, int
 BrokerOptions Kafka(const std::string& libraries, const std::string& folder, int nodes, bool durable) {
   const std::vector<std::string> java = {"/usr/bin/env", "java", "-cp", libraries + "/*"};
   std::string more = absl::StrCat("offsets.topic.replication.factor=", nodes, "\n");
-  // This setting makes Kafka sync each record before it acknowledges it.
+  // This setting makes Kafka sync each record before acknowledging it.
   if (durable) absl::StrAppend(&more, "log.flush.interval.messages=1\n");
   return {.name = "kafka",
           .storage = With(java, {"-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool"}),

@@ -1,8 +1,9 @@
-// A compacted topic with few keys, used as a table. A producer writes to it continuously, and one consumer tails it.
-// Another consumer periodically reads all of it, as a service does at startup.
+// Puts load on a compacted topic that has few keys and is used as a table. A producer writes continuously, and one
+// consumer reads the records as they arrive. Another consumer periodically reads the whole topic, as a service does at
+// startup.
 //
-// All three clients use librdkafka, and their results are checked. For each key, a full read must return at least the
-// newest value that was acknowledged before the read began. A consumer must see each partition in order.
+// All three clients use librdkafka, and their results are checked. For each key, a full read must return the last value
+// that was acknowledged before the read began, or a newer value. A consumer must see each partition in order.
 //
 // RunCompacted blocks. Only one call may run at a time.
 #ifndef QUORATE_BENCH_DATA_COMPACTED_TOPIC_H_

@@ -63,7 +63,8 @@ struct Flags {
 
 bool Has(const Names& names, const std::string& name) { return std::ranges::find(names, name) != names.end(); }
 
-// Starts each system when a row first needs it. The system keeps running for later rows with the same node count.
+// Starts each system when a row first needs it. The system keeps running for the following rows if they need the same
+// number of nodes.
 class Testbed {
  public:
   Testbed(const Flags& flags, bool has_tls, bool has_codecs)

@@ -40,7 +40,8 @@ struct Extent {
 // first figure is the throughput in MB/s.
 Measurement DescribeWrites(const System& system, const Traffic& traffic, const Resources& before);
 
-// Repeats a round of workloads until the JIT compiler of Kafka's JVM is nearly idle. No round begins after `time_max`.
+// Runs a set of workloads in rounds, until the JIT compiler of Kafka's JVM is nearly idle. No round begins after
+// `time_max`.
 absl::Status WarmUp(System& system, absl::Duration time_max, bool tls);
 
 absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,

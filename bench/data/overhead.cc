@@ -2,8 +2,8 @@
 //
 // Three kinds of noise are larger than that difference. First, the machine's speed drifts. All variants therefore stay
 // running and take turns at short bursts of load, in the order A, B, B, A. Second, the cost of waking a thread depends
-// on the cores involved, so all processes share one core. Third, two processes of the same program differ in their
-// memory layout. Each round therefore starts new processes, and yields one sample of the cost ratio.
+// on the cores involved, so all processes share one core. Third, two processes of the same program differ in memory
+// layout, and thus in speed. Each round therefore starts new processes, and yields one sample of the cost ratio.
 #include <sched.h>
 
 #include <algorithm>

@@ -54,8 +54,8 @@ void OnDelivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
                             rd_kafka_message_latency(message) * 1000);
 }
 
-// Like DescribeWrites, but omits the figures for disk bytes per produced byte. With compression, they would only show
-// the codec's compression ratio.
+// Like DescribeWrites, but omits the figures for disk bytes per produced byte. With compression, those figures would
+// only show the codec's compression ratio.
 Measurement DescribeCompressedWrites(const System& system, const Traffic& traffic, const Resources& before) {
   Measurement result = DescribeWrites(system, traffic, before);
   std::erase_if(result.figures, [](const Figure& figure) { return figure.key == "written" || figure.key == "device"; });

@@ -103,8 +103,8 @@ absl::Status WarmUp(System& system, absl::Duration time_max, bool tls) {
 
 absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,
                                             bool tls) {
-  // Retention across many partitions would need tiny segments. A load on many partitions therefore runs without
-  // retention, and ends once it has written `disk_bytes`.
+  // With many partitions, retention could keep the topic within `disk_bytes` only if the segments were tiny. A load on
+  // many partitions therefore runs without retention, and ends once it has written `disk_bytes`.
   const bool is_scattered = partitions > kBusyPartitions;
   const auto topic = system.CreateTopic(partitions, tls, is_scattered ? 0 : extent.disk_bytes);
   if (!topic.ok()) return topic.status();

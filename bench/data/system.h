@@ -1,5 +1,5 @@
-// A running system under test, with its topics and its resource usage. The system is quorate, Kafka or the "floor". The
-// floor is a minimal server that only writes and syncs what it receives.
+// A running system under test, together with its topics and its resource usage. The system is quorate, Kafka or the
+// "floor". The floor is a minimal server that only writes and syncs what it receives.
 //
 // Not thread-safe. Copies of a System share its processes. Destroying the last copy kills the processes and removes
 // their files.

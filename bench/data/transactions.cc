@@ -1,7 +1,7 @@
-// transactions: the rate and commit latency of small transactions through librdkafka.
+// transactions: measures the rate and commit latency of small transactions through librdkafka.
 //
 //   transactions --kafka FOLDER_WITH_JARS       compares quorate with Apache Kafka, with and without fsync
-//   transactions --bootstrap-server HOST:PORT   a running cluster; each run leaves a topic there
+//   transactions --bootstrap-server HOST:PORT   measures a running cluster; each run leaves a topic behind
 //
 // Each producer commits one transaction after another. The latency is the duration of the commit call, which includes
 // flushing the records.

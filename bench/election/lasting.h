@@ -1,7 +1,12 @@
-// Measures a quorum under four lasting faults. In the first, one voter leads only as a last resort. In the second, all
-// disks are slow. In the third, the leader pauses repeatedly. In the last, reads pile up during an outage. The first
-// three run in simulated time. The last uses real threads, because the waiting reads cost CPU time, which simulated
-// time doesn't show.
+// Measures a quorum under four persistent conditions:
+//
+// 1. One voter may lead only as a last resort, and the leader crashes.
+// 2. All disks are slow.
+// 3. The leader pauses repeatedly.
+// 4. Reads pile up during an outage.
+//
+// The first three measurements run in simulated time. The fourth uses real threads, because the waiting reads cost CPU
+// time, which simulated time doesn't show.
 #ifndef QUORATE_BENCH_ELECTION_LASTING_H_
 #define QUORATE_BENCH_ELECTION_LASTING_H_
 

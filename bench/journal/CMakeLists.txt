@@ -1,4 +1,4 @@
-# What an append costs, and how long a start takes.
+# Measures the cost of an append to the journal, and the journal's startup time.
 add_executable(journal compaction.cc counting_files.cc load.cc main.cc)
 target_include_directories(journal PRIVATE ${PROJECT_SOURCE_DIR}/lib ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(journal PRIVATE quorate_bench_support quorate::journal quorate::system quorate_flags

@@ -1,4 +1,4 @@
-# What events that touch many partitions cost the strand on which Raft lives.
+# Runs events that affect many partitions, and measures how long each event blocks Raft's serial executor.
 add_executable(metadata events.cc main.cc model.cc)
 target_include_directories(metadata PRIVATE ${PROJECT_SOURCE_DIR}/lib ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(metadata PRIVATE quorate_bench_support quorate::controller quorate::metadata quorate_flags
@@ -9,7 +9,7 @@ if(QUORATE_BUILD_TESTS)
   quorate_timeout(bench_metadata 60)
 endif()
 
-# A real cluster.
+# Measures a real cluster with many partitions.
 if(TARGET quorate AND QUORATE_GRPC)
   add_executable(large large.cc)
   target_link_libraries(large PRIVATE quorate_bench_brokers quorate::requests quorate_flags quorate_build_flags)

@@ -38,15 +38,15 @@ constexpr int kSampledTopics = 10;
 constexpr absl::Duration kPatience = absl::Minutes(10);
 
 // The elapsed time of an event, and the CPU time that all nodes used for it. On a shared machine, the elapsed time
-// depends mostly on the load from other users.
+// depends mostly on the load from other programs.
 struct Took {
   absl::Duration wall;
   double cpu_seconds = 0;
 };
 
 // Polls `is_done` until it returns true. Each poll is a quorum read, which takes CPU time from the nodes that are being
-// measured. To keep polls rare, the interval is 5 % of the elapsed time. A measured time may therefore be up to 5 % too
-// long.
+// measured. To keep polls rare, the interval between polls is 5 % of the elapsed time. A measured time may therefore be
+// up to 5 % too long.
 bool AskUntil(absl::FunctionRef<bool()> is_done) {
   const Instant began = SystemClock()->Now();
   Instant next = began;
@@ -135,8 +135,8 @@ class LargeCluster {
     return took;
   }
 
-  // Starts the lost broker, and waits until it is back in the ISRs of a sample of the topics. Describing all topics
-  // would take a good part of the measured time.
+  // Restarts the broker that LoseBroker killed, and waits until it is back in the ISRs of a sample of the topics.
+  // Describing all topics would take a good part of the measured time.
   absl::StatusOr<Took> Rejoin() {
     return Measured([&]() -> absl::Status {
       if (absl::Status started = Start(victim_); !started.ok()) return started;
@@ -145,7 +145,8 @@ class LargeCluster {
     });
   }
 
-  // Waits until all ISRs are whole, so that the next event's time includes no work that is left from the last one.
+  // Waits until all replicas are in sync, so that leftover work from the previous event doesn't add to the next event's
+  // time.
   absl::Status Recover() { return WaitUntilInSync(kTopicsPerRequest, kTopicsPerRequest); }
 
   // Kills the broker that LoseBroker chose, restarts it immediately, and waits until it serves.
@@ -196,8 +197,9 @@ class LargeCluster {
     return written;
   }
 
-  // Waits until the ISRs are whole in `width` of every `stride` topics. The check begins with the second-newest topic,
-  // which is the last to get back in sync. The newest topic has records, and so gets back in sync earlier.
+  // Waits until all replicas are in sync in a sample of the topics. The sample has `width` out of every `stride`
+  // topics. The check begins with the second-newest topic, which is the last to get back in sync. The newest topic has
+  // records, and so gets back in sync earlier.
   absl::Status WaitUntilInSync(int stride, int width) const {
     const auto admin = Admin({1, 2, 3});
     if (!admin.ok()) return admin.status();

@@ -76,7 +76,7 @@ class Model {
   }
   // Selects the broker whose failover EventCost::led measures.
   void WatchLeaderships(NodeId broker) { watched_ = broker; }
-  // Runs the controller's work that is due, one turn at a time.
+  // Runs the controller's timed work that is due, one turn at a time.
   absl::Status Tick();
   // Makes the follower apply the records that were logged since the last call.
   absl::Status Follow();
