@@ -410,8 +410,8 @@ void CoordinatorShard<Kind>::BeginLoading() {
   CheckLog();
 }
 
-// Waits until the log can be loaded, which takes two conditions. First, the Partition must know that it is the leader,
-// which it may learn later than this shard does. Second, the high watermark must have reached the log end, so that all
+// Waits until two conditions for loading the log hold. First, the Partition must know that it is the leader, which it
+// may learn later than this shard does. Second, the high watermark must have reached the log end, so that all
 // loaded records are committed.
 template <typename Kind>
 void CoordinatorShard<Kind>::CheckLog() {

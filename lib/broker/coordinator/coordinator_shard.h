@@ -10,12 +10,14 @@
 //        → idle: an append has failed, so the state in memory is ahead of the log and must be loaded again
 //
 // The shard also reloads a coordinator that breaks an invariant (base/invariant.h). The records and responses from the
-// coordinator's last event are dropped, so the log stays correct. The node keeps running. Stopping it would send the
-// same requests to the coordinator on the next broker, and one bug would take down every broker in turn.
+// coordinator's last event are dropped, so the log stays correct. The node keeps running. If it stopped, clients would
+// send the same requests to the coordinator on the next broker, and one bug would take down every broker in turn.
 //
-// Requests that arrive during loading wait briefly. The shard appends records even while too few replicas are in sync.
-// Those records commit once enough replicas are back, although the requests that wait for them may time out first. The
-// log therefore always matches the coordinator's state, and a slow follower doesn't force a reload.
+// Requests that arrive during loading wait briefly.
+//
+// The shard appends the coordinator's records even while too few replicas are in sync. So the log always matches the
+// coordinator's state, and a slow follower doesn't force a reload. The records commit once enough replicas are back,
+// although the requests that wait for them may time out first.
 //
 // Thread-safe. Response callbacks run on the strand, and may send further requests.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_
@@ -46,8 +48,8 @@
 
 namespace quorate::broker {
 
-// OfGroups and OfTransactions are the two possible template arguments of CoordinatorShard. Each names a
-// coordinator's types and its internal topic. Each also builds the error responses that clients get while the
+// OfGroups and OfTransactions are the two possible template arguments of CoordinatorShard. Each struct names a
+// coordinator's types and its internal topic. It also builds the error responses that clients get while the
 // coordinator is unavailable.
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
@@ -163,8 +165,8 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
 
   // Reports that this broker leads the partition in `leader_epoch`. Epochs that were already reported are ignored.
   void Lead(int32_t leader_epoch);
-  // Loads the log if it isn't loaded yet. Loading early spares the first request a wait, and lets the coordinator
-  // expire old offsets.
+  // Loads the log if it isn't loaded yet. If the log is loaded early, the first request needn't wait, and the
+  // coordinator can expire old offsets.
   void Load();
   // Reports that this broker no longer leads the partition. Pending and later requests fail with `error`.
   void Resign(wire::ErrorCode error);

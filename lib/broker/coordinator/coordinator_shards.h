@@ -1,6 +1,6 @@
 // File: broker/coordinator/coordinator_shards.h
 //
-// Manages the CoordinatorShards of one internal topic: one for each partition that this broker leads in the metadata.
+// Manages the CoordinatorShards of one internal topic: one shard for each partition that this broker leads.
 // The shards run independently of each other. A transaction coordinator is always loaded at once. A group coordinator
 // is loaded at once if its partition has followers, because clients may be about to arrive from the previous leader.
 // Other group coordinators are loaded by their first request or by a periodic timer. The timer is needed because old

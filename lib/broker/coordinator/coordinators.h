@@ -42,8 +42,8 @@ class GroupCoordinators {
 // ---- Transaction coordinators ---------------------------------------------------------------------------------------
 //
 // This interface covers all that a broker does for transactions (docs/internals/transactions.md). Each transactional
-// id belongs to a partition of __transaction_state, whose leader is the id's coordinator. Leaders of other topics'
-// partitions write the markers and the transactional offset commits.
+// id belongs to a partition of __transaction_state, whose leader is the id's coordinator. The markers and the
+// transactional offset commits are written by the leaders of the partitions in the transaction.
 //
 // If this broker can't act as a transactional id's coordinator, the error is NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE
 // or COORDINATOR_LOAD_IN_PROGRESS. If the feature quorate.version is below level 4, the error is UNSUPPORTED_VERSION.

@@ -33,7 +33,7 @@ ShardContext<OfTransactions> MakeShardContext(const std::shared_ptr<BrokerContex
           {std::bind_front(&MarkerWriter::Send, markers), std::bind_front(&ProducerIdPool::Next, producer_ids)}};
 }
 
-// Not every client retries a TxnOffsetCommit after NOT_ENOUGH_REPLICAS, so substitute an error that all of them retry.
+// Not every client retries a TxnOffsetCommit after NOT_ENOUGH_REPLICAS, so substitute an error that all clients retry.
 wire::ErrorCode AsCommitError(wire::ErrorCode error) {
   return error == wire::kNotEnoughReplicas ? wire::kCoordinatorLoadInProgress : error;
 }
@@ -74,7 +74,7 @@ void NodeTransactions::List(const wire::ListTransactionsRequest& request,
   const auto pending =
       PendingResponse<Parts>::Make([merged = std::move(merged), respond = std::move(respond)](Parts parts) mutable {
         for (wire::ListTransactionsResponse& part : parts) {
-          // Ignore NOT_COORDINATOR: another broker leads that partition by now, and lists its transactions.
+          // Ignore NOT_COORDINATOR: that partition has a new leader, which lists those transactions itself.
           if (part.error_code != wire::kNone && part.error_code != wire::kNotCoordinator)
             merged.error_code = part.error_code;
           std::ranges::move(part.transaction_states, std::back_inserter(merged.transaction_states));
@@ -223,8 +223,8 @@ void MarkerWriter::SendRound(const std::shared_ptr<Job>& job) {
         markers.commit,         {},
         job->coordinator_epoch, static_cast<int8_t>(markers.bumps_epoch ? transactions::kBumpsEpochs : 0)};
     for (auto& [name, indexes] : markers.partitions) {
-      // No earlier coordinator of the transaction had newer metadata than this broker has. So a partition that is
-      // missing from the metadata must have been deleted, and needs no marker.
+      // This broker's metadata are at least as new as those of the coordinator that added the partition to the
+      // transaction. So a partition that is missing from the metadata must have been deleted, and needs no marker.
       const std::optional<TopicInfo> topic = image->FindTopic(name);
       indexes.erase(indexes.lower_bound(topic.has_value() ? topic->partition_count : INT32_MIN), indexes.end());
       for (const int32_t index : indexes) {

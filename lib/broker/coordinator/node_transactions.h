@@ -32,7 +32,7 @@ namespace quorate::broker {
 
 class MarkerWriter : public std::enable_shared_from_this<MarkerWriter> {
  public:
-  // `groups` and `channel` may be null. `channel` must stay valid until every Send call has been cancelled.
+  // `groups` and `channel` may be null. `channel` must stay valid until every Send call has finished or is cancelled.
   MarkerWriter(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table,
                std::shared_ptr<CoordinatorShards<OfGroups>> groups, ReplicaChannel* channel)
       : context_(std::move(context)), table_(std::move(table)), groups_(std::move(groups)), channel_(channel) {}

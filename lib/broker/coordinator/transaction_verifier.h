@@ -1,12 +1,12 @@
 // File: broker/coordinator/transaction_verifier.h
 //
 // Checks with the transaction coordinator before a partition appends a transaction's first batch (KIP-890). Without
-// this check, a late batch could open a transaction that no marker ever ends. Under the old protocol the coordinator
-// confirms that the producer has added the partition (K-T10). Under transaction.version 2 the coordinator adds the
-// partition itself (K-T11).
+// this check, a late batch could open a transaction that no marker ever ends. Below transaction.version 2, the
+// coordinator confirms that the producer has added the partition to the transaction (K-T10). With version 2, the
+// coordinator adds the partition itself (K-T11).
 //
-// The producer's further batches wait behind the first, so they keep their order. Each connection's limit on requests
-// in flight bounds the number of waiting batches.
+// The producer's later batches wait behind the first batch, so they keep their order. Each connection's limit on
+// requests in flight bounds the number of waiting batches.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_COORDINATOR_TRANSACTION_VERIFIER_H_

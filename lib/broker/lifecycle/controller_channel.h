@@ -7,7 +7,7 @@
 // An error passed to `done` applies to the whole request. If the controller refused the request, KafkaErrorOf(status)
 // returns the Kafka error code.
 //
-// Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
+// Implementations are thread-safe. `done` runs exactly once, on any thread, possibly before the call returns.
 #ifndef QUORATE_BROKER_LIFECYCLE_CONTROLLER_CHANNEL_H_
 #define QUORATE_BROKER_LIFECYCLE_CONTROLLER_CHANNEL_H_
 

@@ -1,12 +1,12 @@
 // File: broker/lifecycle/metadata_lease.h
 //
 // Proof that this broker's metadata are current. Retention, compaction, producer expiry and the removal of stray
-// partitions require the lease. Otherwise a broker could delete data according to outdated settings: after it starts
-// from an old snapshot, loses contact with the quorum, or wakes from a pause.
+// partitions require the lease. Otherwise a broker could delete data according to outdated settings. Its settings may
+// be outdated after it starts from an old snapshot, loses contact with the quorum, or wakes from a pause.
 //
 // To get the lease, the broker sends a read barrier, which asks the quorum for the committed offset of the metadata
-// log. The lease lasts a few seconds from that request. The lease becomes valid when this broker's metadata image
-// reaches the committed offset. The image must also show this broker as unfenced under its current registration.
+// log. The lease becomes valid when this broker's metadata image reaches that offset, and shows this broker as
+// unfenced under its current registration. The lease expires a few seconds after the barrier was sent.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_LIFECYCLE_METADATA_LEASE_H_
@@ -28,7 +28,7 @@ class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
   using Barrier = std::function<void(ChannelDone<Offset>)>;  // see ReplicasDependencies::metadata_barrier
 
   static constexpr absl::Duration kDuration = absl::Seconds(5);
-  // A lease younger than this isn't renewed. A failed renewal is retried after the same time.
+  // A lease younger than this interval isn't renewed. A failed renewal is retried after this interval.
   static constexpr absl::Duration kRenewInterval = absl::Seconds(1);
 
   MetadataLease(std::shared_ptr<BrokerContext> context, std::shared_ptr<PartitionTable> table, Barrier barrier)

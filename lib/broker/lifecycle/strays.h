@@ -1,9 +1,9 @@
 // File: broker/lifecycle/strays.h
 //
-// A stray is a stored partition that the metadata don't assign to this broker. The broker never saw the partition being
+// A stray is a stored partition that the metadata don't assign to this broker, although the broker never saw it being
 // deleted. The topic may have been deleted while the broker was down for a long time, or the metadata log may have been
-// formatted anew. The broker can't tell these cases apart. So it moves the records to a separate directory, logs a
-// warning, and deletes them only after a delay.
+// reformatted. The broker can't tell these cases apart. So it logs a warning, moves the records to a separate
+// directory, and deletes them only after a delay.
 //
 // The delay is measured in this process's running time, so a jump of the wall clock can't cause an early deletion.
 //
@@ -29,7 +29,8 @@ class Strays : public std::enable_shared_from_this<Strays> {
          std::shared_ptr<MetadataLease> lease)
       : context_(std::move(context)), table_(std::move(table)), lease_(std::move(lease)) {}
 
-  // Call it whenever the broker may have become unfenced. It acts only once, when the broker is first unfenced.
+  // Call it whenever the broker may have become unfenced. The search for strays starts only once, when the broker is
+  // first unfenced.
   void OnMetadata();
 
  private:

@@ -13,7 +13,7 @@
 // request that adds partitions. The new request then waits for data on any of the session's partitions, and the older
 // request gets an empty response (K-F11).
 //
-// A leader's session cache may be full, or may evict the session. Then every request is a full fetch.
+// A leader's session cache may be full, or may evict the session. Without a session, every request is a full fetch.
 //
 // Not thread-safe.
 #ifndef QUORATE_BROKER_REPLICATION_FETCH_SESSION_CLIENT_H_
@@ -56,7 +56,7 @@ class FetchSessionClient {
   // Adds the partition, or updates its position. `high_watermark` is the follower's own high watermark.
   void Set(const PartitionId& id, const Position& position, Offset high_watermark);
   void Remove(const PartitionId& id);
-  // Requests at most `bytes` of this partition, if that is below Limits::partition_max_bytes. Call it after Set.
+  // Limits each fetch of this partition to `bytes`. Limits::partition_max_bytes still applies. Call it after Set.
   void LimitBytes(const PartitionId& id, int64_t bytes);
   // Forces the next request to list every partition, because the leader records a fetch position only when a request
   // lists it.
@@ -65,10 +65,11 @@ class FetchSessionClient {
   [[nodiscard]] bool empty() const { return partitions_.empty(); }
   // Whether there are partitions or positions that the leader doesn't know yet.
   [[nodiscard]] bool has_changes() const { return !changed_.empty(); }
-  // Whether one of those changes is of a member of the ISR, for which clients may be waiting.
+  // Whether an unsent change concerns a partition for which this follower is in the ISR. Clients may be waiting for the
+  // leader to get that change.
   [[nodiscard]] bool has_urgent_changes() const { return is_urgent_; }
-  // The partitions listed since the newest request last got a response. The leader may have to read them all again if
-  // another request supersedes that one.
+  // The number of partitions that the requests in flight have listed. If a new request supersedes those requests, the
+  // leader may have to read all these partitions again.
   [[nodiscard]] size_t partitions_in_flight() const { return partitions_in_flight_; }
   [[nodiscard]] size_t size() const { return partitions_.size(); }
   // Whether the next request is incremental.

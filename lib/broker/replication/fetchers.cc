@@ -35,18 +35,18 @@ using partition::Replica;
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 // A new request supersedes the previous one, and the leader discards the records that it has read for the old request.
-// So a follower that is catching up delays the new request by this time for each partition in flight. Otherwise a
-// returning broker would make the leader read the same backlog over and over.
+// So a follower that is catching up waits before it sends the new request. Otherwise a returning broker would make the
+// leader read the same backlog over and over. The wait is this time multiplied by the number of partitions in flight.
 constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
-// The request after a failure lists every partition. So the backoff is at least this time multiplied by the number of
-// partitions. Retries to a dead leader then take only a small share of a thread.
+// The request after a failure lists every partition, and is costly to build. So the backoff is at least this time
+// multiplied by the number of partitions. Retries to a dead leader then use little CPU time.
 constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
 
 // A turn is the throttle's permission for one fetch. The size of a fetch isn't known in advance, so each turn is first
 // charged a deposit: the bytes that the rate allows in kTurnDeposit. Without the deposit, every waiting follower would
-// get a turn before the first response is charged.
+// get a turn before the throttle has counted the bytes of the first response.
 constexpr absl::Duration kTurnDeposit = absl::Milliseconds(10);
 
 int64_t DepositOf(int64_t rate, const ReplicasOptions& options) {
@@ -439,8 +439,8 @@ void Fetchers::SendDue(NodeId id) {
       if (!context_->journal->HasQueueSpace()) return WaitForSpace();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
       FetchSessionClient::Limits limits = LimitsOf(context_->options);
-      // Without a session, a new request can't supersede one that is waiting at the leader. Each fetch of a damaged
-      // range would have to sit out that wait, so keep the wait short.
+      // Without a session, a new request can't supersede a request that is parked at the leader. Each fetch of a
+      // damaged range must wait until the parked request returns, so keep the leader's wait short.
       const auto repairs = [id](const auto& entry) { return entry.second.leader == id && entry.second.repairs; };
       if (!leader.session.is_open() && std::any_of(followers_.begin(), followers_.end(), repairs)) {
         limits.wait_ms = std::min(limits.wait_ms, kRepairWaitMs);
@@ -569,9 +569,9 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      // `errors` counts consecutive non-empty responses for the same fetch offset, even those without an error code. If
-      // the replica rejects records or refuses to truncate, the leader sends the same response again. So these cases
-      // need the same backoff as errors.
+      // If the replica rejects records or refuses to truncate, the leader sends the same response again. These repeats
+      // need a backoff, just like errors. So `errors` counts all consecutive non-empty responses for the same fetch
+      // offset, even those without an error code.
       const bool is_quiet =
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;

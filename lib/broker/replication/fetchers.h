@@ -14,13 +14,13 @@
 // Instead, a new request adds its partition and supersedes the parked request (fetch_session_client.h).
 //
 // A request's cost depends on how many partitions have changed since the previous request. Responses are bounded in
-// bytes, and nothing is fetched while the journal is full. After an error, only the affected partition backs off. The
-// backoff doubles from 2 ms up to replica.fetch.backoff.ms (K-R36). It starts low because brokers often need only a
-// moment to learn of an election. An unreachable leader is retried with the same backoff. That backoff ends early when
-// the metadata show that the unreachable broker has just been elected for some partition.
+// bytes, and nothing is fetched while the journal's queue is full. After an error, only the affected partition backs
+// off. The backoff doubles from 2 ms up to replica.fetch.backoff.ms (K-R36). It starts low because brokers often need
+// only a moment to learn of an election. An unreachable leader is retried with the same backoff. That backoff ends
+// early when the metadata show that the unreachable broker has just been elected for some partition.
 //
 // A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. All such
-// replicas wait for their turns in one queue, even if they follow different leaders. While waiting, the replica is
+// replicas wait for their turns in one queue, even if they follow different leaders. A waiting replica is
 // removed from its fetch session, so that the session's other partitions aren't slowed down.
 //
 // Thread-safe. Partitions and the channel are called without a lock held.
@@ -51,7 +51,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
 
   // Call it on the partition's strand (its serial executor) when the replica's fetch position may have changed.
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
-  // Sets this broker's epoch. kNoBrokerEpoch is ignored, so that a broker keeps fetching while it shuts down.
+  // Sets this broker's epoch. The call ignores kNoBrokerEpoch, so that a broker keeps fetching while it shuts down.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Sends no more requests, and drops later responses.
   void Stop();
@@ -74,7 +74,7 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
   struct Leader {
     FetchSessionClient session;
     int in_flight = 0;
-    int writing = 0;       // the number of this leader's Followers that have `writing` set
+    int writing = 0;       // how many local replicas are writing this leader's records to disk
     bool sending = false;  // a thread is calling the channel
     Instant last_sent;
     Instant not_before;  // the end of the backoff after a failed request

@@ -12,12 +12,12 @@
 //
 //   success, or an error about stale metadata     wait for the metadata; propose again after a second
 //   INELIGIBLE_REPLICA, OPERATION_NOT_ATTEMPTED   certainly not applied: the leader reconsiders after a backoff
-//   STALE_BROKER_EPOCH, for the whole request     wait for our new registration
+//   STALE_BROKER_EPOCH, for the whole request     wait until this broker has registered again
 //   lost, or no controller                        retry after a backoff, which a new controller cuts short
 //
-// A request that got no response may still reach the controller, and add a follower to the ISR. Meanwhile, the
-// controller may refuse a retry of the same proposal. This class hides such a refusal from the leader, because the
-// leader must keep waiting for that follower.
+// A request that got no response may still be in flight, and may add a follower to the ISR later. So if the controller
+// refuses a retry of that proposal, the follower might join nevertheless. This class hides such a refusal from the
+// leader, because the leader's high watermark must keep waiting for that follower.
 //
 // Proposals for dormant (unopened) partitions fill the rest of a request, and have the same outcomes
 // (partition_table.h).
@@ -73,9 +73,9 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
     int32_t partition_epoch = -1;
     Instant again_at;
     int refusals = 0;         // consecutive refusals
-    Instant uncertain_until;  // a request whose response was lost may be in flight until then
+    Instant uncertain_until;  // until this time, a request that got no response may still be in flight
   };
-  // The leaders that are polled for one request.
+  // The state of one request: the leaders that are polled for it, and their proposals.
   struct Round;
 
   IsrProposals(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
@@ -86,7 +86,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   void ArmTimer(Instant when) QUORATE_REQUIRES(mutex_);
   bool HasDormantDue(Instant now) QUORATE_REQUIRES(mutex_);
   void OnDormantOutcomes(const Round& round, const AlterPartitionResponse& reply, Instant now) QUORATE_REQUIRES(mutex_);
-  // False if the proposal already got a response, and may not be repeated yet.
+  // Returns false if the proposal already got a response, and it is too early to repeat the proposal.
   bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now) QUORATE_REQUIRES(mutex_);
 
   // ---- Without mutex_ ----
@@ -109,15 +109,14 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   Instant timer_at_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
   bool checks_lag_ QUORATE_GUARDED_BY(mutex_) = false;  // the timer for CheckLag is armed
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
-  bool busy_ QUORATE_GUARDED_BY(mutex_) = false;  // a round is in progress
+  bool busy_ QUORATE_GUARDED_BY(mutex_) = false;  // a request is being built, or is in flight
   Instant not_before_ QUORATE_GUARDED_BY(mutex_);
   int failures_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive failed requests
   Instant dormant_not_before_ QUORATE_GUARDED_BY(mutex_);
   int dormant_refusals_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive requests with refusals
-  Instant dormant_uncertain_until_
-      // Like Leader::uncertain_until, but for the proposals of dormant partitions. This time also applies to every
-      // open leader, because a dormant partition keeps its pending proposal when it opens.
-      QUORATE_GUARDED_BY(mutex_);
+  // Like Leader::uncertain_until, but for the proposals of dormant partitions. This time also applies to every open
+  // leader, because a dormant partition keeps its pending proposal when it opens.
+  Instant dormant_uncertain_until_ QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

@@ -1,13 +1,13 @@
 // File: broker/replication/replica_channel.h
 //
-// The interface for a follower's requests to a partition's leader. The broker module decides what to fetch and
-// interprets the responses. The implementation finds the leader's endpoint, connects and encodes. The kafka module
-// provides an implementation on sockets; tests provide their own.
+// The interface for this broker's requests to other brokers, such as a follower's Fetch. The caller decides what to
+// send, and interprets the responses. The implementation finds the other broker's endpoint, connects, and encodes the
+// request. The kafka module provides an implementation on sockets; tests provide their own.
 //
 // An error passed to `done` applies to the whole request. It means no connection, no response within the timeout, or a
 // malformed response. An implementation reports a broken connection at once, so that no caller waits for a dead broker.
 //
-// Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
+// Implementations are thread-safe. `done` runs exactly once, on any thread, possibly before the call returns.
 #ifndef QUORATE_BROKER_REPLICATION_REPLICA_CHANNEL_H_
 #define QUORATE_BROKER_REPLICATION_REPLICA_CHANNEL_H_
 
@@ -66,7 +66,7 @@ class ReplicaChannel {
   using Done = absl::AnyInvocable<void(absl::StatusOr<Received<Response>>) &&>;
 
   virtual ~ReplicaChannel() = default;
-  // Uses the newest version that both sides know. That must be 13 or above, because partitions are named by topic id.
+  // Uses the newest version that both sides know. It must be 13 or above, because topics are named by id.
   virtual void Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                      Done<wire::FetchResponse> done) = 0;
   virtual void ListOffsets(NodeId leader, std::shared_ptr<const wire::ListOffsetsRequest> request,
@@ -103,7 +103,7 @@ class ReplicaChannel {
 // replica on this broker, and manages its offsets and group membership at the coordinator. Errors are reported as in
 // ReplicaChannel.
 //
-// Implementations are thread-safe. `done` runs exactly once, on any thread, also inside the call.
+// Implementations are thread-safe. `done` runs exactly once, on any thread, possibly before the call returns.
 
 class ConsumerChannel {
  public:

@@ -2,7 +2,8 @@
 //
 // Limits the byte rate of a broker's throttled replication, either as leader or as follower (KIP-73). The size of a
 // transfer is known only afterwards, so its bytes become a debt that is paid off at the throttle's rate. The next
-// transfer may begin once the debt is paid. Each call passes the rate, so a new rate applies to the existing debt, too.
+// transfer may begin once the debt is paid. The caller passes the rate in each call, so a new rate applies to the
+// existing debt, too.
 //
 // Thread-safe. The caller supplies the current time.
 #ifndef QUORATE_BROKER_REPLICATION_THROTTLE_H_

@@ -2,12 +2,12 @@
 //
 // Lets a leader wake up its followers. A follower's replica may be dormant (not opened yet), and a dormant replica
 // doesn't fetch (docs/internals/data-path.md). Any request for a partition opens its replica, which then fetches by
-// itself. So a wake-up call is an ordinary ListOffsets, the cheapest request.
+// itself. So a wake-up is an ordinary ListOffsets, the cheapest request.
 //
 // A response doesn't prove that the replica is open. The follower may not know the topic yet, or may know an older
-// topic of that name. So the leader repeats the call until it sees a fetch. The backoff starts at 2 ms and doubles up
-// to replica.fetch.backoff.ms. The backoff is longer if many calls are pending. Each broker has at most one request in
-// flight, which covers up to a thousand partitions.
+// topic of that name. So the leader repeats the wake-up until it sees a fetch. The backoff starts at 2 ms and doubles
+// up to replica.fetch.backoff.ms. The backoff is longer if many wake-ups are pending. At most one request to each
+// follower is in flight, and it covers up to a thousand partitions.
 //
 // Thread-safe. Partitions and the channel are called without a lock held.
 #ifndef QUORATE_BROKER_REPLICATION_WAKEUPS_H_
@@ -34,8 +34,8 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
 
   // Call it whenever `replica` may have followers to wake. It must run on the partition's strand (serial executor).
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
-  // Allows wake-ups to be sent. Call it once this broker is allowed to lead. Until then, other brokers may still run
-  // an older release that stores no records.
+  // Allows wake-ups to be sent. Call it once this broker is registered and quorate.version is 1 or higher. Below that
+  // level, other brokers may still run an older release that stores no records.
   void Start();
   void Stop();
 
