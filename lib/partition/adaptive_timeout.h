@@ -15,6 +15,7 @@
 
 namespace quorate::partition {
 
+// The bounds of the timeout: how long a peer may be silent before it is suspected to have failed.
 struct SilenceBounds {
   absl::Duration min = absl::InfiniteDuration();  // if infinite, only Kafka's timeouts apply
   absl::Duration max = absl::InfiniteDuration();  // caps the timeout, even if `min` is larger

@@ -29,7 +29,7 @@ struct ReplicaOptions {
   bool compacted = false;              // the topic is compacted, so gaps between batches are normal
   bool knows_lossy_elections = false;  // the metadata keeps PartitionInfo::lossy_leader_epoch
   bool isolated = false;               // this broker can't reach other brokers or the controller
-  StallCounts* stalls = nullptr;       // outlives the replica; if null, each partition waits for the whole timeout
+  StallCounts* stalls = nullptr;       // must outlive the replica; if null, stalls never shorten a timeout
   bool disk_hangs = false;             // a write to one of this broker's disks has taken longer than silence.max
 };
 
@@ -134,8 +134,8 @@ struct Write {
   uint64_t token = 0;
   int16_t acks = -1;  // 0 and 1: the write waits for no follower
   Instant deadline = Instant::Infinite();
-  wire::ErrorCode refused =
-      wire::kNone;      // the error from validating the batch; matters only if this replica leads (K-P8)
+  // The error from validating the batch. The producer gets this error only if this replica leads (K-P8).
+  wire::ErrorCode refused = wire::kNone;
   int64_t wall_ms = 0;  // the wall-clock time, used to expire idle producers
   // A client's timeout (`deadline`) limits only the wait for followers, not the wait for the disk. A write that waits
   // for no follower therefore times out at the later of `flush_deadline` and `deadline`.
@@ -143,8 +143,8 @@ struct Write {
   bool follows_refusal = false;  // this broker may just have refused an earlier batch of the producer (K-I5)
   size_t producers_max = Producers::kProducersMax;
   std::optional<Verification> verification = std::nullopt;  // if this is outdated, the batch is refused
-  // The leader epoch in which the writing coordinator loaded the log. Only a group or transaction coordinator sets this
-  // field. A coordinator's batches have no sequence numbers.
+  // Set only if a group or transaction coordinator writes the batch. The value is the leader epoch in which that
+  // coordinator loaded the log. A coordinator's batches have no sequence numbers.
   std::optional<int32_t> coordinator_of_epoch = std::nullopt;
 };
 
@@ -157,7 +157,7 @@ struct Admission {
 
 struct IsrMember {
   NodeId id = kNoNode;
-  BrokerEpoch epoch = kNoBrokerEpoch;  // the broker epoch in the member's last fetch, if it has fetched
+  BrokerEpoch epoch = kNoBrokerEpoch;  // the broker epoch in the member's last fetch, if there was one
 };
 
 struct IsrProposal {
@@ -175,7 +175,7 @@ struct ReadPlan {
   Offset start = kNoOffset;
   Offset skip_to = kNoOffset;  // if set, the fetch offset is in a damaged range; read from here instead
   // When a follower's repair fetch is refused, this is the end of the leader's own damaged range. The response carries
-  // it in the log start offset field.
+  // this offset in its log start offset field.
   Offset damage_end = kNoOffset;
 };
 
@@ -208,8 +208,8 @@ struct FetchPosition {
   Offset from;
   Offset start;
   bool request_offsets = false;  // first request the leader's start and end offsets (K-R32)
-  // A change of this flag makes the follower list the partition in its next incremental fetch. Incremental fetches
-  // normally omit an idle partition, and the follower can't rejoin the ISR until a fetch lists that partition.
+  // Whether this follower is in the ISR. When the flag changes, the next incremental fetch lists the partition, even if
+  // the partition is idle. Without such a fetch, the follower couldn't rejoin the ISR.
   bool in_isr = true;
   Offset repair_end = kNoOffset;  // end of the damaged range, if last_epoch is kRepairEpoch
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;

@@ -32,8 +32,8 @@ struct Follower {
   Offset end = kNoOffset;              // its log end on disk; unknown until it fetches in this leader epoch
   Offset start = kNoOffset;            // its log start offset
   BrokerEpoch epoch = kNoBrokerEpoch;  // the broker epoch in its last fetch
-  // When the follower was last caught up. Under steady load a follower may never be at the log end. So a follower also
-  // counts as caught up once it reaches leader_end_at_last_fetch (K-R12).
+  // When the follower was last caught up. Under steady load a follower may never be at the log end. So if a follower
+  // reaches leader_end_at_last_fetch, it counts as caught up at the time of that earlier fetch (K-R12).
   std::optional<Instant> caught_up;
   Offset leader_end_at_last_fetch = kNoOffset;
   Instant last_fetch;
@@ -43,15 +43,17 @@ struct Follower {
   int stalls = 0;          // number of recent stalls; each doubles the backoff
   Instant rejoin_at;       // it may not rejoin the ISR before this time
 
-  // A follower omits its log start offset while it repairs its log, and after a failed append.
+  // A follower signals that it can't append by omitting its log start offset from its fetches. It does so while it
+  // checks or repairs its log, and after a failed append.
   [[nodiscard]] bool CannotAppend() const { return end != kNoOffset && start == kNoOffset; }
   [[nodiscard]] bool IsCaughtUp(Offset leader_end, Instant now, absl::Duration lag_time_max) const {
     return end == leader_end || (caught_up.has_value() && now - *caught_up <= lag_time_max);
   }
 };
 
-// Counts each follower's stalls across all partitions that this broker leads. A follower with a full disk or a broken
-// link stalls in one partition after the other, and producers shouldn't wait for a whole timeout in each.
+// Counts each follower's stalls across all partitions that this broker leads. A follower stalls when it holds up the
+// high watermark until a timeout expires. A follower with a full disk or a broken link stalls in one partition after
+// another. Each stall therefore shortens the next timeout, so that producers don't wait as long in every partition.
 //
 // Implementations are thread-safe.
 class StallCounts {
@@ -65,15 +67,15 @@ class StallCounts {
 
 class Followers {
  public:
-  // A new leader knows nothing of its followers; those in the ISR count as caught up now (K-R2).
+  // Forgets all followers' progress, for a new leader. Followers in the ISR count as caught up at `now` (K-R2).
   void Reset(Instant now, const PartitionInfo& partition, NodeId self);
-  // Replicas may come and go within a leader epoch.
+  // Adds and removes followers to match `partition`. The replicas may change within a leader epoch.
   void SetReplicas(const PartitionInfo& partition, NodeId self, Offset leader_end);
   void OnFetch(Instant now, NodeId id, BrokerEpoch epoch, Offset from, Offset start, Offset leader_end);
   // Call it before an append at `end`. Followers that have reached `end` count as caught up at `now`. Their last fetch
   // may be much older, because the followers of an idle partition don't keep fetching it.
   void OnAppend(Instant now, Offset end);
-  // The follower has lost records that it had acknowledged.
+  // Call it when the follower has lost records that it had acknowledged.
   void MarkBehind(NodeId id);
   void MarkStalled(Instant now, NodeId id);
 

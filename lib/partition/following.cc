@@ -30,8 +30,9 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
                          .request_offsets = request_offsets_,
                          .in_isr = Contains(assignment_.isr, options_.self)};
   const std::optional<OffsetRange> repair = NextRepair();
-  // Omit the log start offset. Without that offset, the leader doesn't admit this follower to the ISR, and
-  // doesn't wait for it if it is a member.
+  // Omit the log start offset while this follower checks or repairs its log, and after a failed append. The leader then
+  // doesn't admit the follower to the ISR. If the follower is already a member, the leader may remove it without
+  // waiting for a timeout.
   const bool cannot_append = position.in_isr && log_.end() < unstored_end_;
   if (repair.has_value() || MayHideRecords() || cannot_append) position.start = kNoOffset;
   if (repair.has_value() && history_matches_) {

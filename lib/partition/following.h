@@ -5,9 +5,9 @@
 // authoritative.
 //
 // A follower never discards records that may be the last copy of committed data:
-//   - It refuses to truncate below its own high watermark. The exception follows an election that may have lost
-//     committed records, such as an unclean election. That election must be newer than the log's last epoch.
-//   - If its log is damaged, it fetches only the damaged ranges, and its store writes them into the log. The follower
+//   - It refuses to truncate below its own high watermark. The only exception is after an election that may have
+//     lost committed records, such as an unclean election. That election must be newer than the log's last epoch.
+//   - If its log is damaged, it fetches only the damaged ranges, and has them written into the log. The follower
 //     stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the next
 //     leader.
 //
@@ -31,8 +31,8 @@ namespace quorate::partition {
 
 class Following {
  public:
-  // The first three arguments belong to the replica, and must outlive this object. `unstored_end` is the end of this
-  // leader's records that the log has failed to store, or kNoOffset.
+  // The first three arguments belong to the replica, and must outlive this object. If an append has failed in this
+  // leader epoch, `unstored_end` is the end offset of that append. Otherwise it is kNoOffset.
   Following(const ReplicaOptions& options, const PartitionInfo& assignment, LogState* log, Offset unstored_end)
       : options_(options), assignment_(assignment), log_(*log), unstored_end_(unstored_end) {}
 
@@ -71,7 +71,7 @@ class Following {
   bool repair_reported_ = false;
   bool repair_in_flight_ = false;
   OffsetRange repaired_;                    // offsets already repaired, which the store may still list as damaged
-  std::vector<OffsetRange> leader_damage_;  // the leader's damaged ranges, sorted; they last as long as it leads
+  std::vector<OffsetRange> leader_damage_;  // the ranges that this leader can't supply, sorted
   bool request_offsets_ = false;
   bool stands_still_ = false;  // fetching is suspended until the next leader epoch (K-R36)
   Instant backoff_until_;

@@ -97,7 +97,7 @@ void Leading::CheckInvariants() const {
   QUORATE_INVARIANT(log_.open(), "leader_epoch=", assignment_.leader_epoch);
   QUORATE_INVARIANT(assignment_.leader == options_.self, "leader=", assignment_.leader.value(),
                     " self=", options_.self.value());
-  // Two leaders' records in one epoch could never be told apart.
+  // If two leaders wrote records in the same epoch, replicas couldn't tell those records apart.
   QUORATE_INVARIANT(log_.epochs().last_epoch() == assignment_.leader_epoch, "in_log=", log_.epochs().last_epoch(),
                     " leads=", assignment_.leader_epoch);
   QUORATE_INVARIANT(epoch_start_ <= log_.end(), "epoch_start=", epoch_start_.value(), " end=", log_.end().value());
@@ -224,7 +224,8 @@ bool Leading::CountsForWatermark(const Follower& follower, Instant now) const {
     }
   }
   // Wait for a follower that is about to join. Otherwise, under steady load, it would never reach the high watermark.
-  // A follower that has just left an idle partition's ISR has all records too, but its broker may be down.
+  // Don't wait for a follower that has just left the ISR. In an idle partition it looks ready to join, but its broker
+  // may be down.
   return !follower.just_left && IsJoining(follower, now);
 }
 
@@ -271,7 +272,7 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   if (shares_damage && DamageEndOf(fetch.replica, fetch.from) < fetch.high_watermark) {
     shared_damage_.push_back({fetch.replica, {fetch.from, fetch.high_watermark}});
   }
-  // If no producer is waiting, any progress through a backlog restarts the stall timeout.
+  // If no producer is waiting, a follower restarts the stall timeout whenever it makes progress through its backlog.
   const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
   if (gains && committed_writes_.size() == 0 && Contains(assignment_.isr, fetch.replica)) {
     round_->waited = absl::ZeroDuration();
@@ -308,13 +309,13 @@ bool Leading::MayJoinIsr(const Follower& follower) const {
       std::find_if(peers_.begin(), peers_.end(), [&](const Peer& other) { return other.id == follower.id; });
   const bool is_eligible =
       peer != peers_.end() && peer->active && (follower.epoch == kNoBrokerEpoch || follower.epoch == peer->epoch);
-  // The follower also needs the current log start offset, or it would expose deleted records as the next leader.
+  // The follower also needs the current log start offset. Otherwise it would serve deleted records if it were elected.
   return is_eligible && follower.end >= epoch_start_ && follower.start >= log_.durable_start();
 }
 
 // A joining follower must also have caught up recently. Reaching the high watermark isn't enough, because the high
 // watermark stands still while the ISR is below min.insync.replicas. Even a follower that has stopped fetching may then
-// have reached it.
+// be at the high watermark.
 bool Leading::IsJoining(const Follower& follower, Instant now) const {
   return MayJoinIsr(follower) && !follower.stalled && now >= follower.rejoin_at &&
          follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
@@ -330,7 +331,7 @@ std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
     }
   }
   // Prefer successors that don't share this log's damage. Otherwise two damaged replicas would pass the leadership back
-  // and forth, and a third replica that has the records would never get it.
+  // and forth, and a third replica that has the records would never lead.
   const auto shares_damage = [this](const IsrMember& member) {
     return std::ranges::find(shared_damage_, member.id, &FollowerDamage::follower) != shared_damage_.end();
   };
@@ -427,7 +428,7 @@ ReplicaList Leading::FollowersToWake() const {
   return silent;
 }
 
-// ---- Replicas that hold up the others ----
+// ---- Replicas that hold up the high watermark ----
 //
 // The leader detects a stalled replica by timing rounds. A round begins with an append, and ends when every replica
 // that counts for the high watermark has that append. The stall timeout starts only once enough ISR members have the
@@ -469,8 +470,9 @@ bool Leading::IsCutOff(Instant now) const {
   });
 }
 
-// A leader whose disk hangs sends its producers away, because its metadata log may hang too, and it then never learns
-// of its successor. Followers that have left for that successor acknowledge nothing, so `disk_stalled_` isn't enough.
+// A leader whose disk hangs refuses writes, so that its producers look for a new leader. Its metadata log may hang too,
+// so it might never learn that it has been replaced. `disk_stalled_` alone can't detect that case: it is set only after
+// a follower has acknowledged the records, and the followers already fetch from the new leader.
 bool Leading::DoesOwnDiskHang(Instant now) const {
   return disk_stalled_ || (options_.disk_hangs && assignment_.isr.size() > 1 && IsOwnDiskLate(now));
 }
@@ -481,8 +483,8 @@ bool Leading::MayStall(const Follower& follower, Instant now, const RoundProgres
   return !Contains(assignment_.isr, follower.id) || progress.members_done >= EarlyIsrFloor();
 }
 
-// Divides `time` by four for each of the follower's stalls. The timeouts of all partitions then add up to little more
-// than one timeout.
+// Divides `time` by four for each of the follower's stalls. If the follower stalls in many partitions in turn, all the
+// waits together then take little more than one full timeout.
 absl::Duration Leading::Shortened(absl::Duration time, const Follower& follower) const {
   if (follower.CannotAppend()) return absl::ZeroDuration();
   const int stalls = options_.stalls == nullptr ? 0 : options_.stalls->StallsOf(follower.id);

@@ -12,8 +12,8 @@
 // never be told apart from the new ones. So a replica that finds the epoch already in its log waits for the next epoch
 // (K-R6). For the same reason, followers get no records of an epoch until the epoch's start is durable.
 //
-// A replica that holds up the others is removed from the ISR early, before replica.lag.time.max.ms has passed. A leader
-// whose own disk stalls removes itself in the same way.
+// A follower that holds up the high watermark is removed from the ISR early, before replica.lag.time.max.ms has passed.
+// A leader whose own disk stalls removes itself in the same way.
 //
 // replica.h documents the events. Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_LEADING_H_
@@ -127,7 +127,7 @@ class Leading {
   LastRefusal& refusal_;
 
   Followers followers_;
-  std::vector<FollowerDamage> shared_damage_;  // followers' damaged ranges whose start is damaged in this log too
+  std::vector<FollowerDamage> shared_damage_;  // followers' damaged ranges that begin where this log is damaged too
   Offset first_end_;                           // the log end when this role began
   Offset epoch_start_;                         // the log end when this leader epoch began
   bool epoch_durable_ = true;                  // whether the epoch's start is on disk

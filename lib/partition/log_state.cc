@@ -139,9 +139,9 @@ void LogState::AdvanceLogStart(Offset offset, Effects* out) {
 void LogState::OnStartDurable(Offset start) {
   // The log may have been reset to a lower offset while `start` was being written. Cap `start` at start_ for that case.
   durable_start_ = std::max(durable_start_, std::min(start, start_));
-  // Old epochs are needed until other replicas can see the new log start offset. Without those epochs, the leader
-  // couldn't detect that a follower diverges below that offset. The follower would then briefly serve its diverging
-  // records.
+  // Drop old epochs only now, when other replicas can see the new log start offset. If the leader dropped the epochs
+  // earlier, it couldn't detect that a follower diverges below that offset. The follower would then briefly serve its
+  // diverging records.
   epochs_.AdvanceLogStart(durable_start_);
 }
 

@@ -56,8 +56,8 @@ class WaitingWrites {
 
 class WaitingReaders {
  public:
-  // Wakes the reader `token` once, as soon as a log offset exceeds `after`. `limit` selects that offset, such as the
-  // log end or the high watermark.
+  // Wakes the reader `token` once, as soon as the offset that `limit` names exceeds `after`. That offset is the log
+  // end, the high watermark or the last stable offset.
   void Add(uint64_t token, ReadLimit limit, Offset after);
   void Remove(uint64_t token);
   void Reach(ReadLimit limit, Offset reached, std::vector<uint64_t>* out);
@@ -124,7 +124,7 @@ class LogState {
  private:
   bool open_ = false;
   Offset start_;
-  Offset durable_start_;  // start_ as stored on disk; other replicas get this value, which no crash can lower
+  Offset durable_start_;  // start_ as stored on disk; sent to other replicas, because no crash can lower it
   Offset high_watermark_;
   Offset durable_;
   Offset end_;

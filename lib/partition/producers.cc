@@ -179,7 +179,8 @@ void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
 
 void Producers::ObserveMarker(const BatchInfo& batch, Producer& producer) {
   producer.coordinator_epoch = std::max(producer.coordinator_epoch, batch.coordinator_epoch);
-  // `last_marker` serves to refuse late batches of the ended transaction. A bumped epoch refuses them anyway.
+  // `last_marker` serves to refuse late batches of the ended transaction. If the marker bumps the epoch, the
+  // epoch check already refuses those batches.
   if (!batch.bumps_epoch) producer.last_marker = batch.base;
   if (producer.transaction == kNoOffset || batch.marker == Marker::kEmptied) return;
   EndTransaction(batch.producer_id, producer, batch.base, batch.marker == Marker::kAbort);
@@ -218,7 +219,7 @@ void Producers::ForgetAborted(size_t among, int64_t length_max) {
 
 void Producers::OnHole(Offset begin, Offset end) {
   holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
-  // Abort each open transaction at a different offset in the hole, as far as the hole has room. A follower can then
+  // Abort each open transaction at its own offset in the hole, if the hole has enough offsets. A follower can then
   // store each transaction's marker at that offset.
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;

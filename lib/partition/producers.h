@@ -4,8 +4,8 @@
 // tells readers which transactions are open or were aborted.
 //
 // The table keeps each producer's epoch and last five batches, because a client has at most five in flight. All five
-// survive a restart and a leader change, because each replica learns them from the log (Observe) and keeps them in a
-// producer snapshot (Encode). The table has a size limit. At that limit a leader refuses new producers instead of
+// batches survive a restart and a leader change, because each replica learns them from the log (Observe) and keeps them
+// in a producer snapshot (Encode). The table has a size limit. At that limit a leader refuses new producers instead of
 // forgetting unexpired ones.
 // Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_PRODUCERS_H_
@@ -60,9 +60,9 @@ class Producers {
   void OnGap() { ++gaps_; }
 
   // Forgets producers that were idle for `after_ms` and have no open transaction. Idle time normally counts from when
-  // this replica last saw the producer. But to a replica that copies an old log, every producer looks recently active,
-  // so the table could fill up. Once the table is half full, idle time therefore counts from the batches' timestamps,
-  // as in Kafka.
+  // this replica last saw the producer. But while a replica copies an old log, every producer in that log looks active,
+  // and the table could fill up. So once the table is half full, idle time counts from the batches' timestamps, as in
+  // Kafka.
   void Expire(int64_t now_ms, int64_t after_ms, size_t producers_max = kProducersMax);
 
   // ---- Transactions ----

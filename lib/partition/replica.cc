@@ -257,7 +257,8 @@ void Replica::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::Erro
   if (leading() != nullptr) leading()->OnIsrResponse(now, proposal, error, out);
   // A closed replica gets no metadata, so only the controller's response can tell it to stop resigning.
   const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
-  // A controller of release 0.2 doesn't accept a resignation. Retrying would keep the leader from changing its ISR.
+  // A controller of release 0.2 doesn't accept a resignation. Give up resigning, because the retries would block all
+  // other ISR changes.
   const bool is_refused = error == wire::kInvalidRequest && leading() != nullptr;
   if ((is_over || is_refused) && resigns_from_ == proposal.leader_epoch) resigns_from_.reset();
 }

@@ -58,7 +58,7 @@ class Replica {
   // Resigns if the ISR has another member, unless this replica resigned recently. Without that backoff, replicas with
   // the same fault, such as a full disk, would pass the leadership around without end.
   void HandOver(Instant now, Effects* out);
-  // The topic or this replica was deleted. Pending and later requests fail with `error`.
+  // Ends the replica for good, for example after its topic was deleted. Pending and later requests fail with `error`.
   void Close(wire::ErrorCode error, Effects* out);
   // Resets all state, without effects, as if the replica had just been constructed with these options.
   void Forget(ReplicaOptions options);
@@ -100,9 +100,8 @@ class Replica {
   // Takes over an ISR proposal that was made while the partition was dormant (not yet opened), and treats it as the
   // replica's own. Call it before the log is open.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
-  // Returns the unfenced followers that may not know that the partition is in use. Such a follower hasn't fetched from
-  // this leader since the follower started, and may not have opened its log yet. Effects::isr is set when the list
-  // grows.
+  // Returns the unfenced followers that might not have opened the partition yet. Such a follower hasn't fetched from
+  // this leader since the follower started. Effects::isr is set when the list grows.
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   // ---- Reading ----
@@ -125,8 +124,8 @@ class Replica {
 
   // The error code for a request that only the leader serves. `leader_epoch` is the client's; -1 if it sent none.
   [[nodiscard]] wire::ErrorCode CheckLeader(int32_t leader_epoch) const;
-  // Whether the high watermark has reached this leader epoch's start. Until then, consumers may have seen a higher high
-  // watermark on the previous leader, so this leader can't report the latest offset.
+  // Whether the high watermark has reached this leader epoch's start. Until then, this leader can't report the latest
+  // offset, because the previous leader may have reported a higher one.
   [[nodiscard]] bool KnowsLatest() const;
 
   // ---- Following ----
@@ -140,7 +139,7 @@ class Replica {
   size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
-  // The store has taken the batches of Effects::repair up to `reached`, or has refused them if `reached` is nullopt.
+  // Reports that the batches of Effects::repair are stored up to `reached`. nullopt means that the store refused them.
   // Call OnDamage first.
   void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
   // A follower fetches nothing before `until`.
@@ -158,7 +157,7 @@ class Replica {
   [[nodiscard]] Offset durable() const { return log_.durable(); }
   [[nodiscard]] const EpochList& epochs() const { return log_.epochs(); }
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
-  // Whether a repair may still add batches to the producer state. If so, that state must not be saved as a snapshot.
+  // Whether the producer state lacks damaged batches that a repair may restore. If so, don't save it as a snapshot.
   [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
   // Whether this leader's producer state lacks batches that were damaged and are now readable again. If so, the owner
   // must reopen the log to rebuild that state.
