@@ -1,6 +1,7 @@
 #include "journal/disk_journal.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -16,6 +17,11 @@
 
 namespace quorate::journal {
 namespace {
+
+constexpr absl::Duration kPurgeCheckInterval = absl::Seconds(5);
+// An idle journal is purged only if it has more files than this, because each purge costs two writes of the catalog
+// (the manifest of all partitions).
+constexpr size_t kIdleFilesMax = 2;
 
 absl::Status ClosingError() {
   return MakeError(Reason::kShuttingDown, Outcome::kNotApplied, "the journal is being closed");
@@ -49,6 +55,81 @@ std::vector<absl::string_view> Views(const std::vector<BufferSlice>& slices) {
 }
 
 }  // namespace
+
+// ---- Purging ----
+
+// Periodically makes the journal delete its files instead of recycling them. Otherwise deleted records could stay on
+// disk indefinitely. A batch remains in the journal's file even after it is copied to its partition's segment, and a
+// recycled file may never be overwritten. A purge also frees the space of an idle journal.
+//
+// A purge marks the present files as retired. The writer then begins a new file. The Settler copies the retired files'
+// batches to the partitions' segments, and then deletes those files. The purger works on `executor`, which it shares
+// with the Settler.
+class DiskJournal::Purger {
+ public:
+  // The journal owns these objects, and they outlive the purger's last task.
+  struct Parts {
+    JournalSegments* segments;
+    const SharedCatalog* catalog;
+    FreeSpace* space;
+    WriteQueue* queue;
+    Executor* executor;
+  };
+  Purger(const JournalOptions& options, const Parts& parts) : options_(options), parts_(parts) {}
+
+  void Start();
+  void Stop() { stopping_ = true; }  // from any thread
+
+ private:
+  void Schedule(Instant now);
+  void Check(Instant previous);
+
+  const JournalOptions& options_;
+  const Parts parts_;
+  std::atomic<bool> stopping_{false};
+
+  // Only the executor's thread uses the members below.
+  uint64_t appends_ = 0;  // Catalog::appends at the last check
+  Instant purge_at_ = Instant::Infinite();
+  Instant idle_at_ = Instant::Infinite();
+};
+
+void DiskJournal::Purger::Start() {
+  const absl::Duration first = std::min(options_.journal_retention, options_.shrink_after);
+  if (first == absl::InfiniteDuration()) return;
+  const Instant now = options_.clock->Now();
+  // Purge the files found at startup too. Their age is unknown, and frequent restarts must not keep them for ever.
+  if (parts_.segments->file_count() > 0) purge_at_ = now + first;
+  appends_ = parts_.catalog->With([](const Catalog& catalog) { return catalog.appends; });
+  Schedule(now);
+}
+
+void DiskJournal::Purger::Schedule(Instant now) {
+  parts_.executor->PostAt(now + kPurgeCheckInterval, [this, now] { Check(now); });
+}
+
+void DiskJournal::Purger::Check(Instant previous) {
+  if (stopping_ || !parts_.queue->health().failure.ok()) return;
+  const Instant now = options_.clock->Now();
+  const uint64_t appends = parts_.catalog->With([](const Catalog& catalog) { return catalog.appends; });
+  if (std::exchange(appends_, appends) != appends) {
+    purge_at_ = std::min(purge_at_, previous + options_.journal_retention);
+    idle_at_ = now + options_.shrink_after;
+  }
+  const bool is_due = now >= purge_at_ || (now >= idle_at_ && parts_.segments->file_count() > kIdleFilesMax);
+  // Don't purge on a full disk, because the writer would have to wait for space for its new file.
+  if (is_due && parts_.space->Check() != FreeSpace::State::kNone) {
+    purge_at_ = idle_at_ = Instant::Infinite();
+    parts_.segments->Retire();
+    parts_.segments->RemoveSurplus();
+  }
+  // A retired file is marked for deletion, but the writer switches to a new file only on its next write. Queue an empty
+  // frame, so that an idle writer switches too.
+  if (parts_.segments->IsLastRetired() && parts_.queue->bytes() == 0) parts_.queue->Push(WatermarksCall{});
+  Schedule(now);
+}
+
+// ---- Opening and closing ----
 
 absl::StatusOr<std::unique_ptr<DiskJournal>> DiskJournal::Open(JournalOptions options) {
   if (options.files == nullptr) options.files = PosixFileSystem();
@@ -99,8 +180,8 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   scrubber_ = std::make_unique<Scrubber>(
       options_, Scrubber::Parts{&catalog_, &damage_, &reader_, settler_.get(), settle_executor_.get()});
   scrubber_->Start();
-  const JournalPurger::Parts purger{segments_.get(), &catalog_, space_.get(), &queue_, settle_executor_.get()};
-  purger_ = std::make_unique<JournalPurger>(options_, purger);
+  const Purger::Parts purger{segments_.get(), &catalog_, space_.get(), &queue_, settle_executor_.get()};
+  purger_ = std::make_unique<Purger>(options_, purger);
   purger_->Start();
   settler_->Wake();
   // Without flushes, a crash may lose acknowledged writes. A stored broker epoch promises that no write was lost, so

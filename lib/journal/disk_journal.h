@@ -24,7 +24,6 @@
 #include "journal/segments/repairer.h"
 #include "journal/segments/scrubber.h"
 #include "journal/segments/settler.h"
-#include "journal/wal/journal_purger.h"
 #include "journal/wal/journal_segments.h"
 #include "journal/wal/recovery.h"
 #include "journal/wal/write_loop.h"
@@ -90,6 +89,8 @@ class DiskJournal final : public Journal {
   bool Close();
 
  private:
+  class Purger;
+
   static constexpr int64_t kNoEpoch = -1;
 
   DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments> segments, RecoveredJournal state);
@@ -139,7 +140,7 @@ class DiskJournal final : public Journal {
   std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<Repairer> repairer_;
   std::unique_ptr<Scrubber> scrubber_;
-  std::unique_ptr<JournalPurger> purger_;
+  std::unique_ptr<Purger> purger_;
   bool is_closed_ = false;
 };
 
