@@ -57,8 +57,8 @@ void Catalog::ReplayExtent(const FrameHeader& frame, const Extent& extent) {
   if (log == nullptr) return;
   log->sweep = true;  // a crash may have left batches without an extent
   if (!extent.is_first) return;
-  // Drop the pending removals of older partitions with the same directory name. Those directories were already deleted
-  // before this partition's direct writes began. Deleting them again would delete this partition's records.
+  // Drop the pending removals of older partitions with the same directory name. Those removals finished before direct
+  // writes began. Running them again would delete this partition's records.
   std::erase_if(removals, [&](const Removal& removal) {
     return removal.key.partition == frame.key.partition && removal.topic == log->topic;
   });
