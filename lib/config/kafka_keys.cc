@@ -22,11 +22,12 @@ struct Remark {
 // The first match counts.
 constexpr Remark kRemarks[] = {
     {"controller.quorum.append.linger.ms", "has no effect: quorate doesn't wait to fill a batch"},
-    {"early.start.listeners", "has no effect: controller listeners accept at once, the others when the broker serves"},
+    {"early.start.listeners",
+     "has no effect: controller listeners open at once, and other listeners once the broker is ready"},
     {"metadata.max.retention.",
-     "has no effect: the two newest snapshots and the log behind the older one are kept, whatever their age and size"},
+     "has no effect: quorate always keeps the two newest snapshots, and the log from the older snapshot on"},
     {"metadata.log.segment.ms", "has no effect: segments end by size only"},
-    {"zookeeper.", "belongs to ZooKeeper, which quorate does without"},
+    {"zookeeper.", "belongs to ZooKeeper, which quorate doesn't use"},
     {"ssl.", "has no effect: no listener uses it"},
     {"sasl.", "has no effect on a node's PLAIN and SCRAM logins"},
     {"num.", "has no effect: quorate has no such threads"},

@@ -335,9 +335,10 @@ absl::Status CheckBrokerConfigs(const Values& values, bool for_all) {
       return InvalidRequest(absl::StrCat(name, " has no effect in quorate, so it can't be set at run time"));
     }
     if (key == nullptr && (absl::StartsWith(name, "ssl.") || absl::StrContains(name, ".ssl."))) {
-      return InvalidRequest(absl::StrCat("Cannot update ", name.substr(0, kShownBytesMax),
-                                         " dynamically: only listener.name.NAME.ssl.keystore.location and "
-                                         "listener.name.NAME.ssl.truststore.location can be, with NAME in lower case"));
+      return InvalidRequest(
+          absl::StrCat("Cannot update ", name.substr(0, kShownBytesMax),
+                       " dynamically: only listener.name.NAME.ssl.keystore.location and "
+                       "listener.name.NAME.ssl.truststore.location can be updated, with NAME in lower case"));
     }
     if (key == nullptr) {
       const absl::string_view nearest = NearestKey(Resource::kBroker, name);

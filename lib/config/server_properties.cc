@@ -28,7 +28,7 @@ void ReadIdentity(PropertiesReader& reader, NodeOptions& options) {
   reader.List("process.roles", [&](const Property& property, absl::string_view role) {
     bool* flag = role == "broker" ? &options.is_broker : role == "controller" ? &options.is_controller : nullptr;
     if (flag == nullptr) {
-      reader.Refuse(property, absl::StrCat("has '", Shown(role), "': allowed are broker and controller"));
+      reader.Refuse(property, absl::StrCat("has '", Shown(role), "': the valid roles are broker and controller"));
     } else if (*flag) {
       reader.Refuse(property, absl::StrCat("has ", role, " twice"));
     } else {
@@ -41,7 +41,7 @@ void ReadIdentity(PropertiesReader& reader, NodeOptions& options) {
   const NodeId broker_id = options.id;
   reader.Integer("node.id", set_id);
   if (has_both && broker_id.value() >= 0 && broker_id != options.id) {
-    reader.Refuse(*reader.Find("broker.id"), "must be the same as node.id; better leave broker.id out");
+    reader.Refuse(*reader.Find("broker.id"), "must be the same as node.id; you can remove broker.id");
   }
 }
 

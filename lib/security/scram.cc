@@ -279,7 +279,7 @@ class ScramClient final : public SaslClient {
   absl::StatusOr<std::string> OnFinal(absl::string_view response) {
     const std::optional<std::string> signature = TakeBase64("v=", &response);
     if (!signature.has_value() || !SecretsEqual(*signature, server_signature_)) {
-      return ScramFailure("the server didn't prove that it knows the user");
+      return ScramFailure("the server didn't prove that it has the user's credential");
     }
     state_ = State::kDone;
     return std::string();
