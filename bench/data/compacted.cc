@@ -71,17 +71,17 @@ int Main(int argc, char** argv) {
   Flags flags;
   testing::FlagParser parser(
       "Writes to a compacted topic for a long time, reads it, and checks each key's newest value");
-  parser.Add("--seconds", &flags.seconds, "of the whole run").Range(1.0, 1e7);
-  parser.Add("--periods", &flags.load.periods, "rows of the table").Range(1, 1000);
+  parser.Add("--seconds", &flags.seconds, "duration of the whole run").Range(1.0, 1e7);
+  parser.Add("--periods", &flags.load.periods, "number of periods; each is a row of the table").Range(1, 1000);
   parser.Add("--rate", &flags.load.records_per_second, "records a second").Range(1.0, 1e6);
   parser.Add("--keys", &flags.load.keys).Range(1, 10'000'000);
-  parser.Add("--bytes", &flags.load.value_bytes, "of a value").Range(50, 900'000);
+  parser.Add("--bytes", &flags.load.value_bytes, "size of a record's value").Range(50, 900'000);
   parser.Add("--partitions", &flags.load.partitions).Range(1, 1000);
   parser.Add("--segment-bytes", &flags.load.file_bytes, "the topic's segment.bytes");
-  parser.Add("--nodes", &flags.nodes, "each has a replica; figures are the first one's").Range(1, 9);
+  parser.Add("--nodes", &flags.nodes, "number of nodes, each with a replica; figures are from node 1").Range(1, 9);
   parser.Add("--kafka", &flags.kafka, "folder with Kafka's jars: Kafka is measured instead");
   parser.Add("--program", &flags.program, "the quorate program");
-  parser.Add("--directory", &flags.directory, "where the data go; on a disk, or syncs cost nothing");
+  parser.Add("--directory", &flags.directory, "folder for the data; use a real disk, or syncs cost nothing");
   parser.Add("--out", &flags.out, "folder for compacted.json");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   flags.load.time = absl::Seconds(flags.seconds);

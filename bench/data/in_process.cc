@@ -214,8 +214,8 @@ int Main(int argc, char** argv) {
   int rounds = 5;
   bool unsynced = false;
   testing::FlagParser parser("Compares the in-process Producer and Consumer with librdkafka, on the same node");
-  parser.Add("--records", &records, "for each client and round").Range(1, 100'000'000);
-  parser.Add("--bytes", &bytes, "of a value").Range(1, 900'000);
+  parser.Add("--records", &records, "records per client and round").Range(1, 100'000'000);
+  parser.Add("--bytes", &bytes, "size of a record's value").Range(1, 900'000);
   parser.Add("--rounds", &rounds, "how often each client runs").Range(1, 1000);
   parser.Add("--unsynced", &unsynced, "the node doesn't sync its files");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;

@@ -395,29 +395,33 @@ int Fail(const absl::Status& status) {
 
 int Main(int argc, char** argv) {
   Flags flags;
-  testing::FlagParser parser("Measures how records go through a broker: quorate's, and Kafka's beside it");
+  testing::FlagParser parser("Measures the throughput and latency of quorate and Apache Kafka");
   parser.Add("--kafka", &flags.kafka, "folder with Kafka's jars; without it quorate is measured alone");
   parser.Add("--program", &flags.program, "the quorate program");
   parser
       .Add("--rows,--only", &flags.rows,
-           "rows whose names begin so, such as write,tls.64k; gap@quorate+kafka-synced names a row's systems")
+           "prefixes of row names, such as write,tls.64k; add @ to choose systems, as in gap@quorate+kafka-synced")
       .WithCommas();
-  parser.Add("--systems", &flags.systems, "the systems of the other rows").WithCommas().OneOf(kAllSystems);
+  parser.Add("--systems", &flags.systems, "the systems to measure, unless --rows names them with @")
+      .WithCommas()
+      .OneOf(kAllSystems);
   parser.Add("--list", &flags.list, "print the rows and their systems");
   parser
       .Add("--seconds", &flags.seconds,
-           "of a sustained row; others take a part. By default 30, and longer until quorate has taken 4 GiB")
+           "duration of a sustained row; other rows are shorter. Default: 30, or until 4 GiB are written to quorate")
       .Range(0.1, 86'400.0);
-  parser.Add("--warm-up", &flags.warm_up, "seconds after which Kafka is measured, even if Java still compiles")
+  parser.Add("--warm-up", &flags.warm_up, "Kafka's longest warm-up in seconds, even if the JIT compiler is still busy")
       .Range(0.0, 3600.0);
   parser.Add("--set", &flags.settings, "KEY=VALUE for quorate's configuration");
-  parser.Add("--gigabytes", &flags.gigabytes, "the disk space of a row's topics; journals take 1 GiB each beside it")
+  parser.Add("--gigabytes", &flags.gigabytes, "disk space for a row's topics; each journal takes another 1 GiB")
       .Range(1, 100'000);
-  parser.Add("--megabytes", &flags.megabytes, "written before the restart").Range(10, 100'000);
-  parser.Add("--directory", &flags.directory, "where the data go; on a disk, or syncs cost nothing");
+  parser.Add("--megabytes", &flags.megabytes, "megabytes to write before the restart").Range(10, 100'000);
+  parser.Add("--directory", &flags.directory, "folder for the data; use a real disk, or syncs cost nothing");
   parser.Add("--out", &flags.out, "folder for data.json, data.md and the charts");
-  parser.Add("--quick", &flags.quick, "a second for each row, to see that all works");
-  parser.Add("--serve-floor", &flags.floor_ports, "be the floor server: its port, and those of its followers")
+  parser.Add("--quick", &flags.quick, "one second for each row, as a smoke test");
+  parser
+      .Add("--serve-floor", &flags.floor_ports,
+           "run as the minimal 'floor' server; give its port, then its followers' ports")
       .WithCommas();
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (!flags.floor_ports.empty()) return Fail(ServeFloor(flags.directory, flags.floor_ports));

@@ -198,14 +198,17 @@ int Main(int argc, char** argv) {
   testing::FlagParser parser("Measures the rate and commit latency of small transactions through librdkafka");
   parser.Add("--kafka", &flags.kafka, "folder with Kafka's jars; without it quorate is measured alone");
   parser.Add("--bootstrap-server", &flags.servers, "measure this running cluster instead, in a new topic");
-  parser.Add("--nodes", &flags.nodes, "of each cluster that is started; each has a replica").Range(1, 9);
-  parser.Add("--producers", &flags.producers, "a row for each number").WithCommas().Range(1, 1000);
-  parser.Add("--records", &flags.records, "of 100 bytes in a transaction, spread over the partitions").Range(1, 10'000);
+  parser.Add("--nodes", &flags.nodes, "nodes in each started cluster; each node has a replica").Range(1, 9);
+  parser.Add("--producers", &flags.producers, "numbers of producers; each number gives one row")
+      .WithCommas()
+      .Range(1, 1000);
+  parser.Add("--records", &flags.records, "100-byte records per transaction, spread over the partitions")
+      .Range(1, 10'000);
   parser.Add("--partitions", &flags.partitions).Range(1, 1000);
-  parser.Add("--seconds", &flags.seconds, "of each row").Range(0.1, 1e5);
-  parser.Add("--warmup-seconds", &flags.warmup_seconds, "before each row").Range(0.0, 1e5);
+  parser.Add("--seconds", &flags.seconds, "duration of each row's measurement").Range(0.1, 1e5);
+  parser.Add("--warmup-seconds", &flags.warmup_seconds, "warm-up time before each row").Range(0.0, 1e5);
   parser.Add("--program", &flags.program, "the quorate program");
-  parser.Add("--directory", &flags.directory, "where the data go; on a disk, or syncs cost nothing");
+  parser.Add("--directory", &flags.directory, "folder for the data; use a real disk, or syncs cost nothing");
   parser.Add("--out", &flags.out, "folder for transactions.json");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   CleanUpOnSignals();

@@ -128,16 +128,16 @@ absl::Status Starts(const Flags& flags, Results* results) {
 
 int Main(int argc, char** argv) {
   Flags flags;
-  testing::FlagParser parser("Measures the journal of records: appends, and a start after a crash");
-  parser.Add("--batch", &flags.batches, "bytes of a batch; several").Range(200, 64 << 20);
+  testing::FlagParser parser("Measures the journal (the write-ahead log): appends, and startup after a crash");
+  parser.Add("--batch", &flags.batches, "batch size in bytes; may be given several times").Range(200, 64 << 20);
   parser.Add("--partitions", &flags.partitions).Range(1, 100'000);
-  parser.Add("--in-flight", &flags.in_flight, "appends that wait for their answers").Range(1, 100'000);
-  parser.Add("--seconds", &flags.seconds, "of each cell").Range(0.01, 3600.0);
-  parser.Add("--restart-mb", &flags.restart_megabytes, "written before the start; 0 leaves it out");
-  parser.Add("--compacted-seconds", &flags.compacted_seconds, "of a compacted topic's load; 0 leaves it out");
-  parser.Add("--directory", &flags.directory, "where data goes; a folder is made in it and removed again");
+  parser.Add("--in-flight", &flags.in_flight, "the most appends that may be pending at once").Range(1, 100'000);
+  parser.Add("--seconds", &flags.seconds, "duration of each append measurement").Range(0.01, 3600.0);
+  parser.Add("--restart-mb", &flags.restart_megabytes, "megabytes to write before the restart; 0 skips the restart");
+  parser.Add("--compacted-seconds", &flags.compacted_seconds, "duration of the compaction load; 0 skips that load");
+  parser.Add("--directory", &flags.directory, "parent of the temporary data folder");
   parser.Add("--out", &flags.out, "folder for JSON");
-  parser.Add("--quick", &flags.quick, "a tenth of a second each");
+  parser.Add("--quick", &flags.quick, "very short measurements, as a smoke test");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   if (flags.quick) {
     flags.seconds = 0.1;

@@ -297,10 +297,10 @@ int Main(int argc, char** argv) {
   std::string out;
   bool used = false;
   testing::FlagParser parser("Measures a real cluster of three nodes with many partitions");
-  parser.Add("--partitions", &sizes, "how many, each with three replicas").Range(100, 8'000'000);
-  parser.Add("--used", &used, "each partition takes a record first; else they are dormant");
+  parser.Add("--partitions", &sizes, "numbers of partitions; each partition has three replicas").Range(100, 8'000'000);
+  parser.Add("--used", &used, "write a record to each partition first; otherwise no broker opens them");
   parser.Add("--program", &program, "the quorate program");
-  parser.Add("--directory", &directory, "where data go");
+  parser.Add("--directory", &directory, "folder for the data");
   parser.Add("--out", &out, "folder for JSON");
   if (const std::optional<int> exit_code = parser.Parse(argc, argv)) return *exit_code;
   CleanUpOnSignals();

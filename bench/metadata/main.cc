@@ -18,7 +18,7 @@ int Main(int argc, char** argv) {
   ClusterSize size;
   std::string out;
   bool quick = false;
-  testing::FlagParser parser("Measures the turns of the controller, and of a node that follows it, in a large cluster");
+  testing::FlagParser parser("Measures how long large metadata changes block the controller and a follower");
   parser.Add("--partitions", &size.partitions).Range(1000, 8'000'000);
   parser.Add("--brokers", &size.brokers).Range(3, 1000);
   parser.Add("--per-topic", &size.partitions_per_topic).Range(1, 100);
