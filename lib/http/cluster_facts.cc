@@ -253,7 +253,7 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
   }
   if (KafkaErrorOf(facts.leader) == kafka_errors::kClusterAuthorizationFailed) {
     return {{"unreachable", "this user may not describe the cluster",
-             "Allow it DESCRIBE on the cluster and on all topics"}};
+             "Grant the user DESCRIBE on the cluster and on all topics"}};
   }
   if (!facts.leader.ok()) {
     problems.push_back({"no_quorum", absl::StrCat("the quorum has no leader: ", Cause(facts.leader)),
@@ -272,13 +272,13 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
          absl::StrCat("the transaction of ", QuotedText(ids.front()),
                       " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction),
                       ids.size() > 1 ? absl::StrCat(", like ", ids.size() - 1, " more") : ""),
-         "Run quorate transactions describe; check its producer, and that its partitions take writes"});
+         "Run quorate transactions describe; check its producer, and check that its partitions accept writes"});
   } else if (!facts.held_partitions.empty()) {
     problems.push_back(
         {"transaction_open",
          absl::StrCat("a transaction in ", absl::StrJoin(facts.held_partitions, ", "),
                       " has held read_committed consumers back for over ", absl::FormatDuration(kLongTransaction)),
-         "Run quorate transactions find-hanging --max-transaction-timeout 5, and abort those it lists"});
+         "Run quorate transactions find-hanging --max-transaction-timeout 5, and abort the listed transactions"});
   }
   const auto rank = [](const HealthProblem& problem) {
     return std::find(std::begin(kProblemKinds), std::end(kProblemKinds), problem.kind);

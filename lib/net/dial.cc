@@ -45,7 +45,7 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
 
   void Begin();
   void Cancel() override {
-    thread_->Post([self = shared_from_this()] { self->End(-1, "given up"); });
+    thread_->Post([self = shared_from_this()] { self->End(-1, "the attempt was cancelled"); });
   }
 
  private:

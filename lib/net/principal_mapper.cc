@@ -107,7 +107,7 @@ absl::StatusOr<int> ConsumeGroup(absl::string_view* text, const RE2& regex) {
     return found->second;
   }
   if (text->empty() || !absl::ascii_isdigit(text->front())) {
-    return absl::InvalidArgumentError("has a '$' without a group's number; write \\$ for the sign itself");
+    return absl::InvalidArgumentError("has a '$' without a group number; write \\$ for a literal dollar sign");
   }
   int group = -1;
   while (!text->empty() && absl::ascii_isdigit(text->front())) {
@@ -263,7 +263,7 @@ absl::Status PrincipalMapper::Rule::Parse(absl::string_view* text) {
   if (!regex->ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat("has a regular expression that RE2 refuses (it has no lookaround, backreferences, possessive "
-                     "quantifiers or classes of Java's own): ",
+                     "quantifiers or Java-specific character classes): ",
                      ShownSubject(regex->error())));
   }
   absl::StatusOr<std::vector<ReplacementPart>> parts = ParseReplacement(*result, *regex);

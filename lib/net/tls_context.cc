@@ -218,7 +218,8 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   const std::set<std::string> before = AlternativeNamesOf(previous);
   const std::set<std::string> after = AlternativeNamesOf(next);
   if (!options.allow_name_changes && !std::includes(after.begin(), after.end(), before.begin(), before.end())) {
-    return BadTlsOptions(absl::StrCat(what, "lacks a host name of the old one: restart, or set ssl.allow.san.changes"));
+    return BadTlsOptions(
+        absl::StrCat(what, "lacks a host name that the old certificate has: restart, or set ssl.allow.san.changes"));
   }
   return absl::OkStatus();
 }
@@ -382,7 +383,7 @@ absl::StatusOr<std::shared_ptr<TlsSession>> TlsContext::NewClientSession(const s
   SSL_set_connect_state(ssl.get());
   SSL_set_verify(ssl.get(), SSL_VERIFY_PEER, nullptr);
   if (!SetHost(ssl.get(), host, (*loaded)->verify_host_name)) {
-    return BadTlsOptions(absl::StrCat("'", ShownSubject(host), "' is no host name that a certificate could have"));
+    return BadTlsOptions(absl::StrCat("'", ShownSubject(host), "' isn't a valid host name for a certificate"));
   }
   if (http2) SSL_set_alpn_protos(ssl.get(), BytesOf(kAlpnHttp2), kAlpnHttp2.size());
   return TlsSession::Make(ssl.release(), (*loaded)->mapper);

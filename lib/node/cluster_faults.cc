@@ -36,7 +36,7 @@ absl::Status FailRequest(kafka::Exchange* exchange, wire::ErrorCode error) {
   if constexpr (Request::kKey == wire::ApiKey::kProduce) {
     // A producer with acks=0 expects no response, so a broker can report an error only by closing the connection
     // (K-P1). Returning an error status closes the connection.
-    if (request->acks == 0) return absl::AbortedError("the test has failed a Produce with acks=0");
+    if (request->acks == 0) return absl::AbortedError("the test injected an error into a Produce with acks=0");
   }
   Response response;
   kafka::FillError(*request, error, &response);
@@ -83,7 +83,7 @@ absl::Status RespondWithError(kafka::Exchange* exchange, wire::ErrorCode error) 
     QUORATE_FAIL_WITH(FailGroupRequest, SyncGroup);
     QUORATE_FAIL_WITH(FailGroupRequest, ConsumerGroupHeartbeat);
     default:
-      return absl::AbortedError("the test has failed the request");
+      return absl::AbortedError("the test injected an error into the request");
   }
 #undef QUORATE_FAIL_WITH
 }

@@ -73,9 +73,10 @@ absl::StatusOr<DirectoryId> CheckLogDir(FileSystem* files, const std::string& pa
   if (!read->has_value()) return UnformattedError(path);
   const DirectoryIdentity& identity = **read;
   if (identity.cluster_id != cluster) {
-    return RefuseDirectory(Reason::kWrongCluster, path, ", one of log.dirs, belongs to cluster ",
-                           ReadClusterName(files, path).value_or(identity.cluster_id.ToString()),
-                           ", and the metadata log to another one: correct log.dirs or metadata.log.dir");
+    return RefuseDirectory(
+        Reason::kWrongCluster, path, ", one of log.dirs, belongs to cluster ",
+        ReadClusterName(files, path).value_or(identity.cluster_id.ToString()),
+        ", but the metadata log belongs to a different cluster: correct log.dirs or metadata.log.dir");
   }
   if (identity.node_id != node) {
     return RefuseDirectory(Reason::kWrongReplica, path, ", one of log.dirs, belongs to node ", identity.node_id.value(),
@@ -182,7 +183,8 @@ absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, Fi
   if (options.metadata_log_dir.empty()) {
     if (used->size() == 1) return used->front();
     return node::RefuseDirectory(Reason::kInvalidArgument, "several of log.dirs have a metadata log (",
-                                 absl::StrJoin(*used, ", "), "): name this node's in metadata.log.dir");
+                                 absl::StrJoin(*used, ", "),
+                                 "): set metadata.log.dir to the one that belongs to this node");
   }
   // An empty metadata directory is fine, because the node fetches the log from the voters. The exception is a quorum's
   // only voter, which has no other node to fetch from.

@@ -159,7 +159,7 @@ absl::Status Monitor::Readiness(const NodeStatus& status) const {
 http::ClusterFacts Monitor::OwnFacts(const NodeStatus& status, const QuorumDescription& quorum) const {
   http::ClusterFacts facts;
   if (status.running && quorum.leader == kNoNode) {
-    facts.leader = absl::UnavailableError(absl::StrCat("node ", options_.id.value(), " knows none"));
+    facts.leader = absl::UnavailableError(absl::StrCat("node ", options_.id.value(), " knows of no leader"));
   }
   if (quorum.role == ReplicaRole::kLeader) facts.quorum = quorum;
   facts.disks = sources_.disks();
@@ -562,7 +562,8 @@ std::vector<HealthProblem> CheckHealth(AdminClient& admin) {
     facts.brokers.push_back({broker.id, broker.fenced, broker.in_controlled_shutdown});
   }
   absl::StatusOr<QuorumDescription> quorum =
-      cluster->stale ? absl::UnavailableError("the node that responded reaches no majority") : admin.DescribeQuorum();
+      cluster->stale ? absl::UnavailableError("the node that responded can't reach a majority")
+                     : admin.DescribeQuorum();
   facts.leader = quorum.status();
   if (quorum.ok()) facts.quorum = *std::move(quorum);
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);

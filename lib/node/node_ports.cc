@@ -47,7 +47,7 @@ absl::StatusOr<std::shared_ptr<NodeNetwork>> NodePorts::Configure(NetworkContext
     if (security.protocol() == SecurityProtocol::kPlaintext) continue;
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("this node's network can't secure the listener ", name,
-                                  ": use NewGrpcNodeNetwork, or a wrapper of it that passes Attach and ForNode on"));
+                                  ": use NewGrpcNodeNetwork, or a wrapper that forwards Attach and ForNode to it"));
   }
   if (context.authorize_peer != nullptr && !network->SuppliesPrincipals()) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,

@@ -205,8 +205,8 @@ absl::Status NodeTls::Check(const Alteration& alteration, size_t resource) const
     if (present.key_password.empty()) present.key_password = present.key_store_password;
     const std::string* const text = config::TlsTextField(&present, parts.key);
     if (text == nullptr || !security::SecretsEqual(*text, absl::StripAsciiWhitespace(change.value.value_or("")))) {
-      return RefusedRenewal(
-          absl::StrCat(QuotedText(change.key), " changes only with a restart; at run time, set a store's location."));
+      return RefusedRenewal(absl::StrCat(
+          QuotedText(change.key), " changes only with a restart; at run time, only a store's location can change."));
     }
   }
   for (const std::string& listener : changed) {

@@ -331,7 +331,7 @@ absl::Status Transfer::FindPartition() {
   if (!topic.has_value()) {
     if (is_export_) return Bad(absl::StrCat("this node knows no topic ", import_.topic));
     return Bad(absl::StrCat("this node knows no topic ", import_.topic,
-                            ": create it, with as many partitions as it had, and stop the node only after that"));
+                            ": create it with as many partitions as it had in Kafka, and then stop the node"));
   }
   const std::optional<PartitionInfo> partition = (*image)->FindPartition(topic->id, import_.partition);
   if (!partition.has_value()) {
@@ -408,7 +408,7 @@ absl::Status Transfer::CheckRoom() const {
   const absl::StatusOr<uint64_t> free = import_.files->FreeBytes(target_);
   if (!free.ok() || *free >= bytes) return absl::OkStatus();
   return MakeError(Reason::kDiskFull, Outcome::kNotApplied,
-                   absl::StrCat("the records are copied, which takes ", bytes, " bytes with the reserve, and ", target_,
+                   absl::StrCat("copying the records needs ", bytes, " bytes including the reserve, but ", target_,
                                 " has ", *free, " free"));
 }
 

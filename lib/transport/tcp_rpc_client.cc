@@ -219,7 +219,7 @@ absl::Status TcpRpcClient::Admit(Request* request) {
   ++calls_;
   if (bytes > limits::kRpcMessageBytesMax || request->method.size() > kMethodBytesMax) {
     return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                     absl::StrCat("the request has ", bytes, " bytes, and its method's name ", request->method.size(),
+                     absl::StrCat("the request has ", bytes, " bytes, and its method name has ", request->method.size(),
                                   "; at most ", limits::kRpcMessageBytesMax, " and ", kMethodBytesMax, " are allowed"));
   }
   if (calls_ > kClientCallsMax || bytes_ + bytes > kClientBytesMax) {
