@@ -283,7 +283,7 @@ class MemoryStream final : public httplib::Stream {
 // Removes the byte ranges from the request. Also removes every encoding except gzip from Accept-Encoding. A client
 // could otherwise multiply the response's size by repeating a range, or demand Brotli, which takes seconds for a large
 // response.
-void DropCostlyWishes(httplib::Request& request) {
+void DropCostlyOptions(httplib::Request& request) {
   request.ranges.clear();
   const bool takes_gzip = absl::StrContains(request.get_header_value("Accept-Encoding"), "gzip");
   request.headers.erase("Accept-Encoding");
@@ -316,9 +316,9 @@ class ReadOnlyServer final : public httplib::Server {
     MemoryStream stream(head);
     bool closed = false;
 #ifdef CPPHTTPLIB_VERSION_NUM
-    process_request(stream, "", 0, "", 0, /*close_connection=*/true, closed, &DropCostlyWishes);
+    process_request(stream, "", 0, "", 0, /*close_connection=*/true, closed, &DropCostlyOptions);
 #else
-    process_request(stream, /*close_connection=*/true, closed, &DropCostlyWishes);
+    process_request(stream, /*close_connection=*/true, closed, &DropCostlyOptions);
 #endif
     return stream.TakeOutput();
   }

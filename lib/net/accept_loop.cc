@@ -420,16 +420,16 @@ bool AcceptLoop::HandOverKafka(Pending* pending) {
   return false;
 }
 
-bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_view answer) {
+bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_view response) {
   ++refused_protocol_;
   // Bytes that came encrypted stay out of the log.
   const std::string shown = absl::CHexEscape(pending->bytes.substr(0, pending->secured ? 0 : kShownBytesMax));
   Log(why, absl::StrCat("event=connection_refused port=", port_, " peer=", pending->peer, " reason=", why,
                         " first_bytes=\"", shown, "\""));
-  if (pending->secured && !answer.empty()) answer = pending->tls->Encrypt({answer}).value_or("");
+  if (pending->secured && !response.empty()) response = pending->tls->Encrypt({response}).value_or("");
   // One send suffices, because a new socket's buffer has space for the refusal. If the send fails, the client gets no
   // response.
-  if (answer.empty() || ::send(pending->fd, answer.data(), answer.size(), MSG_NOSIGNAL) < 0) {
+  if (response.empty() || ::send(pending->fd, response.data(), response.size(), MSG_NOSIGNAL) < 0) {
     Close(pending);
     return false;
   }

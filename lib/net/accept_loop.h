@@ -175,8 +175,8 @@ class AcceptLoop {
   bool Drain(Pending* pending);
   bool HandOver(Pending* pending, absl::AnyInvocable<void(AcceptedConnection)>& consumer);
   bool HandOverKafka(Pending* pending);
-  // `answer` is the refusal in the client's protocol. If it is empty, nothing is sent.
-  bool Refuse(Pending* pending, absl::string_view why, absl::string_view answer);
+  // `response` is the refusal in the client's protocol. If it is empty, nothing is sent.
+  bool Refuse(Pending* pending, absl::string_view why, absl::string_view response);
   static Connection TakeConnection(Pending* pending);
   void Close(Pending* pending);
   void Tick(Instant now);

@@ -6,9 +6,9 @@ namespace quorate::net {
 
 bool ByteBudget::EnterOrWait(const void* reader, bool in_frame, Task again) {
   const MutexLock lock(mutex_);
-  // Set anybody_ before reading used_. Release changes used_ first and then reads anybody_. So either this call sees
-  // the freed space, or Release sees the flag and wakes the reader.
-  anybody_ = true;
+  // Set contended_ before reading used_. Release changes used_ first and then reads contended_. So either this call
+  // sees the freed space, or Release sees the flag and wakes the reader.
+  contended_ = true;
   if (HasRoom() || above_ == reader) return true;
   if (in_frame && above_ == nullptr) {
     above_ = reader;
@@ -19,7 +19,7 @@ bool ByteBudget::EnterOrWait(const void* reader, bool in_frame, Task again) {
 }
 
 void ByteBudget::EndFrame(const void* reader, BudgetShare* share) {
-  if (!anybody_) return;
+  if (!contended_) return;
   const MutexLock lock(mutex_);
   if (above_ != reader) return;
   QUORATE_INVARIANT(!share->above_, "bytes=", share->bytes());
@@ -28,7 +28,7 @@ void ByteBudget::EndFrame(const void* reader, BudgetShare* share) {
 }
 
 void ByteBudget::Leave(const void* reader) {
-  if (!anybody_) return;
+  if (!contended_) return;
   {
     const MutexLock lock(mutex_);
     if (above_ != reader) return;
@@ -47,7 +47,7 @@ void ByteBudget::Release(size_t bytes, bool was_above) {
   }
   // Only one reader at a time may exceed the limit. If the released share held that right, another reader can take the
   // right over. So in that case, wake the waiting readers even if the budget is still full.
-  if (was_above || (anybody_ && HasRoom())) Wake();
+  if (was_above || (contended_ && HasRoom())) Wake();
 }
 
 void ByteBudget::Wake() {
@@ -55,7 +55,7 @@ void ByteBudget::Wake() {
   {
     const MutexLock lock(mutex_);
     woken.swap(waiting_);
-    anybody_ = above_ != nullptr;
+    contended_ = above_ != nullptr;
   }
   for (Task& task : woken) std::move(task)();
 }

@@ -49,7 +49,7 @@ class ByteBudget {
 
   const size_t limit_;
   std::atomic<size_t> used_{0};
-  std::atomic<bool> anybody_{false};  // true while a reader waits or exceeds the limit; if false, skip the lock
+  std::atomic<bool> contended_{false};  // true while a reader waits or exceeds the limit; if false, skip the lock
   Mutex mutex_;
   const void* above_ QUORATE_GUARDED_BY(mutex_) =
       nullptr;  // the reader that may exceed the limit; `this` once a share holds that right

@@ -51,7 +51,7 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
  private:
   void OnResolved(const absl::StatusOr<Names::Addresses>& response);
   void StopResolving() {
-    if (std::exchange(requesting_, false)) names_->Forget(this);
+    if (std::exchange(resolving_, false)) names_->Forget(this);
   }
   void TryNext();
   void OnConnected(int attempt);
@@ -71,8 +71,8 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
   const Instant deadline_;
   absl::AnyInvocable<void(Dialled) &&> done_;  // null once it has run
 
-  bool requesting_ = false;
-  Names::Addresses remembered_;  // cached addresses from earlier lookups
+  bool resolving_ = false;
+  Names::Addresses cached_;  // cached addresses from earlier lookups
   std::vector<tcp::endpoint> addresses_;
   size_t next_ = 0;
   int attempt_ = 0;
@@ -92,29 +92,29 @@ void DialImpl::Begin() {
     addresses_.emplace_back(address, to_.port);
     return TryNext();
   }
-  requesting_ = true;
-  remembered_ = names_->Resolve(
+  resolving_ = true;
+  cached_ = names_->Resolve(
       this, to_.host, [thread = thread_, weak = weak_from_this()](const absl::StatusOr<Names::Addresses>& response) {
         thread->Post([weak, response] {
           if (const std::shared_ptr<DialImpl> self = weak.lock()) self->OnResolved(response);
         });
       });
   const Instant now = MonotonicNow();
-  if (remembered_.empty()) {
+  if (cached_.empty()) {
     timer_ =
         thread_->PostAt(deadline_, [self = shared_from_this()] { self->End(-1, "the name isn't resolved in time"); });
   } else {
     const absl::Duration timeout = std::min(kNameTimeout, (deadline_ - now) / 4);
-    timer_ = thread_->PostAt(now + timeout, [self = shared_from_this()] { self->OnResolved(self->remembered_); });
+    timer_ = thread_->PostAt(now + timeout, [self = shared_from_this()] { self->OnResolved(self->cached_); });
   }
 }
 
 void DialImpl::OnResolved(const absl::StatusOr<Names::Addresses>& response) {
-  if (done_ == nullptr || !requesting_) return;
+  if (done_ == nullptr || !resolving_) return;
   StopResolving();  // a late DNS result must not be posted: the I/O thread may be gone by then
   thread_->Cancel(timer_);
-  if (!response.ok() && remembered_.empty()) return End(-1, response.status().message());
-  for (const std::string& text : response.ok() ? *response : remembered_) {
+  if (!response.ok() && cached_.empty()) return End(-1, response.status().message());
+  for (const std::string& text : response.ok() ? *response : cached_) {
     std::error_code bad;
     const asio::ip::address address = asio::ip::make_address(text, bad);
     if (!bad) addresses_.emplace_back(address, to_.port);

@@ -62,9 +62,9 @@ constexpr int kSteps = 3;
 // Calls `begin` with a completion callback, and waits at most `limit` for that callback.
 template <typename Begin>
 void WaitFor(absl::Duration limit, Begin begin) {
-  auto through = std::make_shared<std::promise<void>>();
-  std::future<void> future = through->get_future();
-  begin([through] { through->set_value(); });
+  auto done = std::make_shared<std::promise<void>>();
+  std::future<void> future = done->get_future();
+  begin([done] { done->set_value(); });
   // Cap the wait, because an application may pass an infinite timeout, which would overflow std::chrono's clock.
   future.wait_for(absl::ToChronoMilliseconds(std::min(limit, absl::Hours(24))));
 }
@@ -511,17 +511,17 @@ void DataPlane::OnControllerChanged() {
 void DataPlane::Stop(absl::Duration limit) {
   const std::lock_guard<std::mutex> one_at_a_time(stop_);
   if (stopped_.exchange(true)) return;
-  const bool in_order = limit > absl::ZeroDuration();
+  const bool is_graceful = limit > absl::ZeroDuration();
   if (replicas_ != nullptr) {
-    WaitFor(limit / kSteps, [this](auto through) { replicas_->Stop(std::move(through)); });
+    WaitFor(limit / kSteps, [this](auto done) { replicas_->Stop(std::move(done)); });
   }
   if (server_ != nullptr) server_->Stop(limit / kSteps);
   if (watch_ != nullptr) watch_->SetClient(nullptr);
   if (replica_client_ != nullptr) replica_client_->Stop();
   if (rpc_channel_ != nullptr) rpc_channel_->Stop();
-  if (journal_ != nullptr && in_order) {
+  if (journal_ != nullptr && is_graceful) {
     WaitFor(limit / kSteps,
-            [&](auto through) { journal_->Settle(limit / kSteps, [through](const absl::Status&) { through(); }); });
+            [&](auto done) { journal_->Settle(limit / kSteps, [done](const absl::Status&) { done(); }); });
   }
 }
 

@@ -170,8 +170,8 @@ bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
 // Returns false if this broker's disk hangs. The broker must check its own disk, because other brokers may not notice.
 // A leader notices a follower's hung disk only while records are in flight. And no leader notices if a hung disk keeps
 // a follower from applying metadata.
-bool BrokerProbes::CheckOwnDisk(bool has_witnesses) {
-  const bool hangs = has_witnesses && parts_.write_age() > parts_.bounds.max;
+bool BrokerProbes::CheckOwnDisk(bool has_probe_targets) {
+  const bool hangs = has_probe_targets && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
     parts_.log_sink->Write(LogLevel::kError, "broker",
                            "event=disk_hangs effect=\"the other brokers take over this broker's partitions\"");

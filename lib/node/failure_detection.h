@@ -129,7 +129,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
 
   [[nodiscard]] std::vector<const BrokerInfo*> ChooseTargets(const MetadataImage& image) const;
   [[nodiscard]] bool IsLeftToLagTimeout(NodeId broker, Instant now) const;
-  bool CheckOwnDisk(bool has_witnesses);  // returns false if this broker's disk hangs
+  bool CheckOwnDisk(bool has_probe_targets);  // returns false if this broker's disk hangs
   void ScheduleCheck(Instant now) QUORATE_REQUIRES(mutex_);
   void Check(Instant due);
   void SendProbe(const BrokerInfo& broker);

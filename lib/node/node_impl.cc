@@ -248,7 +248,7 @@ RecordAccess::Parts NodeImpl::PartsForRecords() {
   parts.executors = dependencies_.executors;
   parts.image = [this] { return slot_.Load(); };
   parts.run_on_apply = [this](Task task) { RunOnApply(std::move(task)); };
-  parts.is_in_host = [this] { return IsCalling(); };
+  parts.is_in_application = [this] { return IsCalling(); };
   parts.on_exception = [this](absl::Status why) { HaltBecause(std::move(why)); };
   parts.create_internal_topic = [this](absl::string_view name, Task done) {
     const auto make = name == broker::kGroupsTopic ? kafka::GroupsTopic : kafka::TransactionsTopic;

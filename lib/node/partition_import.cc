@@ -439,9 +439,9 @@ absl::Status Transfer::CopyAndImport() {
   // Drop the idle producers. No client of this cluster uses the imported producer ids. The producer snapshot therefore
   // needs only the open and aborted transactions.
   producers.Expire(/*now_ms=*/INT64_MAX, /*after_ms=*/0);
-  const std::string note = producers.Encode(journal::kProducerSnapshotBytesMax);
-  if (note.size() <= journal::kProducerSnapshotBytesMax) {  // without a snapshot, the broker replays the log
-    status = Wait([&](auto done) { journal->SaveProducerSnapshot(key_, copy->end, note, std::move(done)); });
+  const std::string snapshot = producers.Encode(journal::kProducerSnapshotBytesMax);
+  if (snapshot.size() <= journal::kProducerSnapshotBytesMax) {  // without a snapshot, the broker replays the log
+    status = Wait([&](auto done) { journal->SaveProducerSnapshot(key_, copy->end, snapshot, std::move(done)); });
     if (!status.ok()) return status;
   }
   result_.start = copy->start;

@@ -142,7 +142,7 @@ void RecordAccess::CallApplication(Task call) {
 
 bool RecordAccess::IsInApplication() {
   bool inside = false;
-  WithNode([&](const Running&) { inside = parts_.is_in_host(); });
+  WithNode([&](const Running&) { inside = parts_.is_in_application(); });
   return inside;
 }
 

@@ -35,10 +35,10 @@ class RecordAccess final : public client::LocalNode {
     Random* random = nullptr;
     ExecutorFactory* executors = nullptr;
     std::function<MetadataImagePtr()> image;
-    // `run_on_apply` runs a task on the thread that calls the application's callbacks. `is_in_host` returns true if the
-    // calling thread is inside such a callback.
+    // `run_on_apply` runs a task on the thread that calls the application's callbacks. `is_in_application` returns true
+    // if the calling thread is inside such a callback.
     std::function<void(Task)> run_on_apply;
-    std::function<bool()> is_in_host;
+    std::function<bool()> is_in_application;
     // Receives the exceptions that application code throws.
     std::function<void(absl::Status)> on_exception;
     // Auto-creates a missing topic, as the broker does for Kafka clients. Null if auto-creation is disabled.

@@ -23,7 +23,8 @@ absl::Duration Millis(int64_t value) {
 
 // Returns the dynamic value of a config that holds a duration. The value may be set for this broker or for all brokers.
 // Returns nullopt if there is no dynamic value. The broker then uses the static value in ReplicasOptions.
-std::optional<absl::Duration> TimeSetSince(absl::string_view key, std::initializer_list<const config::Values*> layers) {
+std::optional<absl::Duration> DynamicDuration(absl::string_view key,
+                                              std::initializer_list<const config::Values*> layers) {
   for (const config::Values* values : layers) {
     const auto set = values->find(key);
     if (set == values->end()) continue;
@@ -99,11 +100,11 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   settings.min_compaction_lag = Millis(now.min_compaction_lag_ms);
   settings.max_compaction_lag = Millis(now.max_compaction_lag_ms);
   settings.min_cleanable_dirty_ratio = now.min_cleanable_dirty_ratio;
-  const auto time_set_since = [&](absl::string_view key) {
-    return TimeSetSince(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs()});
+  const auto dynamic_duration = [&](absl::string_view key) {
+    return DynamicDuration(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs()});
   };
-  settings.producer_id_expiration = time_set_since("producer.id.expiration.ms");
-  settings.compaction_interval = time_set_since("log.cleaner.backoff.ms");
+  settings.producer_id_expiration = dynamic_duration("producer.id.expiration.ms");
+  settings.compaction_interval = dynamic_duration("log.cleaner.backoff.ms");
   const auto broker_number = [&](absl::string_view key) {
     return BrokerNumber(key, {&image.BrokerConfigs(broker), &image.ClusterConfigs(), &file});
   };

@@ -59,8 +59,8 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.endpoint = endpoint;
     link.addresses.Reset();
     link.declined_at.clear();
-    link.question = Link::Question::kNone;
-    link.remembered.clear();
+    link.lookup = Link::Lookup::kNone;
+    link.cached.clear();
     link.backoff = context_.options.reconnect_backoff_min;
     link.next_attempt = net::MonotonicNow();
     link.unreachable = false;
@@ -120,11 +120,11 @@ void PeerDialer::BeginStop() {
 }
 
 void PeerDialer::AwaitStop() {
-  std::vector<std::shared_ptr<OutboundStream>> graveyard;  // destroyed outside the lock
+  std::vector<std::shared_ptr<OutboundStream>> ended_streams;  // destroyed outside the lock
   std::unique_lock<std::mutex> lock(mutex_);
   all_gone_.wait(lock, [this] { return outbound_.empty(); });
   links_.clear();
-  graveyard.swap(graveyard_);
+  ended_streams.swap(ended_streams_);
 }
 
 // ---- Dialling ----
@@ -140,7 +140,7 @@ void PeerDialer::DialLoop() {
         if (stopping_) return;
         dirty_ = false;
         wake = CollectWork(net::MonotonicNow(), &work);
-        dead.swap(graveyard_);
+        dead.swap(ended_streams_);
       }
       dead.clear();
       Do(work);
@@ -158,15 +158,15 @@ void PeerDialer::DialLoop() {
 void PeerDialer::Do(const Work& work) {
   for (const auto& stream : work.dial) stream->Start(context_.options.connect_timeout);
   for (const auto& stream : work.give_up) stream->GiveUp();
-  for (const Work::Question& question : work.questions) {
-    const NodeId peer = question.peer;
-    net::Names::Addresses remembered = names_->Resolve(
-        this, question.host, [this, peer, host = question.host](const absl::StatusOr<net::Names::Addresses>& answer) {
-          OnNameResolved(peer, host, answer);
+  for (const Work::Lookup& lookup : work.lookups) {
+    const NodeId peer = lookup.peer;
+    net::Names::Addresses cached = names_->Resolve(
+        this, lookup.host, [this, peer, host = lookup.host](const absl::StatusOr<net::Names::Addresses>& resolved) {
+          OnNameResolved(peer, host, resolved);
         });
     const std::lock_guard<std::mutex> lock(mutex_);
     const auto it = links_.find(peer);
-    if (it != links_.end() && it->second.endpoint.host == question.host) it->second.remembered = std::move(remembered);
+    if (it != links_.end() && it->second.endpoint.host == lookup.host) it->second.cached = std::move(cached);
   }
   DeliverReports();
   for (const Work::Failure& failure : work.failures) {
@@ -213,37 +213,37 @@ Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* w
 // Starts a new round through the peer's addresses. A fresh DNS lookup is preferred, because the peer may have moved. If
 // the lookup is slow, the cached addresses are used.
 Instant PeerDialer::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
-  using Question = Link::Question;
+  using Lookup = Link::Lookup;
   link->refusal_backoff = absl::InfiniteDuration();
   if (net::Names::IsAddress(link->endpoint.host)) {
     link->addresses.Begin({link->endpoint.host});
     return now;
   }
-  if (link->question == Question::kNone) {
-    link->question = Question::kAsked;
-    link->asked_at = now;
-    work->questions.push_back({peer, link->endpoint.host});
+  if (link->lookup == Lookup::kNone) {
+    link->lookup = Lookup::kInFlight;
+    link->lookup_began = now;
+    work->lookups.push_back({peer, link->endpoint.host});
   }
-  if (link->question == Question::kAsked) {
-    const Instant late = link->asked_at + kNameTimeout;
+  if (link->lookup == Lookup::kInFlight) {
+    const Instant late = link->lookup_began + kNameTimeout;
     if (now < late) return late;
-    if (link->remembered.empty()) {
-      const Instant lost = link->asked_at + context_.options.connect_timeout;
+    if (link->cached.empty()) {
+      const Instant lost = link->lookup_began + context_.options.connect_timeout;
       if (now < lost) return lost;
       NoAddress(peer, link, absl::DeadlineExceededError("its name isn't resolved yet"), work);
       return Instant::Infinite();
     }
-    link->answer = link->remembered;
+    link->resolved = link->cached;
   }
-  link->question = Question::kNone;
-  if (!link->answer.ok() && !link->remembered.empty()) link->answer = link->remembered;
-  if (!link->answer.ok()) {
-    NoAddress(peer, link, link->answer.status(), work);
+  link->lookup = Lookup::kNone;
+  if (!link->resolved.ok() && !link->cached.empty()) link->resolved = link->cached;
+  if (!link->resolved.ok()) {
+    NoAddress(peer, link, link->resolved.status(), work);
     link->refusal_backoff = absl::ZeroDuration();
     link->next_attempt = now + NextDelay(link, /*was_up=*/false, now);
     return link->next_attempt;
   }
-  link->addresses.Begin(*link->answer);
+  link->addresses.Begin(*link->resolved);
   return now;
 }
 
@@ -254,14 +254,14 @@ void PeerDialer::NoAddress(NodeId peer, Link* link, const absl::Status& why, Wor
 
 // Runs with the lock of names_ held, usually on a DNS lookup thread.
 void PeerDialer::OnNameResolved(NodeId peer, const std::string& host,
-                                const absl::StatusOr<net::Names::Addresses>& answer) {
+                                const absl::StatusOr<net::Names::Addresses>& resolved) {
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto it = links_.find(peer);
   if (it == links_.end() || it->second.endpoint.host != host) return;
   Link& link = it->second;
-  if (link.question != Link::Question::kAsked) return;
-  link.question = Link::Question::kAnswered;
-  link.answer = answer;
+  if (link.lookup != Link::Lookup::kInFlight) return;
+  link.lookup = Link::Lookup::kDone;
+  link.resolved = resolved;
   Wake();
 }
 
@@ -299,7 +299,7 @@ void PeerDialer::UpdateDetours() {
     link.detour = wanted;
     if (wanted) {
       link.loss_reported = false;
-      Tell(id, true);
+      QueueReport(id, true);
     } else if (!link.up) {
       ReportLost(id, &link);
     }
@@ -309,7 +309,7 @@ void PeerDialer::UpdateDetours() {
 bool PeerDialer::ReportLost(NodeId peer, Link* link) {
   if (link->detour || std::exchange(link->loss_reported, true)) return false;
   context_.disconnects.fetch_add(1, std::memory_order_relaxed);
-  Tell(peer, false);
+  QueueReport(peer, false);
   return true;
 }
 
@@ -353,7 +353,7 @@ void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) 
     link->addresses.Reset();
     link->unreachable = false;
     link->loss_reported = false;
-    if (!std::exchange(link->detour, false)) Tell(stream->peer(), true);
+    if (!std::exchange(link->detour, false)) QueueReport(stream->peer(), true);
     UpdateDetours();
     context_.connects.fetch_add(1, std::memory_order_relaxed);
   }
@@ -369,7 +369,7 @@ void PeerDialer::OnOutboundUp(OutboundStream* stream, const ReplicaKey& remote) 
 void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why) {
   const NodeId peer = stream->peer();
   const bool met_ourselves = peer < kNoNode && stream->met_ourselves();
-  bool told = false;
+  bool reported = false;
   bool was_up = false;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -378,19 +378,19 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
       link->declined_at = stream->address();
       link->next_attempt = net::MonotonicNow();
       link->stream = nullptr;
-      return Bury(stream);
+      return RetireStream(stream);
     }
     if (link != nullptr && !stopping_) {
       was_up = std::exchange(link->up, false);
       link->attempt_deadline = Instant::Infinite();
       // The peer counts as unreachable only after all its addresses have failed.
       if (!was_up && !link->addresses.HasNext()) link->unreachable = true;
-      if (was_up || link->unreachable) told = ReportLost(peer, link);
+      if (was_up || link->unreachable) reported = ReportLost(peer, link);
       UpdateDetours();
     }
   }
   DeliverReports();
-  if (!met_ourselves && (told || IsRefusal(why))) LogFailure(peer, stream->endpoint(), why, was_up);
+  if (!met_ourselves && (reported || IsRefusal(why))) LogFailure(peer, stream->endpoint(), why, was_up);
   if (stream->gave_up()) names_->Doubt(stream->endpoint().host, stream->address());
 
   const std::lock_guard<std::mutex> lock(mutex_);
@@ -405,12 +405,12 @@ void PeerDialer::OnOutboundDone(OutboundStream* stream, const absl::Status& why)
     link->next_attempt = now + delay * Spread(context_.identity.self.id, peer, link->attempts);
     link->stream = nullptr;
   }
-  Bury(stream);
+  RetireStream(stream);
 }
 
-void PeerDialer::Bury(const OutboundStream* stream) {
+void PeerDialer::RetireStream(const OutboundStream* stream) {
   auto it = outbound_.find(stream);
-  graveyard_.push_back(std::move(it->second));
+  ended_streams_.push_back(std::move(it->second));
   outbound_.erase(it);
   if (outbound_.empty()) all_gone_.notify_all();
   Wake();

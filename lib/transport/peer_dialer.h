@@ -76,25 +76,25 @@ class AddressRounds {
   void Begin(std::vector<std::string> addresses) {
     addresses_ = std::move(addresses);
     next_ = 0;
-    patience_ = std::max(patience_ * 2, kFirstPatience);
+    timeout_ = std::max(timeout_ * 2, kFirstPatience);
   }
   // Whether this round has an address that wasn't tried yet.
   [[nodiscard]] bool HasNext() const { return next_ < addresses_.size(); }
   Try Next(absl::Duration connect_timeout) {
-    const absl::Duration patience = addresses_.size() == 1 ? connect_timeout : std::min(patience_, connect_timeout);
+    const absl::Duration patience = addresses_.size() == 1 ? connect_timeout : std::min(timeout_, connect_timeout);
     return {addresses_[next_++], patience};
   }
   // Call after a connection succeeds or the endpoint changes. The next attempt starts from the first round.
   void Reset() {
     addresses_.clear();
     next_ = 0;
-    patience_ = absl::ZeroDuration();
+    timeout_ = absl::ZeroDuration();
   }
 
  private:
   std::vector<std::string> addresses_;
   size_t next_ = 0;
-  absl::Duration patience_;
+  absl::Duration timeout_;
 };
 
 // ---- Peer dialer ----------------------------------------------------------------------------------------------------
@@ -128,10 +128,10 @@ class PeerDialer {
     Endpoint endpoint;
     AddressRounds addresses;  // the addresses of endpoint.host
     // The state of the DNS lookup that precedes a round.
-    enum class Question : uint8_t { kNone, kAsked, kAnswered } question = Question::kNone;
-    Instant asked_at;
-    net::Names::Addresses remembered;  // cached addresses from earlier lookups
-    absl::StatusOr<net::Names::Addresses> answer;
+    enum class Lookup : uint8_t { kNone, kInFlight, kDone } lookup = Lookup::kNone;
+    Instant lookup_began;
+    net::Names::Addresses cached;  // cached addresses from earlier lookups
+    absl::StatusOr<net::Names::Addresses> resolved;
 
     std::shared_ptr<OutboundStream> stream;  // null while waiting
     std::string declined_at;                 // an address that declined the protocol; retry it with the fallback
@@ -153,7 +153,7 @@ class PeerDialer {
   };
   // The work that the dialer's thread does after it has released mutex_.
   struct Work {
-    struct Question {
+    struct Lookup {
       NodeId peer;
       std::string host;
     };
@@ -164,13 +164,13 @@ class PeerDialer {
     };
     std::vector<std::shared_ptr<OutboundStream>> dial;
     std::vector<std::shared_ptr<OutboundStream>> give_up;
-    std::vector<Question> questions;
+    std::vector<Lookup> lookups;
     std::vector<Failure> failures;
   };
 
   void DialLoop();
   void Do(const Work& work);
-  void OnNameResolved(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& answer);
+  void OnNameResolved(NodeId peer, const std::string& host, const absl::StatusOr<net::Names::Addresses>& resolved);
   // The next five methods need mutex_ held. Each returned Instant is the time at which the dialer must check again.
   Instant CollectWork(Instant now, Work* work);
   Instant AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* work);
@@ -179,7 +179,7 @@ class PeerDialer {
   absl::Duration NextDelay(Link* link, bool was_up, Instant now);
 
   // The next three queue reports for the handler, and need mutex_ held.
-  void Tell(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
+  void QueueReport(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
   bool ReportLost(NodeId peer, Link* link);  // returns false if the peer isn't lost, or was already reported
   void UpdateDetours();
   // Passes the queued reports to the handler. No thread is inside this method once AwaitStop has returned.
@@ -188,7 +188,7 @@ class PeerDialer {
 
   // The next four need mutex_ held.
   Link* FindLink(const OutboundStream* stream);
-  void Bury(const OutboundStream* stream);
+  void RetireStream(const OutboundStream* stream);
   Link* FindDetour(NodeId peer);
   void Wake() {
     dirty_ = true;
@@ -212,7 +212,7 @@ class PeerDialer {
   // The streams that were created and haven't reached OnOutboundDone yet.
   absl::flat_hash_map<const OutboundStream*, std::shared_ptr<OutboundStream>> outbound_;
   // Streams that have ended. They wait here because their channels must not be destroyed on gRPC's threads.
-  std::vector<std::shared_ptr<OutboundStream>> graveyard_;
+  std::vector<std::shared_ptr<OutboundStream>> ended_streams_;
 };
 
 }  // namespace quorate::transport
