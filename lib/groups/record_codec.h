@@ -64,8 +64,8 @@ absl::StatusOr<Struct> DecodeValue(absl::string_view value, ValueVersions known)
   wire::Reader in(value);
   const auto version = in.Int<int16_t>();
   if (in.ok() && (version < 0 || version > known.max)) {
-    return absl::DataLossError(
-        absl::StrCat("a value in __consumer_offsets has version ", version, "; known are 0 to ", known.max));
+    return absl::DataLossError(absl::StrCat("a value in __consumer_offsets has version ", version,
+                                            "; the supported versions are 0 to ", known.max));
   }
   Struct fields;
   const char* const failed = wire::ReadFields(wire::ValueOf(fields), version, version >= known.flexible_since, &in);

@@ -123,7 +123,8 @@ class Reply {
   // request's topics, the connection is closed instead.
   void Nothing() && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
-    exchange->amendments.empty() ? exchange->RespondWithNothing() : exchange->Close("a part of it was refused");
+    exchange->amendments.empty() ? exchange->RespondWithNothing()
+                                 : exchange->Close("part of a request with acks=0 was refused");
   }
   // Closes the connection after the responses to earlier requests. `why` is for the log.
   void Close(absl::string_view why) && { std::exchange(exchange_, nullptr)->Close(why); }

@@ -66,7 +66,8 @@ Login::Step Login::OnHandshake(const Call& call) {
   if (!request.ok()) return Violation(request.status().message());
   absl::StatusOr<std::unique_ptr<security::SaslServer>> exchange = accounts_->Begin(request->mechanism, RandomSecret());
   if (exchange.ok() && !principal_.empty() && request->mechanism != ToString(mechanism_)) {
-    exchange = MakeKafkaError(kafka_errors::kIllegalSaslState, "the client logs in again with another mechanism");
+    exchange = MakeKafkaError(kafka_errors::kIllegalSaslState,
+                              "the client tried to re-authenticate with a different SASL mechanism");
   }
   Step step;
   wire::SaslHandshakeResponse response;

@@ -222,8 +222,9 @@ void ClientImpl::SendParked(NodeId broker, int first, std::shared_ptr<const Requ
     }
   }
   if (free.first == kNoNode) {
-    return std::move(done)(MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                                     absl::StrCat(kParkedMax, " requests wait at broker ", broker.value())));
+    return std::move(done)(
+        MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                  absl::StrCat(kParkedMax, " requests are already waiting at broker ", broker.value())));
   }
   Send<Request, Response>(
       free, std::move(request), oldest, timeout,

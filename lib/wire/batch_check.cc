@@ -165,8 +165,9 @@ BatchError CheckBatch(const Batch& batch, const BatchRules& rules, int64_t now_m
     accepted->records = *accepted->repacked;
     header.batch_length = static_cast<int32_t>(kBatchHeaderBytes - kBatchLengthEnd + accepted->records.size());
     if (header.size() > static_cast<size_t>(rules.max_message_bytes)) {
-      return Error(kMessageTooLarge, absl::StrCat("the batch has ", header.size(), " bytes as ", ToString(wanted),
-                                                  ", max.message.bytes is ", rules.max_message_bytes));
+      return Error(kMessageTooLarge,
+                   absl::StrCat("the batch has ", header.size(), " bytes after recompression to ", ToString(wanted),
+                                ", max.message.bytes is ", rules.max_message_bytes));
     }
   }
   accepted->as_sent =

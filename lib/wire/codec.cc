@@ -286,7 +286,7 @@ absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16
                         std::shared_ptr<const void> owner) {
   const Api& api = ApiOf(key);
   if (!api.Serves(version)) {
-    return absl::InvalidArgumentError(absl::StrCat(api.name, " has no version ", version, " here"));
+    return absl::InvalidArgumentError(absl::StrCat(api.name, " version ", version, " isn't supported"));
   }
   Reader in(body, std::move(owner));
   const char* const failed = ReadFields(message, version, api.IsFlexible(version), &in);

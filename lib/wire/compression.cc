@@ -19,7 +19,7 @@ namespace quorate::wire {
 namespace {
 
 absl::Status Broken(Compression compression) {
-  return absl::InvalidArgumentError(absl::StrCat("the records aren't ", ToString(compression), " as the batch says"));
+  return absl::InvalidArgumentError(absl::StrCat("the batch's records aren't valid ", ToString(compression), " data"));
 }
 absl::Status TooLarge(size_t max) {
   return absl::ResourceExhaustedError(absl::StrCat("the records decompress to more than ", max, " bytes"));

@@ -39,7 +39,7 @@ absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame) {
   if (length >= 0) request.header.client_id = std::string(in.Bytes(static_cast<size_t>(length)));
   if (!in.ok()) return absl::InvalidArgumentError("a request's header ends early");
   request.header.api = FindApi(key);
-  if (request.header.api == nullptr) return absl::InvalidArgumentError(absl::StrCat("there is no API ", key));
+  if (request.header.api == nullptr) return absl::InvalidArgumentError(absl::StrCat("unknown API key ", key));
   if (request.header.api->IsFlexible(request.header.api_version)) ReadTags(&in);
   if (!in.ok()) return absl::InvalidArgumentError("a request's header ends early");
   request.body = in.rest();

@@ -142,7 +142,8 @@ std::optional<ConsumerGroupHeartbeatResponse> RefuseHeartbeat(const Caller& call
   if (empty(request.rack_id)) return invalid("RackId can't be empty.");
   const size_t longest =
       std::max({request.group_id.size(), request.member_id.size(), request.instance_id.value_or("").size()});
-  if (longest > kRecordTextMax) return invalid(absl::StrCat("Ids have at most ", kRecordTextMax, " bytes."));
+  if (longest > kRecordTextMax)
+    return invalid(absl::StrCat("GroupId, MemberId and InstanceId can't be longer than ", kRecordTextMax, " bytes."));
   if (request.member_epoch == kEpochOfJoin) {
     if (request.rebalance_timeout_ms == -1) return invalid("RebalanceTimeoutMs must be provided in first request.");
     if (!request.topic_partitions.has_value() || !request.topic_partitions->empty()) {

@@ -33,7 +33,7 @@ void ServeQuorateAdmin(const Backend& backend, ApiTable* table) {
           std::move(reply)({ErrorCodeOf(status), std::move(payload).value_or("")}, status);
         };
         if (std::count(std::begin(kCarriedMethods), std::end(kCarriedMethods), request.method) == 0) {
-          return respond(MakeKafkaError(wire::kInvalidRequest, "QuorateAdmin doesn't carry this method"));
+          return respond(MakeKafkaError(wire::kInvalidRequest, "QuorateAdmin doesn't support this method"));
         }
         CallContext context = WithTimeout(backend, call, request.timeout_ms);
         context.on_controller_listener = call.listener == kControllerListeners;
