@@ -155,7 +155,7 @@ wire::OffsetCommitResponse CommittedOffsets::Write(Event* event, const Group& gr
       const std::string metadata = partition.committed_metadata.value_or("");
       wire::ErrorCode error = refused;
       if (error == wire::kStaleMemberEpoch && known.has_value() &&
-          group.HadAlready(request, {known->id, partition.partition_index})) {
+          group.HasOwnedSinceEpoch(request, {known->id, partition.partition_index})) {
         error = wire::kNone;
       }
       if (!HasPartition(known, partition.partition_index)) {

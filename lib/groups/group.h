@@ -102,7 +102,8 @@ class Group {
   virtual wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) = 0;
   // Called for a commit with an old member epoch. Returns whether the member has owned the partition ever since that
   // epoch. If so, the commit is accepted. Otherwise it fails with STALE_MEMBER_EPOCH.
-  [[nodiscard]] virtual bool HadAlready(const wire::OffsetCommitRequest& /*request*/, const PartitionId& /*id*/) const {
+  [[nodiscard]] virtual bool HasOwnedSinceEpoch(const wire::OffsetCommitRequest& /*request*/,
+                                                const PartitionId& /*id*/) const {
     return false;
   }
   [[nodiscard]] virtual wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& request) const = 0;

@@ -71,12 +71,12 @@ bool Passes(const std::vector<std::string>& filter, const std::string& value) {
 // requests can be handled.
 constexpr absl::Duration kBackoff = absl::Milliseconds(5);
 // The number of offsets checked in one slice, which takes a few milliseconds.
-constexpr size_t kSlice = 20'000;
+constexpr size_t kOffsetsPerSlice = 20'000;
 // An empty group is kept at least this long, or for offsets_check_interval if that is shorter. A tool can then
 // still see the group in the state Empty after its last member has left.
 constexpr absl::Duration kEmptyMin = absl::Minutes(1);
 
-bool IsForgotten(const Event& event, const Group& group) {
+bool IsExpiredGroup(const Event& event, const Group& group) {
   if (group.has_members() || group.busy()) return false;
   const int64_t empty_since = group.UnusedSince("", 0).value_or(INT64_MAX);
   const absl::Duration least = std::min(kEmptyMin, event.options.offsets_check_interval);
@@ -122,7 +122,7 @@ class GroupTable final : public Coordinator {
   Entries::iterator Enter(const std::string& id);
   // Must be called after a group has handled a request or a timer. Removes the group if it isn't needed any more.
   // Otherwise schedules the group's timer, at least `backoff` from now. Returns the next entry.
-  Entries::iterator Settle(Now now, Entries::iterator entry, absl::Duration backoff = absl::ZeroDuration());
+  Entries::iterator Reschedule(Now now, Entries::iterator entry, absl::Duration backoff = absl::ZeroDuration());
 
   absl::Status ReplayOffset(absl::string_view key, std::optional<absl::string_view> value);
   absl::Status ReplayGroup(GroupKind kind, const std::string& id, absl::string_view key,
@@ -132,7 +132,7 @@ class GroupTable final : public Coordinator {
   std::optional<Response> CheckLimits(Event* event, const Caller& caller, const Request& request,
                                       const Entry* known) const;
   void Route(Event* event, const Caller& caller, uint64_t token, const Request& request, Entry* entry);
-  void FitKind(Event* event, const Request& request, Entry* entry);
+  void SwitchKindOnJoin(Event* event, const Request& request, Entry* entry);
   void List(Event* event, uint64_t token, const wire::ListGroupsRequest& request);
 
   void Delete(Event* event, Entry* entry);
@@ -146,7 +146,7 @@ class GroupTable final : public Coordinator {
 
   TopicIds topics_;
   Entries entries_;
-  size_t total_members_ = 0;  // updated by Settle
+  size_t total_members_ = 0;  // updated by Reschedule
   size_t total_offsets_ = 0;
   std::set<std::pair<Instant, absl::string_view>> wakes_;  // the groups' timers; the ids point into entries_
 
@@ -181,7 +181,7 @@ GroupTable::Entries::iterator GroupTable::Enter(const std::string& id) {
   return found != entries_.end() ? found : entries_.try_emplace(id, id, &topics_).first;
 }
 
-GroupTable::Entries::iterator GroupTable::Settle(Now now, Entries::iterator at, absl::Duration backoff) {
+GroupTable::Entries::iterator GroupTable::Reschedule(Now now, Entries::iterator at, absl::Duration backoff) {
   Entry& entry = at->second;
   Instant wake = entry.deletions.empty() ? entry.group->due() : std::min(entry.wake, now.time);
   if (backoff > absl::ZeroDuration()) wake = std::max(wake, now.time + backoff);
@@ -270,7 +270,7 @@ void GroupTable::Start(Now now, MetadataImagePtr image, Effects* out) {
   Event event = Begin(now, out);
   for (auto entry = entries_.begin(); entry != entries_.end();) {
     entry->second.group->Start(&event);
-    entry = Settle(now, entry);
+    entry = Reschedule(now, entry);
   }
   next_sweep_ = now.time;
 }
@@ -302,7 +302,7 @@ void GroupTable::Handle(Now now, const Caller& caller, uint64_t token, Request r
   if (refusal.has_value()) return event.Respond(token, *std::move(refusal));
   const auto entry = Enter(id);
   Route(&event, caller, token, request, &entry->second);
-  Settle(now, entry);
+  Reschedule(now, entry);
 }
 
 std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& caller, const Request& request,
@@ -357,7 +357,7 @@ void GroupTable::Route(Event* event, const Caller& caller, uint64_t token, const
                           Delete(event, entry);
                         },
                         [&](const auto&) {
-                          FitKind(event, request, entry);
+                          SwitchKindOnJoin(event, request, entry);
                           entry->group->Handle(event, caller, token, request);
                         }},
              request);
@@ -365,7 +365,7 @@ void GroupTable::Route(Event* event, const Caller& caller, uint64_t token, const
 
 // Switches the group between the classic and the consumer protocol (KIP-848) when a member joins. An empty group takes
 // the new member's protocol. A classic group of consumers is converted as soon as a KIP-848 member joins (K-G9).
-void GroupTable::FitKind(Event* event, const Request& request, Entry* entry) {
+void GroupTable::SwitchKindOnJoin(Event* event, const Request& request, Entry* entry) {
   GroupKind kind = entry->group->kind();
   const auto* join = std::get_if<wire::JoinGroupRequest>(&request);
   const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
@@ -392,7 +392,7 @@ void GroupTable::EndTransaction(Event* event, uint64_t token, const MarkerReques
     const auto entry = entries_.find(id);
     if (entry == entries_.end()) continue;
     entry->second.offsets.EndTransaction(marker.producer_id, marker.commit);
-    Settle(event->now, entry);
+    Reschedule(event->now, entry);
   }
   groups_in_transaction_.erase(marker.producer_id);
   event->out.marker = marker;
@@ -423,7 +423,7 @@ void GroupTable::OnTime(Now now, Effects* out) {
     if (!entry.deletions.empty()) Delete(&event, &entry);
     entry.group->OnTime(&event);
     // The 1 ms backoff keeps a group that is always due from starving the others.
-    Settle(now, at, absl::Milliseconds(1));
+    Reschedule(now, at, absl::Milliseconds(1));
   }
   if (now.time >= next_sweep_ && !event.IsNearlyFull()) Sweep(&event);
 }
@@ -434,7 +434,7 @@ void GroupTable::OnMetadata(Now now, MetadataImagePtr image, Effects* out) {
   Event event = Begin(now, out);
   for (auto entry = entries_.begin(); entry != entries_.end();) {
     entry->second.group->OnMetadata(&event);
-    entry = Settle(now, entry);
+    entry = Reschedule(now, entry);
   }
   bool some_gone = false;
   for (auto topic = topics_.begin(); topic != topics_.end();) {
@@ -474,17 +474,17 @@ void GroupTable::Sweep(Event* event) {
   size_t scanned = 0;
   for (auto at = entries_.lower_bound(sweep_from_); at != entries_.end();) {
     Entry& entry = at->second;
-    const bool through = entry.offsets.DropUnused(event, *entry.group);
-    if (!through || scanned >= kSlice || event->IsNearlyFull()) {
+    const bool finished = entry.offsets.DropUnused(event, *entry.group);
+    if (!finished || scanned >= kOffsetsPerSlice || event->IsNearlyFull()) {
       sweep_from_ = at->first;
       next_sweep_ = event->now.time + kBackoff;
-      Settle(event->now, at);
+      Reschedule(event->now, at);
       return;
     }
     scanned += 1 + entry.offsets.size();
     const bool is_bare = entry.offsets.empty() && entry.deletions.empty();
-    if (is_bare && IsForgotten(*event, *entry.group)) entry.group->Delete(event);
-    at = Settle(event->now, at);
+    if (is_bare && IsExpiredGroup(*event, *entry.group)) entry.group->Delete(event);
+    at = Reschedule(event->now, at);
   }
   sweep_from_.clear();
   next_sweep_ = event->now.time + event->options.offsets_check_interval;

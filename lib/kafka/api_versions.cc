@@ -22,7 +22,8 @@ bool IsSoftwareText(absl::string_view text) {
 }
 
 // Returns the error with which to refuse the request, or kNone if the request is acceptable (K-B7).
-wire::ErrorCode Objection(const NodeFacts& facts, int16_t version, const wire::ApiVersionsRequest& request) {
+wire::ErrorCode CheckApiVersionsRequest(const NodeFacts& facts, int16_t version,
+                                        const wire::ApiVersionsRequest& request) {
   if (version >= 3 &&
       !(IsSoftwareText(request.client_software_name) && IsSoftwareText(request.client_software_version)))
     return wire::kInvalidRequest;
@@ -70,7 +71,7 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
 wire::ApiVersionsResponse DescribeApis(const ApiTable& table, Listeners listener, const NodeFacts& facts,
                                        int16_t version, const wire::ApiVersionsRequest& request) {
   wire::ApiVersionsResponse response;
-  response.error_code = Objection(facts, version, request);
+  response.error_code = CheckApiVersionsRequest(facts, version, request);
   if (response.error_code != wire::kNone) return response;
   const wire::Api& self = wire::ApiOf(wire::ApiKey::kApiVersions);
   response.api_keys.push_back(RangeOf(self, self.max_version));

@@ -126,8 +126,9 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
 }
 
 // Brokers are exempt, because a throttled broker could drop out of ISRs or be fenced.
-bool Guard::IsExempt(const Call& call, bool claims) const {
-  if (!claims && (call.context.listener != parts_.inter_broker_listener || !HasClientIdOfNode(call))) return false;
+bool Guard::IsExempt(const Call& call, bool claims_broker) const {
+  if (!claims_broker && (call.context.listener != parts_.inter_broker_listener || !HasClientIdOfNode(call)))
+    return false;
   return security::AccessOf(parts_.authorizer.get(), call.context, "")
       .Allows(AclOperation::kClusterAction, security::Resource::Cluster());
 }

@@ -101,8 +101,8 @@ class Guard {
  private:
   void ApplyQuotas(Exchange* exchange, void* request) const;
   void LimitFetch(Exchange* exchange, wire::FetchRequest* request) const;
-  // Whether the caller is exempt from quotas. `claims` is true if the request itself says that it comes from a broker.
-  [[nodiscard]] bool IsExempt(const Call& call, bool claims) const;
+  // Whether the caller is exempt from quotas. `claims_broker` is true if the request has a follower's replica id.
+  [[nodiscard]] bool IsExempt(const Call& call, bool claims_broker) const;
 
   const GuardParts parts_;
 };

@@ -54,11 +54,11 @@ class ClassicJoin {
  private:
   [[nodiscard]] wire::ErrorCode CheckJoin(const Event& event, const wire::JoinGroupRequest& request) const;
   [[nodiscard]] bool HasCapacity(const Event& event, const ClassicMember* known) const;
-  [[nodiscard]] bool Suits(const wire::JoinGroupRequest& request, const ClassicMember* known) const;
+  [[nodiscard]] bool HasCommonProtocol(const wire::JoinGroupRequest& request, const ClassicMember* known) const;
   void GiveId(Event* event, const Joining& joining);
   void Admit(Event* event, const Joining& joining, const std::string& id);
   void JoinAgain(Event* event, const Joining& joining, ClassicMember* member);
-  void ComeBack(Event* event, const Joining& joining, const std::string& old_id);
+  void RejoinStatic(Event* event, const Joining& joining, const std::string& old_id);
   [[nodiscard]] std::vector<std::string> TopicsOf(const ClassicMember& member) const;
   void Update(const Joining& joining, ClassicMember* member);
 
@@ -95,7 +95,7 @@ void ClassicJoin::Join(Event* event, const Joining& joining) {
   }
   if (request.group_instance_id.has_value()) {
     const std::string* const owner = members_.instances().MemberOf(request.group_instance_id);
-    if (owner != nullptr) return ComeBack(event, joining, std::string(*owner));
+    if (owner != nullptr) return RejoinStatic(event, joining, std::string(*owner));
     return Admit(event, joining, MakeMemberId(*request.group_instance_id, &event->random));
   }
   if (joining.caller.version >= kJoinWithId) return GiveId(event, joining);
@@ -112,7 +112,7 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   }
   const ClassicMember* known = members_.Known(request);
   if (!HasCapacity(event, known)) return wire::kGroupMaxSizeReached;
-  if (!Suits(request, known)) return wire::kInconsistentGroupProtocol;
+  if (!HasCommonProtocol(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
   // Refuse new members once the group is too large to store in one record. metadata_bytes() counts every protocol that
   // a member lists, but the record stores only the chosen protocol. The factor 4 makes up for that overcount.
@@ -129,7 +129,7 @@ bool ClassicJoin::HasCapacity(const Event& event, const ClassicMember* known) co
 }
 
 // Returns true if the request lists a protocol that all other members support.
-bool ClassicJoin::Suits(const wire::JoinGroupRequest& request, const ClassicMember* known) const {
+bool ClassicJoin::HasCommonProtocol(const wire::JoinGroupRequest& request, const ClassicMember* known) const {
   if (request.protocol_type.empty() || request.protocols.empty()) return false;
   const size_t others = members_.size() - (known != nullptr ? 1 : 0);
   if (others == 0) return true;
@@ -165,7 +165,7 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
 // Handles the JoinGroup of a static member that has restarted. The member gets a new member id, and requests with the
 // old id are fenced. In a stable group the member keeps its assignment without a rebalance (KIP-345). If the leader is
 // still computing the assignment, the group rebalances, because that assignment would name the old id.
-void ClassicJoin::ComeBack(Event* event, const Joining& joining, const std::string& old_id) {
+void ClassicJoin::RejoinStatic(Event* event, const Joining& joining, const std::string& old_id) {
   const bool led = members_.leader() == old_id;
   ClassicMember* member =
       members_.Rename(event, old_id, MakeMemberId(*joining.request.group_instance_id, &event->random));

@@ -21,7 +21,7 @@ constexpr absl::Duration kNewcomerTimeout = absl::Minutes(5);
 // Returns the time at which the member's session expires. A member that waits for a JoinGroup or SyncGroup response
 // can't send heartbeats, so its session doesn't expire. The exception is a new member, which waits for at most
 // kNewcomerTimeout.
-Instant SilentAt(const ClassicMember& member) {
+Instant SessionExpiry(const ClassicMember& member) {
   const bool waits = member.sync.has_value() || (member.join.has_value() && !member.newcomer);
   return waits ? Instant::Infinite() : member.alive_until;
 }
@@ -124,7 +124,7 @@ bool ClassicMembers::DropLate(Event* event, bool sync_is_over) {
   std::erase_if(pending_, [&](const auto& pending) { return pending.second <= now; });
   std::vector<std::string> gone;
   for (const auto& [id, member] : members_) {
-    if (SilentAt(member) <= now || (member.owes_sync && sync_is_over)) gone.push_back(id);
+    if (SessionExpiry(member) <= now || (member.owes_sync && sync_is_over)) gone.push_back(id);
   }
   for (const std::string& id : gone) Remove(event, id);
   return !gone.empty();
@@ -139,7 +139,7 @@ void ClassicMembers::KeepAlive(Event* event, ClassicMember* member) {
 
 void ClassicMembers::ScheduleWake() {
   for (const auto& [id, until] : pending_) alarm_->WakeAt(until);
-  for (const auto& [id, member] : members_) alarm_->WakeAt(SilentAt(member));
+  for (const auto& [id, member] : members_) alarm_->WakeAt(SessionExpiry(member));
 }
 
 // ---- Waiting ----

@@ -152,7 +152,7 @@ void ConsumerEpochs::OnTime(Event* event) {
       BeginEpoch(event, "the topics changed");
     }
   }
-  if (assigns_alone_) AssignIfDue(event);
+  if (retries_assignment_) AssignIfDue(event);
 }
 
 void ConsumerEpochs::Delete(Event* event) {
@@ -239,8 +239,8 @@ void ConsumerEpochs::AssignIfDue(Event* event) {
   // All target assignments must go into the same record batch. If the current batch lacks space, OnTime retries with a
   // new batch. If the targets are too large even for an empty batch, every member keeps its assignment.
   const bool fits = event->appended_bytes + bytes <= event->RecordBytesMax();
-  assigns_alone_ = !fits && event->appended_bytes > 0;
-  if (assigns_alone_) return alarm_->WakeAt(event->now.time);
+  retries_assignment_ = !fits && event->appended_bytes > 0;
+  if (retries_assignment_) return alarm_->WakeAt(event->now.time);
   next_target_ = event->now.time + event->options.consumer_assignment_interval;
   if (!fits) return;
   at = 0;

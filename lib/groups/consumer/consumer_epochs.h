@@ -91,8 +91,8 @@ class ConsumerEpochs {
   GroupEpochValue epoch_{.epoch = 1};
   TargetEpochValue target_epoch_{.epoch = 1};
   bool logged_ = false;
-  Instant next_target_;         // the earliest time for the assignor's next run
-  bool assigns_alone_ = false;  // the new targets didn't fit into the last batch, so OnTime must retry
+  Instant next_target_;              // the earliest time for the assignor's next run
+  bool retries_assignment_ = false;  // the new targets didn't fit into the last batch, so OnTime must retry
 };
 
 }  // namespace quorate::groups

@@ -135,7 +135,7 @@ wire::JoinGroupResponse JoinClassic(ConsumerMembers& members, ConsumerEpochs& ep
   epochs.Advance(event, member, std::move(info), members.size() != members_before, &owned);
   members.KeepAlive(*event, member);
   // The member must fetch its assignment within its rebalance timeout.
-  if (member->has.state != MemberState::kUnrevoked) members.SetTask(*event, member);
+  if (member->has.state != MemberState::kUnrevoked) members.StartRebalanceTimeout(*event, member);
 
   wire::JoinGroupResponse response;
   response.generation_id = member->has.epoch;
@@ -186,7 +186,7 @@ wire::ErrorCode HeartbeatClassic(ConsumerMembers& members, ConsumerEpochs& epoch
   members.KeepAlive(*event, member);
   epochs.Refresh(event, /*members_changed=*/false);
   if (!HasToJoin(epochs, *member)) return wire::kNone;
-  if (member->done_by.is_infinite()) members.SetTask(*event, member);
+  if (member->done_by.is_infinite()) members.StartRebalanceTimeout(*event, member);
   return wire::kRebalanceInProgress;
 }
 
@@ -370,7 +370,7 @@ wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller,
 // A member may send a commit just before it learns its next epoch from a heartbeat response. Such a commit carries a
 // stale epoch. The coordinator accepts the commit for each partition that the member has owned ever since the stale
 // epoch.
-bool ConsumerGroup::HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
+bool ConsumerGroup::HasOwnedSinceEpoch(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
   const MemberAssignmentValue& has = members_.Find(request.member_id)->has;
   const int32_t epoch = request.generation_id_or_member_epoch;
   const auto had = [&](const std::vector<OwnedPartition>& partitions) {

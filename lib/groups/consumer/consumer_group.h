@@ -45,7 +45,7 @@ class ConsumerGroup final : public Group {
   void OnTime(Event* event) override;
 
   wire::ErrorCode CheckCommit(Event* event, const Caller& caller, const wire::OffsetCommitRequest& request) override;
-  [[nodiscard]] bool HadAlready(const wire::OffsetCommitRequest& request, const PartitionId& id) const override;
+  [[nodiscard]] bool HasOwnedSinceEpoch(const wire::OffsetCommitRequest& request, const PartitionId& id) const override;
   [[nodiscard]] wire::ErrorCode CheckFetch(const wire::OffsetFetchRequest::Group& request) const override;
   [[nodiscard]] wire::ErrorCode CheckDelete(absl::string_view topic) const override;
   [[nodiscard]] std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const override;

@@ -35,7 +35,7 @@ void ConsumerMembers::Start(Event* event) {
     Hold(member.has, 1);
     KeepAlive(*event, &member);
     if (member.has.state != MemberState::kUnrevoked) continue;
-    SetTask(*event, &member);
+    StartRebalanceTimeout(*event, &member);
   }
   topics_.Start(event->now.time);
 }
@@ -88,7 +88,7 @@ ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, con
   if (member_id != old->id && members_.contains(member_id)) Remove(event, member_id);
   ConsumerMember taken = std::move(*old);
   members_.erase(taken.id);
-  LogEnd(event, taken.id);
+  AppendTombstones(event, taken.id);
   taken.id = member_id;
   taken.is_logged = false;
   instances_.Set(taken.info.instance_id, member_id);
@@ -106,7 +106,7 @@ ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, con
   return &member;
 }
 
-void ConsumerMembers::LogEnd(Event* event, const std::string& member_id) const {
+void ConsumerMembers::AppendTombstones(Event* event, const std::string& member_id) const {
   for (const RecordType type :
        {RecordType::kConsumerAssignmentOfMember, RecordType::kConsumerTargetOfMember, RecordType::kConsumerMember}) {
     event->Append(EncodeConsumerKey(type, group_id_, member_id), std::nullopt);
@@ -120,7 +120,7 @@ void ConsumerMembers::Remove(Event* event, const std::string& member_id) {
   members_.erase(found);
   Hold(member.has, -1);
   instances_.Erase(member.info.instance_id);
-  LogEnd(event, member.id);
+  AppendTombstones(event, member.id);
   topics_.Unsubscribe(event, member.info);
 }
 
@@ -147,7 +147,7 @@ void ConsumerMembers::KeepAlive(const Event& event, ConsumerMember* member) {
   alarm_->WakeAt(member->alive_until);
 }
 
-void ConsumerMembers::SetTask(const Event& event, ConsumerMember* member) {
+void ConsumerMembers::StartRebalanceTimeout(const Event& event, ConsumerMember* member) {
   member->done_by = event.now.time + absl::Milliseconds(std::max(member->info.rebalance_timeout_ms, 0));
   alarm_->WakeAt(member->done_by);
 }
@@ -205,7 +205,7 @@ void ConsumerMembers::SetAssignment(Event* event, ConsumerMember* member, Member
   if (next.state != MemberState::kUnrevoked) {
     member->done_by = Instant::Infinite();
   } else if (revokes_more) {
-    SetTask(*event, member);
+    StartRebalanceTimeout(*event, member);
   }
   member->has = std::move(next);
 }

@@ -71,7 +71,7 @@ class ConsumerMembers {
   // Removes members that have missed a deadline. Returns whether a member was removed.
   bool DropLate(Event* event);
   void KeepAlive(const Event& event, ConsumerMember* member);
-  void SetTask(const Event& event, ConsumerMember* member);  // starts the member's rebalance timeout
+  void StartRebalanceTimeout(const Event& event, ConsumerMember* member);
 
   // ---- Subscriptions and partitions ----
   // Replaces the member's subscription and settings with `info`. Returns true if the group needs a new assignment.
@@ -99,7 +99,7 @@ class ConsumerMembers {
  private:
   ConsumerMember* Admit(const Event& event, const Newcomer& newcomer, Refusal* refusal);
   ConsumerMember* TakeOver(Event* event, ConsumerMember* old, const std::string& id);
-  void LogEnd(Event* event, const std::string& id) const;
+  void AppendTombstones(Event* event, const std::string& id) const;
   // Removes the partitions of unsubscribed topics from the member's target assignment.
   void TrimTarget(Event* event, ConsumerMember* member);
   void Hold(const MemberAssignmentValue& assignment, int32_t by);

@@ -61,13 +61,13 @@ TopicSearch::~TopicSearch() = default;
 bool TopicSearch::Continue() {
   ++slices_;
   if (!pattern_->compiled.ok()) return true;
-  bool through = true;
+  bool finished = true;
   int left = pattern_->names_per_slice;
   image_->ForEachTopicFrom(next_, [&](const TopicInfo& topic) {
     if (pattern_->bounded && topic.name > pattern_->last) return false;
     if (left-- == 0) {
       next_ = std::string(topic.name);
-      through = false;
+      finished = false;
       return false;
     }
     if (RE2::FullMatch(re2::StringPiece(topic.name.data(), topic.name.size()), pattern_->compiled)) {
@@ -75,7 +75,7 @@ bool TopicSearch::Continue() {
     }
     return true;
   });
-  return through;
+  return finished;
 }
 
 absl::Status ConsumerTopics::Replay(const std::string& text, std::optional<absl::string_view> value) {
