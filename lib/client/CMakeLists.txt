@@ -1,4 +1,4 @@
-# client_core: a connection in Kafka's protocol, and Producer and Consumer. Records pass through all of it.
+# client_core: Producer, Consumer, and the outgoing connection that speaks Kafka's protocol.
 quorate_room(client_core
   SOURCES batch_sender.cc client_connection.cc consumer.cc errors.cc partition_fetch.cc pending_calls.cc prefetcher.cc
           producer.cc

@@ -26,8 +26,8 @@ struct ProducerStamp {
 };
 
 // A batch of one partition's records. It encodes each record on arrival, and compresses the records once, before the
-// first attempt. A broker in this process keeps the buffer that it receives and modifies it in place, so each retry
-// sends a new copy.
+// first attempt. Each retry sends a new copy of the bytes, because a broker in this process keeps the buffer and
+// modifies it in place.
 class OutgoingBatch {
  public:
   OutgoingBatch(wire::Compression compression, Instant deadline)
@@ -93,7 +93,8 @@ std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
     header_.base_sequence = stamp.sequence;
     header_.crc = wire::CrcOf(header_, absl::string_view(*encoded_).substr(wire::kBatchHeaderBytes));
   }
-  // Rewrite the whole header, because a broker may have changed fields other than the base offset and leader epoch.
+  // Rewrite the whole header. During an earlier attempt, a broker in this process may have changed more fields than
+  // just the base offset and leader epoch.
   wire::WriteBatchHeader(header_, encoded_->data());
   return encoded_;
 }
@@ -136,7 +137,7 @@ namespace {
 constexpr absl::Duration kProduceTimeoutMax = absl::Seconds(30);  // request.timeout.ms
 constexpr size_t kBatchBytesMin = 1024;
 
-// Whether `error` means that the leader expected a different producer id, epoch or sequence. Such an error proves that
+// Whether `error` means that the leader expected a different producer id, epoch or sequence. These errors prove that
 // the current leader doesn't have the batch, even if a former leader stored an earlier attempt.
 bool IsProducerStateMismatch(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
@@ -372,7 +373,7 @@ void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
   Complete(turn, RecordError(result.error_code, batch->outcome(), message));
 }
 
-// Splits a batch that the leader refused as too large or as partly invalid. The valid records can then still be stored.
+// Splits a batch after the leader has refused it as too large or partly invalid, so that the valid records get stored.
 void BatchSender::Split(const Turn& turn, bool is_too_large) {
   Turn next;
   {
@@ -417,8 +418,8 @@ void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& resul
   SendOnWorker(next);
 }
 
-// Starts a timer that fails overdue batches. The timer is needed only if the disk hangs. Otherwise a response arrives
-// by the batch's deadline.
+// Starts a timer that fails overdue batches. The timer matters only if the disk hangs, because in every other case a
+// response or an error arrives by the batch's deadline.
 void BatchSender::WatchLocked(Instant deadline) {
   if (deadline >= watched_) return;
   watched_ = deadline;

@@ -9,8 +9,8 @@
 // and restarts the sequence at 0 (KIP-360).
 //
 // If a partition has no batch in flight, the thread that appends a record also compresses and sends the batch. The
-// node's worker thread compresses and sends the following batches. The thread that delivers the responses can't do that
-// work, because it also writes the journal (the broker's write-ahead log).
+// node's worker thread compresses and sends the following batches. The thread that delivers the responses must not
+// spend time on compression, because it also writes the journal (the broker's write-ahead log).
 //
 // Thread-safe. Only the thread that holds a batch's Turn (the permission to send it) may touch that batch's bytes. The
 // lock guards everything else. The lock is never held while the application is called or a request is sent.
@@ -43,8 +43,8 @@ class BufferBudget {
   [[nodiscard]] bool Fits(size_t bytes) const { return used_.load() + bytes <= max_; }
   void Charge(size_t bytes) { used_.fetch_add(bytes); }
   void Release(size_t bytes);
-  // Waits up to `timeout` until `bytes` fit and an eighth of the buffer is free. Waiting for that eighth avoids a
-  // wake-up and a context switch for every released record.
+  // Waits up to `timeout` until `bytes` fit and at least an eighth of the buffer is free. Without the second condition,
+  // every released record would cause a wake-up and a context switch.
   void AwaitSpace(size_t bytes, absl::Duration timeout);
 
  private:
@@ -85,7 +85,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
               std::shared_ptr<CallbackQueue<Delivery>> callbacks)
       : node_(std::move(node)), options_(options), callbacks_(std::move(callbacks)), budget_(options.buffer_bytes) {}
 
-  // The caller charges each record to this budget before Append. The record's Delivery releases the charge.
+  // The caller charges each record's bytes to this budget before Append. The record's Delivery releases the bytes.
   BufferBudget& budget() { return budget_; }
 
   PartitionPtr AddPartition(absl::string_view topic, int32_t index) QUORATE_EXCLUDES(mutex_);
@@ -110,12 +110,13 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   // Starts the next batch of a partition that has none in flight.
   Turn StartNextLocked(const PartitionPtr& partition) QUORATE_REQUIRES(mutex_);
   [[nodiscard]] bool IsCurrentLocked(const Turn& turn) const QUORATE_REQUIRES(mutex_);
-  // Returns null if the turn's batch is no longer in flight.
+  // Returns the turn's batch, or null if that batch has completed or the sender is closed.
   BatchPtr BatchOf(const Turn& turn);
   void SendOnWorker(const Turn& turn);
   void RetryLater(const Turn& turn);
   void Produce(const Turn& turn, const BatchPtr& batch, const TopicId& topic, NodeId leader, Instant now);
-  // Returns false if the producer has no id yet. The turn is then queued, and its batch is sent once the id arrives.
+  // Returns false if the producer has no id yet. In that case it requests an id, and queues the turn until the response
+  // arrives.
   bool HasProducerId(const Turn& turn);
   void OnProducerId(int64_t id);
   void BumpEpochLocked(Partition* partition) QUORATE_REQUIRES(mutex_);
@@ -136,7 +137,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<PartitionPtr> partitions_ QUORATE_GUARDED_BY(mutex_);
   int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;  // given to each partition that has no producer id yet
-  int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // the epoch at which those partitions start
+  int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // a partition's epoch when it gets producer_id_
   bool requests_id_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<Turn> waiting_for_id_ QUORATE_GUARDED_BY(mutex_);
   Instant watched_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();  // the deadline for which a timer is set

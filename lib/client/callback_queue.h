@@ -32,7 +32,7 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
  public:
   explicit CallbackQueue(std::shared_ptr<LocalNode> node) : node_(std::move(node)) {}
 
-  // Queues a callback. It runs after the earlier ones, once Schedule is called.
+  // Queues a callback. Queued callbacks run in order, once Schedule is called.
   void Push(Callback callback) {
     const MutexLock lock(mutex_);
     due_.push_back(std::move(callback));
@@ -43,8 +43,8 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
     const MutexLock lock(mutex_);
     for (size_t i = 0; i < count; ++i) due_.push_back(make(i));
   }
-  // Arranges for the queued callbacks to run. The caller must hold no lock, because the callbacks run inside this call
-  // if the node has stopped.
+  // Arranges for the queued callbacks to run. If the node has stopped, they run inside this call. The caller must
+  // therefore hold no lock.
   void Schedule() {
     {
       const MutexLock lock(mutex_);

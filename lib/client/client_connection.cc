@@ -35,8 +35,8 @@ constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // Every broker from Kafka 2.4 on supports this version.
 constexpr int16_t kApiVersionsVersion = 3;
-// The first response is small. A TLS server responds to plaintext with an alert, whose first bytes look like a huge
-// frame length. This limit rejects such a length.
+// A TLS server responds to plaintext with an alert, whose first bytes look like a huge frame length. This limit rejects
+// that length. A valid first response (ApiVersions) is much smaller than the limit.
 constexpr size_t kFirstResponseBytesMax = 1u << 20;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
@@ -189,7 +189,7 @@ class ConnectionImpl final : public ClientConnection,
   void AwaitSetupResponseLocked() QUORATE_REQUIRES(mutex_);
   void ConnectLocked() QUORATE_REQUIRES(mutex_);
   void BackOffLocked() QUORATE_REQUIRES(mutex_);
-  // Sends the request. On an error, hands `pending` back through `*back`. The caller must then release the lock, and
+  // Sends the request. On an error, it moves `pending` into `*back`. The caller must then release the lock, and
   // call `back->call.done` with the error.
   absl::Status SendLocked(Pending pending, Pending* back) QUORATE_REQUIRES(mutex_);
   void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);
@@ -213,7 +213,7 @@ class ConnectionImpl final : public ClientConnection,
   Instant login_due_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
   absl::Status login_failure_ QUORATE_GUARDED_BY(mutex_);  // set if stream_ is closing because the login failed
   Instant stands_since_ QUORATE_GUARDED_BY(mutex_);
-  // An established connection broke, and it isn't known yet whether the peer is down.
+  // True while the connection is finding out whether the peer is down, after a disconnect or a call to CheckAlive.
   bool lost_ QUORATE_GUARDED_BY(mutex_) = false;
   Instant lost_at_ QUORATE_GUARDED_BY(mutex_);
   bool gone_ QUORATE_GUARDED_BY(mutex_) = false;  // the peer refused the last connection attempt
@@ -314,7 +314,7 @@ void ConnectionImpl::Connect(absl::Duration after) {
     const MutexLock lock(self->mutex_);
     if (self->stopped_ || self->state_ == State::kReady) return;
     if (self->gone_ && !std::exchange(self->lost_, true)) self->lost_at_ = net::MonotonicNow();
-    // The caller needs a fresh result now, so drop the backoff of earlier failures.
+    // Skip the backoff from earlier failures, because the caller wants to know now whether the broker is up.
     self->backoff_.Reset();
     self->next_attempt_ = Instant();
     if (self->state_ == State::kIdle || self->thread_->Cancel(self->attempt_timer_)) self->ConnectLocked();

@@ -1,12 +1,13 @@
 // File: client/client_connection.h
 //
-// An outgoing connection to another broker. It connects at the first call, negotiates API versions, logs in, and then
+// An outgoing connection to a Kafka listener. It connects at the first call, negotiates API versions, logs in, and then
 // pipelines calls. Responses arrive in the order of the calls. The connection logs in again before its SASL session
 // expires.
 //
 // A broken connection fails all its calls and reconnects at once. If the reconnect is refused, the broker is considered
-// down, and `on_gone` runs. Later attempts use a growing backoff, and each call waits for a connection until its
-// deadline. A timeout closes the connection, because the missing response blocks all later responses.
+// down, and `on_gone` runs. Later attempts use a growing backoff. A call waits for the next attempt, and fails if that
+// attempt fails or the call's deadline passes. If a sent request times out, the connection closes, because the missing
+// response blocks all later responses.
 //
 // Thread-safe. The calling thread writes the request. `done` runs exactly once, mostly on the I/O thread, never with a
 // lock held.
@@ -50,15 +51,15 @@ struct ClientConnectionOptions {
   absl::Duration connect_timeout = absl::Seconds(2);
   absl::Duration backoff_min = absl::Milliseconds(10);
   absl::Duration backoff_max = absl::Milliseconds(500);
-  // The default is no limit: each request sets a size limit for its response, and memory is allocated only as bytes
-  // arrive.
+  // By default the response size is unlimited. That is safe, because each request sets a size limit for its own
+  // response, and memory is allocated only as bytes arrive.
   size_t response_bytes_max = INT32_MAX;
 };
 
 struct ClientCall {
   const wire::Api* api = nullptr;
   int16_t oldest = 0;          // the peer must support this version or a newer one
-  int16_t newest = INT16_MAX;  // the highest version to use; lower it if later versions change the meaning
+  int16_t newest = INT16_MAX;  // the highest version to use; lower it if later versions change the request's meaning
   absl::Duration timeout;
   // Encodes the whole frame, in the version that the header names. Runs once, unless the call fails first.
   absl::AnyInvocable<std::vector<BufferSlice>(const wire::RequestHeader&) &&> encode;
@@ -71,7 +72,7 @@ struct ClientCall {
   absl::AnyInvocable<void(absl::StatusOr<Response>) &&> done;
 };
 
-// Whether a call failed because the peer accepted the connection, but didn't respond to ApiVersions as a Kafka server.
+// Whether a call failed in the handshake: the peer accepted the connection, but didn't respond like a Kafka server.
 [[nodiscard]] bool IsHandshakeFailure(const absl::Status& status);
 // Whether a call failed because either side refused the other's certificate or login. A retry won't help.
 [[nodiscard]] bool IsSecurityFailure(const absl::Status& status);

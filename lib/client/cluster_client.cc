@@ -19,8 +19,9 @@ namespace quorate::client {
 namespace {
 
 constexpr absl::Duration kConnectTimeoutMax = absl::Seconds(4);
-// With several bootstrap servers, each gets this long to respond before the next one is tried. The limit doubles after
-// each round in which none responded. A slow connection loses nothing, because its setup continues meanwhile.
+// With several bootstrap servers, the client waits this long for a server's response before it tries the next server.
+// The limit doubles whenever all servers have been tried without a response. A slow server's connection setup continues
+// in the background, so a later attempt doesn't start from scratch.
 constexpr absl::Duration kFirstProbeMax = absl::Seconds(1);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
 constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // retry.backoff.ms
@@ -28,8 +29,8 @@ constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps th
 // After an error, the client retries only if at least this much time is left. With less time, the retry would only time
 // out. The threshold is capped at a quarter of the call's timeout.
 constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
-// A leader election takes less time than this. If a partition stays leaderless for longer, the client treats it as
-// offline and returns the other partitions' results.
+// If a partition stays leaderless for this long, the client treats it as offline and returns the other partitions'
+// results. An ordinary leader election takes less time.
 constexpr absl::Duration kLeaderWaitMax = absl::Seconds(5);
 constexpr size_t kKeysPerBatchMax = 5000;
 constexpr int8_t kControllerEndpoints = 2;  // EndpointType of DescribeCluster
@@ -59,7 +60,7 @@ absl::Status Explain(const Endpoint& server, const absl::Status& error) {
   return MakeError(DetailOf(error).value_or(StatusDetail()), absl::StrCat(error.message(), hint));
 }
 
-// A connection reports a refused certificate as kUnreachable. Report kRefused instead, because the server is running.
+// ClientConnection reports a refused certificate as kUnreachable. Return kRefused instead, because the server is up.
 absl::Status ExplainRefusal(const Endpoint& server, const absl::Status& error) {
   if (security::IsLoginFailure(error)) return WithContext(server.Address(), error);
   const absl::Status refusal = MakeError(Reason::kRefused, Outcome::kNotApplied, error.message());
@@ -238,7 +239,7 @@ absl::Status ClusterClient::Retry(const Route& route, Effect effect, const Deadl
     const bool all_had_their_try = any_responded || !any_cut_short;
     if ((!route.retries && all_had_their_try) || unsuitable == endpoints.size()) return GiveUp(errors, deadline, false);
     if (!all_had_their_try) probe_timeout *= 2;
-    // Every server has failed, so back off before the next round.
+    // Every server has failed, so back off before trying them all again.
     WaitUntil(std::min(SystemClock()->Now() + delay, deadline.at));
   }
 }
@@ -260,8 +261,8 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
       const absl::Status status = !outcomes.ok()            ? outcomes.status()
                                   : outcomes->contains(key) ? outcomes->at(key)
                                                             : MismatchedResponse();
-      // Retry after UNKNOWN_TOPIC_OR_PARTITION too. The bootstrap server knows the partition, so the leader just hasn't
-      // learned of it yet.
+      // Retry after UNKNOWN_TOPIC_OR_PARTITION too. The partition exists, because the bootstrap server has just named
+      // its leader. The error only means that the leader's metadata lags.
       const bool is_new = KafkaErrorOf(status) == wire::kUnknownTopicOrPartition;
       if (status.ok() || !(is_new || MayRepeat(status, effect))) pending.erase(key);
       statuses[key] = status;
@@ -323,8 +324,9 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
     return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
   };
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
-    // A hung broker loses its partitions long before it is fenced, so it must not use up the call's time. A broker that
-    // leads nothing is asked too, because the bootstrap server's metadata may lag.
+    // Give each broker only a part of the timeout. A hung broker stays in this list until it is fenced, but its
+    // partitions move to other brokers much sooner. Also query a broker that seems to lead no partition, because the
+    // bootstrap server's metadata may lag.
     const bool may_lead = MayLead(*before, id);
     Server hurried = broker;
     const absl::Duration share = may_lead ? timeout_ / 3 : std::min(timeout_ / 3, kFirstProbeMax);
@@ -334,7 +336,7 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
     if (!may_lead && (timed_out || WasNotReached(status)) && hurried.deadline < broker.deadline) continue;
     if (timed_out && hurried.deadline < broker.deadline) {
       status = check_unmoved();
-      if (status.ok()) status = list(broker);  // it may just be slow
+      if (status.ok()) status = list(broker);  // no coordinator has moved, so the broker may just be slow
     }
     if (!status.ok()) return status;
   }

@@ -5,8 +5,9 @@
 //
 //   auto response = cluster->Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), Effect::kIdempotent);
 //
-// Each attempt asks the next bootstrap server where the request should go, starting with the server that responded
-// last. No metadata is cached, so a retry always finds a leader that has moved.
+// Each attempt looks up the request's destination on a bootstrap server. The first attempt uses the server that
+// responded last, and each retry uses the next server. The client caches no metadata, so a retry notices when a leader
+// has moved.
 //
 // Thread-safe. Calls block.
 #ifndef QUORATE_CLIENT_CLUSTER_CLIENT_H_
@@ -52,8 +53,8 @@ struct Route {
     return {.kind = Kind::kCoordinator, .key_type = type, .key = std::move(key)};
   }
 
-  // Lets the route also select a server that must be called over gRPC. Use it for requests that earlier quorate
-  // releases serve only over gRPC.
+  // Allows the route to select a server that speaks only gRPC. Use it for requests that earlier quorate releases serve
+  // only over gRPC.
   [[nodiscard]] Route OrRpc() && {
     accepts_rpc = true;
     return std::move(*this);
@@ -129,8 +130,9 @@ class ClusterClient {
   absl::StatusOr<Statuses<std::string>> SendToCoordinators(CoordinatorType type, const std::vector<std::string>& keys,
                                                            Effect effect, SendBatch<std::string> send);
 
-  // Calls `list` for each unfenced broker, to list what it coordinates. A partition of the coordinators' topic that
-  // moves between two of these calls may be in neither response. In that case the result is a retriable error.
+  // Calls `list` for each unfenced broker. `list` fetches the groups or transactions that the broker coordinates. If a
+  // partition of __consumer_offsets or __transaction_state changes its leader meanwhile, the listing may miss that
+  // partition's entries. In that case this function returns a retriable error.
   absl::Status ForEachCoordinator(const Server& bootstrap, CoordinatorType type,
                                   absl::FunctionRef<absl::Status(const Server&)> list);
 

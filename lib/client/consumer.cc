@@ -218,7 +218,7 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
     prefetcher_->Assign({});
   }
   // The wait below ends when `token` is destroyed. That happens when LeaveGroup completes, or when the node stops and
-  // drops the task.
+  // drops the task that holds the token.
   const auto left = std::make_shared<std::promise<void>>();
   const std::future<void> future = left->get_future();
   std::shared_ptr<void> token(nullptr, [left](void*) { left->set_value(); });

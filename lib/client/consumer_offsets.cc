@@ -118,8 +118,8 @@ absl::Status GroupError(const std::string& group, wire::ErrorCode error) {
                    error == wire::kUnknownMemberId ? " refuses: only its members may commit" : " refuses"));
 }
 
-// The response has the topics and partitions in request order. The partitions of a deleted topic (UNKNOWN_TOPIC_ID) get
-// kNoOffset.
+// Extracts the committed offsets from the response, which lists the topics and partitions in request order. The
+// partitions of a deleted topic (UNKNOWN_TOPIC_ID) get kNoOffset.
 absl::StatusOr<Positions> PositionsOf(const std::string& group, const std::vector<TopicPartition>& partitions,
                                       const absl::StatusOr<wire::OffsetFetchResponse>& response) {
   if (!response.ok()) return response.status();

@@ -25,8 +25,8 @@ namespace quorate::client {
 
 using Membership = GroupMembership;
 
-// Maps each topic name to the topic's id at the time of the consumer's read. Commits send that id. So if a topic is
-// deleted and recreated, the old topic's offsets are never committed for the new topic.
+// Maps each topic name to the id that the topic had when the consumer read it. A commit includes that id. So if a topic
+// is deleted and recreated, the old topic's offsets are never committed for the new topic.
 using TopicIds = std::map<std::string, TopicId>;
 
 // Fetches the group's committed offsets. `done` runs once, on any thread, unless the node stops first.

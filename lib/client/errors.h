@@ -1,6 +1,6 @@
 // File: client/errors.h
 //
-// Builds the statuses that the clients return.
+// Builds the error statuses that Producer, Consumer and AdminClient return.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CLIENT_ERRORS_H_

@@ -270,7 +270,8 @@ void GroupMember::SendLeave(const std::string& member_id, Instant deadline, std:
 
 namespace {
 
-// Later versions of the consumer protocol only append fields, which eager rebalancing doesn't need.
+// The version of the subscription and assignment formats. Later versions only append fields that eager rebalancing
+// doesn't need.
 constexpr int16_t kConsumerProtocolVersion = 0;
 constexpr int32_t kNoUserData = -1;
 

@@ -51,10 +51,10 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
 
   // Call it once at the start, and once after each kRevoked or kLost.
   void Join();
-  // Ends the membership for good. The member holds `token` until the coordinator responds or the member gives up. The
-  // caller can thus wait for the token's destruction.
+  // Leaves the group permanently. The member releases `token` when the coordinator responds or the member gives up. To
+  // wait for that moment, the caller waits for the token's destruction.
   void Leave(std::shared_ptr<void> token);
-  // Records that the application has polled, which restarts max_poll_interval.
+  // Call it whenever the application polls. It restarts max_poll_interval.
   void OnPoll();
   std::optional<GroupEvent> TakeEvent();
 
@@ -95,7 +95,7 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   std::vector<TopicPartition> partitions_;
   bool owns_ = false;          // kAssigned was reported, and Join hasn't been called since
   bool revokes_ = false;       // kRevoked or kLost was reported since the last Join
-  TopicShapes assigned_from_;  // the topics as this member saw them when it assigned; empty unless it is the leader
+  TopicShapes assigned_from_;  // the topics at the time of the last assignment; empty unless this member is the leader
   Instant last_response_;      // the time of the last response that kept the session alive
 
   Mutex mutex_;
@@ -105,8 +105,8 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
 
 // ---- Group assignor -------------------------------------------------------------------------------------------------
 //
-// These functions encode and decode the subscriptions and assignments that the members of a classic consumer group
-// exchange, and run the group leader's assignors. The formats and the results match those of Kafka's clients.
+// The members of a classic consumer group exchange subscriptions and assignments. These functions encode and decode
+// both, and run the group leader's assignors. The formats and the results match those of Kafka's clients.
 //
 // The functions keep no state, so any thread may call them.
 

@@ -1,11 +1,11 @@
 // File: client/local_node.h
 //
 // The interface through which Producer and Consumer use the quorate node in their own process. A request for this
-// node's own broker is a function call, without a socket or an encoding. The node sends a request for another broker
-// over its own connections.
+// node's own broker is a function call, without a socket or an encoding. A request for another broker goes over the
+// node's connection to that broker.
 //
-// The application may keep a producer longer than its node. When the node stops, it closes its clients. From then on
-// View and Now return nullopt, tasks are dropped, and requests fail with kShuttingDown.
+// A producer or consumer may outlive its node. When the node stops, it closes all its producers and consumers. From
+// then on, View and Now return nullopt, tasks are dropped, and requests fail with kShuttingDown.
 //
 // Thread-safe. A request's `done` runs once, on any thread, perhaps inside the call, and must not block.
 #ifndef QUORATE_CLIENT_LOCAL_NODE_H_
@@ -31,7 +31,7 @@
 
 namespace quorate::client {
 
-// The time that a broker's response may take beyond the timeout in the request.
+// A client waits this much longer for a response than the timeout that it has put in the request.
 inline constexpr absl::Duration kResponseGrace = absl::Seconds(5);
 
 // The node's time and metadata at one moment.
@@ -78,7 +78,7 @@ class LocalNode {
   // Runs `call` on the thread for application code, or on the calling thread once the node has stopped.
   virtual void CallApplication(Task call) = 0;
   [[nodiscard]] virtual bool IsInApplication() = 0;
-  // Whether the calling thread can safely wait for the node. This is so if the node has threads of its own, and the
+  // Whether the calling thread can safely wait for the node. Returns true if the node has threads of its own, and the
   // caller isn't inside one of the node's callbacks.
   [[nodiscard]] virtual bool MayBlock() = 0;
   virtual void ReportException(const absl::Status& status) = 0;
@@ -91,7 +91,7 @@ class LocalNode {
                        Instant deadline, Done<wire::ProduceResponse> done) = 0;
   virtual void Fetch(NodeId broker, wire::FetchRequest request, Done<wire::FetchResponse> done) = 0;
   virtual void ListOffsets(NodeId broker, wire::ListOffsetsRequest request, Done<wire::ListOffsetsResponse> done) = 0;
-  // These send a request to its group's coordinator. The request must name exactly one group, and give each topic's
+  // These send a request to the group coordinator. The request must name exactly one group, and give each topic's
   // name and id. While the group has no coordinator, the calls fail with COORDINATOR_NOT_AVAILABLE and trigger the
   // creation of __consumer_offsets.
   virtual void ToCoordinator(std::shared_ptr<const wire::OffsetCommitRequest> request, absl::Duration timeout,

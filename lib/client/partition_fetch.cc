@@ -20,7 +20,7 @@ namespace {
 constexpr absl::Duration kFetchWaitMax = absl::Minutes(5);
 constexpr absl::Duration kFetchRetryInterval = absl::Milliseconds(10);
 constexpr int32_t kListOffsetsTimeoutMs = 5000;
-constexpr absl::Duration kRemoteWaitMax = absl::Seconds(1);  // short, because a broker limits its waiting fetches
+constexpr absl::Duration kRemoteWaitMax = absl::Seconds(1);  // short, because a broker caps how many fetches wait
 
 int64_t TimestampOf(const ReadFrom& from) {
   switch (from.kind()) {
@@ -169,7 +169,7 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
     return Fail(wire::kNotLeaderOrFollower, "it is being closed");
   }
   wire::FetchResponse::PartitionData& data = response.responses[0].partitions[0];
-  // This node's replica is a follower, and may be lagging or may have lost records. Fetch from the leader before
+  // If this node's replica is a follower, it may be lagging or may have lost records. Fetch from the leader before
   // reporting that the offset doesn't exist.
   const bool lacks_offset = data.error_code == wire::kOffsetOutOfRange || data.error_code == wire::kNotLeaderOrFollower;
   if (lacks_offset && is_local_ && leader_ != node_->id()) return Attempt(true);

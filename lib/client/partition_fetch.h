@@ -1,8 +1,8 @@
 // File: client/partition_fetch.h
 //
 // Fetches records of one partition, from the replica on this node or else from the leader, and decodes them. If the
-// start position isn't an offset (the beginning, the end or a time), a ListOffsets request to the leader resolves it
-// first. After a transient error, such as a leader election, the fetch is retried until `wait_max` has passed. Calls
+// start position is the beginning, the end or a time, a ListOffsets request to the leader first turns it into an
+// offset. After a transient error, such as a leader election, the fetch is retried until `wait_max` has passed. Calls
 // may come from any thread.
 #ifndef QUORATE_CLIENT_PARTITION_FETCH_H_
 #define QUORATE_CLIENT_PARTITION_FETCH_H_
@@ -46,7 +46,7 @@ struct RawRecords {
 bool IsMissing(const NodeView& view, NodeId self, const TopicPartition& partition);
 
 // `done` runs on any thread, perhaps inside the call, and must not block. It runs once, unless the node stops first. If
-// the disk hangs, it runs late.
+// the disk hangs, `done` may run long after `wait_max`.
 void FetchPartition(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done);
 
 // Checks and decompresses the batches, and leaves out control batches and the records of aborted transactions (K-F5).

@@ -41,7 +41,7 @@ class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
  private:
   struct Call {
     OnFailure fail;
-    Instant deadline;  // a last resort; the call completes earlier unless a disk hangs
+    Instant deadline;  // the call fails at this time; that should happen only if a disk hangs
   };
 
   void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);

@@ -69,8 +69,8 @@ Prefetcher::Assigned Prefetcher::StartLocked(const std::optional<NodeView>& view
     assigned.topic = topic->id;
     assigned.awaited = view->serves_records && DependsOnPresent(from);
   } else if (from.has_value() && from->kind() == ReadFrom::Kind::kEnd) {
-    // The partition is unknown here, but may get records before this node learns of it. Start at the current time
-    // instead of the log end, so that those records aren't skipped.
+    // This node doesn't know the partition yet, and producers may write to it in the meantime. Start at the current
+    // time instead of the log end, so that their records aren't skipped.
     assigned.from = ReadFrom::Time(view->wall_time);
   }
   return assigned;

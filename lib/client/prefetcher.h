@@ -30,7 +30,7 @@ std::optional<ReadFrom> ResetOf(OffsetReset policy);
 
 class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
  public:
-  // The start position of each partition. With nullopt, the partition reports an error until Seek sets a position.
+  // The start position of each partition. If a position is nullopt, Take reports an error until Seek sets a position.
   using Starts = std::vector<std::pair<TopicPartition, std::optional<ReadFrom>>>;
 
   Prefetcher(std::shared_ptr<LocalNode> node, ConsumerOptions options)
@@ -91,7 +91,8 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   uint64_t last_generation_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool interrupted_ QUORATE_GUARDED_BY(mutex_) = false;
   TopicPartition first_to_take_ QUORATE_GUARDED_BY(mutex_);  // the partition that didn't fit into the last Take
-  // True after Take has returned an error. The next Take then prefers records, so that errors can't starve records.
+  // True after Take has returned an error. The next Take prefers records, so that a failing partition can't starve the
+  // healthy partitions.
   bool records_first_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 

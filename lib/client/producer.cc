@@ -35,14 +35,16 @@ constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(10);
 constexpr size_t kRecordOverhead = 96;
 // A blocked SendOrWait checks this often whether its record fits or the producer has been closed.
 constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
-// Send queues an error callback for each record that it refuses. Once this many are queued, Send slows down to limit
-// the memory that the callbacks use.
+// Send queues an error callback for each record that it refuses. Once this many callbacks are queued, Send slows down
+// to limit their memory use.
 constexpr size_t kQueuedRefusalsMax = 4096;
 constexpr absl::Duration kRefusalDelay = absl::Milliseconds(1);
 // The key in Topic::held for records whose topic is unknown. The other keys are partition indexes.
 constexpr int32_t kWholeTopic = -1;
 
-// ---- Partitioning: it matches Kafka's clients, so a key goes to the same partition whichever client sends it ----
+// ---- Partitioning --------------------------------------------------------------------------------------
+//
+// A key goes to the same partition as it does with Kafka's Java producer.
 
 uint32_t ByteAt(absl::string_view bytes, size_t at) { return static_cast<unsigned char>(bytes[at]); }
 
@@ -152,7 +154,7 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
  private:
   using Turn = BatchSender::Turn;
 
-  // A record whose partition can't be chosen yet.
+  // A record that waits until its topic or partition appears in the metadata.
   struct HeldRecord {
     std::optional<int32_t> partition;
     std::optional<std::string> key;
@@ -248,7 +250,7 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
   const size_t bytes = ChargeOf(record);
   Turn turn;
   {
-    const MutexLock lock(mutex_);  // blocks Close, so the node's clock() and image() stay valid
+    const MutexLock lock(mutex_);  // keeps Close waiting, so the node's clock() and image() stay valid
     if (absl::Status refused = AdmitLocked(record, bytes); !refused.ok()) return refused;
     if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done);
         !refused.ok()) {

@@ -78,8 +78,8 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     }
   }
   absl::StatusOr<Server> server = Server{.endpoint = endpoint, .deadline = deadline, .speaks_kafka = true};
-  // Send ApiVersions again, in a newer version than the connection's handshake used. The handshake's v3 omits features
-  // whose lowest level is 0. One of them is quorate.version, which identifies a quorate server.
+  // The feature quorate.version identifies a quorate server. The connection's handshake doesn't reveal that feature,
+  // because ApiVersions v3 omits features whose lowest level is 0. So send ApiVersions again, in a newer version.
   const absl::StatusOr<wire::ApiVersionsResponse> apis = ApiVersions(*server);
   if (apis.ok()) {
     const auto offers = [&](wire::ApiKey key) {

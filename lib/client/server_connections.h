@@ -2,8 +2,8 @@
 //
 // Owns the admin client's connections, and sends requests on them without retrying. Probe() finds out whether a server
 // speaks Kafka's protocol or only gRPC, and whether it offers QuorateAdmin. QuorateAdmin is an extra API that carries
-// quorate's own admin calls over Kafka's protocol. If the server lacks that API, the client sends those calls over
-// gRPC. gRPC uses the same TLS settings, and is never used if a SASL login is configured.
+// quorate's own admin calls over Kafka's protocol. If the server lacks QuorateAdmin, the client sends those calls over
+// gRPC, with the same TLS settings. A client with a SASL login never falls back to gRPC.
 //
 // A server handles each connection's requests one at a time, so each concurrent call gets its own connection.
 //
@@ -82,8 +82,8 @@ class ServerConnections {
   }
   absl::StatusOr<wire::ApiVersionsResponse> ApiVersions(const Server& server);
 
-  // Calls a method of proto/quorate/v1/admin.proto once, through QuorateAdmin or gRPC. `on_progress`, if set, reports
-  // the leader's pending voter change while the call lasts.
+  // Calls a method of proto/quorate/v1/admin.proto once, through QuorateAdmin or gRPC. While the call is in flight,
+  // `on_progress` (if set) periodically receives the state of the leader's pending voter change.
   absl::StatusOr<std::string> CallMethod(const Server& server, const char* method, const std::string& payload,
                                          const OnProgress& on_progress = nullptr);
 
@@ -108,7 +108,7 @@ class ServerConnections {
 
   Mutex mutex_;
   std::map<std::string, Server> probed_ QUORATE_GUARDED_BY(mutex_);  // by address
-  // The thread and the gRPC client are made at their first use.
+  // `thread_` and `rpc_` are created when they are first needed.
   std::unique_ptr<net::IoThread> thread_ QUORATE_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<ClientConnection>> all_ QUORATE_GUARDED_BY(mutex_);
   std::multimap<std::string, std::shared_ptr<ClientConnection>> idle_ QUORATE_GUARDED_BY(mutex_);  // by address

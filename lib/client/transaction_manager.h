@@ -37,7 +37,7 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
 
   // Adds a record to the open transaction, and wraps `done` to track its result. Fails if no transaction is open.
   absl::Status Admit(Producer::Done* done) QUORATE_EXCLUDES(mutex_);
-  // Reports that a record was refused, so the open transaction can no longer commit.
+  // Call it when the producer refuses a record. It prevents the open transaction from committing.
   void OnRecordLost(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
   // Fails a pending Begin or End with `cause`. It only queues the callback, so the caller must call
   // CallbackQueue::Schedule.

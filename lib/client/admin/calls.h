@@ -5,8 +5,10 @@
 //
 // Topic changes and leader elections use Kafka's APIs. They fall back to gRPC if the server runs an earlier quorate
 // release (Server::needs_rpc). Some other calls need a feature that Kafka's messages lack, such as a linearizable read,
-// a timeout, a field or a dry run. Those calls use a method of admin.proto if the server is quorate, and Kafka's API if
-// the server is Apache Kafka. Calls may come from any thread. The functions block.
+// a timeout, an extra field or a dry run. Those calls use a method of admin.proto if the server is quorate, and Kafka's
+// API if the server is Apache Kafka.
+//
+// Any thread may call the functions. They block.
 #ifndef QUORATE_CLIENT_ADMIN_CALLS_H_
 #define QUORATE_CLIENT_ADMIN_CALLS_H_
 

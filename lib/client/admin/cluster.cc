@@ -90,8 +90,8 @@ Results<wire::MetadataResponse::Broker> ListBrokersOnce(ClusterClient& cluster) 
   return std::move(metadata->brokers);
 }
 
-// Returns the Server to send a broker's requests to. Each broker gets its own deadline, so that a hanging broker
-// doesn't use up the time of the others.
+// Returns the target for requests to `broker`. Each broker gets its own deadline, so that a hung broker doesn't use up
+// the other brokers' time.
 Server ServerOf(const wire::MetadataResponse::Broker& broker, const ClusterClient& cluster) {
   return {.endpoint = {"", broker.host, static_cast<uint16_t>(broker.port)},
           .id = NodeId(broker.node_id),
@@ -106,7 +106,7 @@ absl::StatusOr<ClusterDescription> DescribeKafkaCluster(ClusterClient& cluster, 
   ClusterDescription description;
   description.cluster_id = *id;
   // A controller's response identifies the active controller, but lists no brokers. A broker's response has a random
-  // broker's id in `controller_id`, so in that case DescribeKafkaQuorum below finds the real controller.
+  // broker's id in `controller_id`, so the code below gets the real controller from DescribeKafkaQuorum.
   if (!server.is_broker) {
     description.controller = NodeId(response->controller_id);
     return description;
@@ -118,7 +118,8 @@ absl::StatusOr<ClusterDescription> DescribeKafkaCluster(ClusterClient& cluster, 
     to.rack = broker.rack.value_or("");
     to.endpoints.push_back({"", broker.host, static_cast<uint16_t>(broker.port)});
   }
-  // Without a quorum the broker holds DescribeQuorum until it times out. The description is useful all the same.
+  // If the controllers have no quorum, the broker doesn't respond to DescribeQuorum until the request times out. Wait
+  // only briefly, because the description is useful even without the controller's id.
   constexpr absl::Duration kQuorumWaitMax = absl::Seconds(2);
   Server briefly = server;
   briefly.deadline = std::min(server.deadline, Deadline::After(kQuorumWaitMax).at);

@@ -22,8 +22,8 @@ std::string BrokerOf(const ConfigResource& resource) {
   return resource.type == ConfigResource::Type::kBroker ? resource.name : "";
 }
 
-// Finds the entry for `resource` in a response. Tries the index `likely` first. Apache Kafka may order the entries
-// differently from the request, so a search follows if that entry doesn't match.
+// Finds the entry for `resource` in a response. It tries the index `likely` first, and then searches all entries,
+// because Apache Kafka may order them differently from the request.
 template <typename Part>
 const Part* FindPart(const std::vector<Part>& parts, const ConfigResource& resource, size_t likely) {
   const auto matches = [&](const Part& part) {
@@ -65,8 +65,8 @@ Results<ResourceDescription> DescribeAtKafka(ClusterClient& cluster, const Serve
   return descriptions;
 }
 
-// Describes the resources at `indexes` in `all`, and stores the results there. The resources are split over several
-// requests, so that no response becomes too large.
+// Fills in the descriptions at `indexes` in `all`. The resources are split over several requests, so that no response
+// becomes too large.
 absl::Status DescribeSome(ClusterClient& cluster, const Route& route, absl::Duration timeout,
                           const std::vector<size_t>& indexes, std::vector<ResourceDescription>* all) {
   for (size_t begin = 0; begin < indexes.size(); begin += requests::kResourcesPerDescription) {
@@ -101,8 +101,8 @@ absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDesc
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("there is no broker '", broker, "'"));
 }
 
-// Returns the route to a controller of Apache Kafka, which describes its own settings as those of a broker. Returns
-// `otherwise` if the bootstrap server isn't such a controller, or doesn't know the id.
+// Returns the route to the Apache Kafka controller with the node id `id`. Kafka treats a controller's settings as a
+// broker resource. Returns `otherwise` if the bootstrap server isn't a Kafka controller, or doesn't know the id.
 absl::StatusOr<Route> RouteToKafkaController(ClusterClient& cluster, const std::string& id,
                                              const absl::Status& otherwise) {
   const auto attempt = [&](const Server& server) -> absl::StatusOr<Route> {
@@ -193,7 +193,7 @@ Results<ResourceDescription> DescribeConfigs(ClusterClient& cluster, const std::
   if (by_broker.empty()) return all;
   const absl::StatusOr<ClusterDescription> description = DescribeCluster(cluster);
   if (!description.ok()) return description.status();
-  // Each of several brokers gets a third of the timeout, so that a hung one doesn't hold up the others' results.
+  // If there are several brokers, each gets a third of the timeout. That limits how long a hung broker delays the call.
   const absl::Duration share = by_broker.size() > 1 ? timeout / 3 : timeout;
   for (const auto& [broker, indexes] : by_broker) {
     absl::StatusOr<Route> route = RouteToBroker(broker, *description);

@@ -106,7 +106,7 @@ absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, cons
 }
 
 // Copies each partition's status from the response into `offsets`. A retriable coordinator error affects all
-// partitions, so it is returned as the error of the whole call, which is then retried.
+// partitions, so this function returns it as the error of the whole attempt. ClusterClient then retries.
 template <typename Topics>
 Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, const Topics& topics) {
   std::map<TopicPartition, absl::Status> statuses;
@@ -127,8 +127,8 @@ Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, cons
 }  // namespace
 
 Results<GroupListing> ListGroups(ClusterClient& cluster) {
-  // Each broker lists the groups that it coordinates. If a broker fails, its groups may move to another, so a retry
-  // asks all brokers again.
+  // Each broker lists the groups that it coordinates. A retry queries all brokers again, because a failed broker's
+  // groups may have moved to any other broker.
   const auto attempt = [&](const Server& bootstrap) -> Results<GroupListing> {
     std::vector<GroupListing> groups;
     const auto list = [&](const Server& broker) {
@@ -234,7 +234,7 @@ Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::s
   wire::OffsetDeleteRequest request;
   request.group_id = group;
   for (const auto& [topic, indexes] : ByTopic(partitions)) {
-    // Check the length here, because no version of OffsetDelete can encode a very long string.
+    // Check the name's length on the client, because no version of OffsetDelete can encode a very long string.
     if (topic.size() > limits::kTopicNameBytesMax) {
       return MakeKafkaError(wire::kInvalidTopicException,
                             absl::StrCat("a topic name must have at most ", limits::kTopicNameBytesMax, " bytes"));
