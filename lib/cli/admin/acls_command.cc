@@ -189,8 +189,8 @@ std::string AclsMisuse(const AclsArgs& args) {
     return absl::StrCat("A '--resource-pattern-type' value of '", AclName(args.pattern_type),
                         "' is not valid when adding acls");
   }
-  // --add, --producer, --consumer and --operation require a principal. Kafka's tool accepts --remove --operation
-  // without a principal, but then removes all ACLs of the resource.
+  // --add, --producer, --consumer and --operation require a principal. This is stricter than Kafka's tool, which
+  // accepts --remove --operation without a principal and then removes all ACLs of the resource.
   if (!has_principal && (args.add || has_role || !args.operations.empty())) {
     return "You must specify one of: --allow-principal, --deny-principal";
   }

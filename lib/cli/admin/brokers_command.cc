@@ -41,8 +41,8 @@ std::string StateOf(const BrokerDescription& broker) {
 }
 
 // Returns the cordoned brokers, which get no new replicas. A cordon is part of a broker's own configuration, so this
-// sends one request to each broker. It uses a short timeout and ignores errors, so that one faulty broker can't block
-// the listing.
+// function sends one request to each broker. It uses a short timeout and ignores errors, so that one faulty broker
+// can't block the listing.
 std::set<NodeId> FindCordoned(const Context& context, AdminClientOptions options, const ClusterDescription& cluster) {
   options.timeout = std::min(options.timeout, absl::Seconds(2));
   const auto admin = context.make_admin(std::move(options));

@@ -16,7 +16,7 @@
 
 namespace quorate::cli {
 
-// One command changes either quotas or credentials.
+// The changes that one command requests. A command changes either quotas or credentials, never both.
 struct ClientConfigChanges {
   std::map<std::string, std::optional<double>> quotas = {};
   std::vector<ScramUserChange> credentials = {};

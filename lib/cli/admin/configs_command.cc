@@ -45,7 +45,7 @@ struct EntityOptions {
 };
 
 // Pairs each --entity-type with an --entity-name or --entity-default, by their order. Returns a usage error, or an
-// empty text.
+// empty string.
 std::string ResolveEntities(const CLI::App& command, const EntityOptions& typed, ConfigsArgs* args) {
   std::vector<QuotaName> names;
   auto name = typed.names.begin();
@@ -113,7 +113,7 @@ std::string Misuse(const ConfigsArgs& args) {
   return "";
 }
 
-// The cluster knows broker 1 only as "1", whereas Kafka's tool also accepts "01".
+// Normalizes a broker id such as "01" to "1". Kafka's tool accepts both forms, but the cluster accepts only "1".
 ConfigResource BrokerNamed(const std::string& name) {
   int32_t id = 0;
   return {ConfigResource::Type::kBroker, absl::SimpleAtoi(name, &id) ? absl::StrCat(id) : name};
@@ -179,7 +179,7 @@ int Describe(const ConfigsArgs& args, AdminClient& admin, const Context& context
       (args.format == OutputFormat::kJson ? *context.err : *context.out)
           << "The topic '" << ShownText(resource.resource.name) << "' doesn't exist and doesn't have dynamic config.\n";
       if (args.format != OutputFormat::kJson) return kExitOk;
-    }  // else: deleted between being listed and being described
+    }  // otherwise, the topic was deleted after ListTopics returned it
   }
   if (!shown.empty() || failures.empty()) PrintConfigs(*context.out, args.format, shown, args.all);
   for (const absl::Status& failure : failures) FailConfigs(context, failure);

@@ -87,8 +87,8 @@ absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, 
     const PartitionName name{entry["topic"].get<std::string>(), entry["partition"].get<int32_t>()};
     if (!assignments.emplace(name, std::move(replicas)).second) return bad("whose partition is listed twice");
   }
-  // Kafka's tool writes log_dirs into its rollback files. Those files must stay usable, so a named directory causes
-  // only a warning.
+  // quorate can't place a replica in a given directory. Only warn about that, because Kafka's tool writes log_dirs into
+  // its rollback files, and those files must stay usable.
   if (names_directory)
     Warn(context, absl::StrCat("the log_dirs of ", path, " are ignored: each broker chooses its own"));
   return assignments;
@@ -148,7 +148,7 @@ absl::Status ApplyBrokerList(const ReassignArgs& args, Layout* layout) {
   return absl::OkStatus();
 }
 
-// The cluster accepts a reassignment to a broker that is down, but can't complete it.
+// The cluster accepts a reassignment to a stopped broker, but can't complete the move until that broker is back.
 void WarnOfStoppedTargets(const ReplicaAssignments& targets, const ClusterPlacement& placement,
                           const Context& context) {
   std::set<NodeId> stopped;
@@ -315,7 +315,7 @@ absl::Status RunReassign(const ReassignArgs& args, const Context& context) {
   if (!admin.ok()) return admin.status();
   if (args.list) return PrintReassignments(**admin, context);
   if (args.generate) return GenerateReassignments(args, **admin, context);
-  // Without partitions, --verify and --cancel only clear the brokers' throttles.
+  // For --verify and --cancel, the file may list no partitions. These actions then only clear the brokers' throttles.
   const absl::StatusOr<ReplicaAssignments> targets =
       ReadReassignmentFile(context, args.reassignment_file, !args.execute);
   if (!targets.ok()) return targets.status();

@@ -27,7 +27,8 @@ struct ClusterPlacement {
   std::map<PartitionName, ReassignmentDescription> ongoing;
 };
 
-// Cordons take a request to each running broker, and only planners need them. Without them, no broker `accepts`.
+// Whether ReadPlacement finds out which brokers are cordoned (closed to new replicas). That costs one request per
+// running broker, and is needed only for planning. With kSkip, Layout::Broker::accepts is false for every broker.
 enum class Cordons : uint8_t { kRead, kSkip };
 
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordons);
@@ -35,12 +36,12 @@ absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordo
 bool HasCordon(const ResourceDescription& broker);
 
 // Limits replication to `rate` bytes per second on each broker. The limit covers the reassignments in `targets` and
-// those already in progress. Apache Kafka can't configure a broker that is down, so both functions skip such a broker
-// with a warning.
+// those already in progress. Apache Kafka can't configure a broker that is down, so SetThrottles and ClearThrottles
+// skip that broker with a warning.
 absl::Status SetThrottles(AdminClient& admin, const Context& context, const ClusterPlacement& placement,
                           const ReplicaAssignments& targets, int64_t rate);
 // Deletes the throttle rates from all brokers, and the lists of throttled replicas from `topics`. Returns the brokers
-// that it didn't skip.
+// whose rates it cleared.
 absl::StatusOr<std::vector<NodeId>> ClearThrottles(AdminClient& admin, const Context& context,
                                                    const ClusterPlacement& placement,
                                                    const std::set<std::string>& topics);

@@ -21,7 +21,7 @@ namespace quorate::cli {
 namespace {
 
 constexpr absl::Duration kMovePollInterval = absl::Milliseconds(250);
-// The command tolerates an outage of this length, enough for a restart of the whole cluster.
+// The command keeps waiting through a cluster outage of this length, which is enough for a restart of all nodes.
 constexpr absl::Duration kMoveOutageMax = absl::Minutes(10);
 constexpr size_t kInternalReplicasMax = 3;  // by default, the controller grows an internal topic to this many replicas
 constexpr absl::string_view kResumeHint = "Moves that have started go on; run the same command again to resume";
@@ -124,7 +124,7 @@ class ReplicaMover {
     if (options_.throttle.has_value())
       status = SetThrottles(admin_, context_, placement_, targets_, *options_.throttle);
     if (status.ok()) status = StartReassignments(admin_, new_targets_, true);
-    // A cluster that is too old for reassignments has no moves to resume.
+    // If the cluster is too old for reassignments, no move has started, so leave out kResumeHint.
     if (ReasonOf(status) == Reason::kUnsupportedVersion || KafkaErrorOf(status) == kafka_errors::kUnsupportedVersion) {
       return Fail(context_, status);
     }
@@ -263,7 +263,7 @@ absl::Status SetCordon(AdminClient& admin, NodeId broker, bool is_cordoned) {
       admin.AlterConfigs({{{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}, {change}}}, false);
   if (!results.ok()) return results.status();
   const absl::Status status = results->empty() ? absl::OkStatus() : results->front().status;
-  // A broker that is gone or down gets no new replicas anyway.
+  // Ignore the error if the broker is unregistered or down, because it gets no new replicas anyway.
   const bool is_down = is_cordoned && KafkaErrorOf(status) == kafka_errors::kBrokerNotAvailable;
   return is_down || KafkaErrorOf(status) == kafka_errors::kBrokerIdNotRegistered ? absl::OkStatus() : status;
 }
@@ -322,7 +322,8 @@ int Decommission(const MoveArgs& args, AdminClient& admin, const Context& contex
   if (status.ok()) status = CheckDecommission(broker, mover.placement());
   if (status.ok() && !args.options.dry_run) {
     status = SetCordon(admin, broker, true);
-    // The broker is now cordoned, so it gets no new replicas. Plan again, to cover any that it got just before.
+    // The cordon keeps new replicas off the broker. Plan again, to include any replica that was placed there between
+    // the first plan and the cordon.
     if (status.ok()) status = mover.Plan();
   }
   if (!status.ok()) return Fail(context, status);
@@ -404,7 +405,7 @@ int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t facto
   if (absl::Status status = mover.Plan(); !status.ok()) return Fail(context, status);
   const int exit_code = mover.Run();
   if (exit_code != kExitOk || options.dry_run) return exit_code;
-  // A topic's deletion ends its moves too.
+  // Deleting a topic also ends its moves, which looks like success. So check that the topics still exist.
   for (const TopicDescription& topic : admin.DescribeTopics(topics).value_or(std::vector<TopicDescription>())) {
     if (KafkaErrorOf(topic.status) != kafka_errors::kUnknownTopicOrPartition) continue;
     return Fail(context, absl::StrCat("the topic ", topic.name, " was deleted meanwhile"));
@@ -430,8 +431,8 @@ std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>&
     }
   }
   if (stranded.empty()) return "";
-  // CheckDecommission refuses a stopped broker that has a partition's only replica. In that case the user must first
-  // restart the broker or delete the topic.
+  // `brokers decommission` refuses a stopped broker that has a partition's only replica. In that case the user must
+  // first restart the broker or delete the topic.
   const std::string remedy = only_there.empty() ? std::string("To replace them, run")
                                                 : absl::StrCat("It has the only replica of ", ListSome(only_there),
                                                                ": start it again, or delete these topics. Then run");

@@ -33,8 +33,8 @@ void AddRebalanceCommand(CLI::App* cluster, Context* context);
 int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t factor, const MoveOptions& options,
                             OutputFormat format, AdminClient& admin, const Context& context);
 
-// Returns a warning about the replicas of `topics` that remain on `broker` after the broker is unregistered. Returns an
-// empty string if there are none.
+// Returns a warning that lists the partitions of `topics` that still have a replica on the unregistered `broker`.
+// Returns an empty string if there are none.
 std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>& topics);
 
 }  // namespace quorate::cli

@@ -154,7 +154,7 @@ class BalancingPass {
 
  private:
   // A topic's surplus is its replica count on the source broker minus its replica count on the destination. FindMovable
-  // looks for a topic with a surplus of at least 2, then of at least 1, and then for any topic. So the most unevenly
+  // searches for a topic with a surplus of at least 2, then at least 1, and then for any topic. So the most unevenly
   // spread topics move first.
   static constexpr std::array<int, 3> kTopicSurpluses = {2, 1, INT32_MIN};
 

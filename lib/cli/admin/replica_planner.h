@@ -43,8 +43,8 @@ inline constexpr char kInternalTopicHint[] =
 absl::Status PlanEvacuation(const std::set<NodeId>& leaving, Layout* layout);
 
 // Adds or drops replicas until each partition of `topics` has `factor` replicas. New replicas are placed as in
-// PlanEvacuation. Out-of-sync replicas are dropped first, then replicas that share a rack, and the preferred leader
-// last.
+// PlanEvacuation. The planner drops out-of-sync replicas first, then replicas on stopped or cordoned brokers, then
+// replicas that share a rack. Among equal candidates, it keeps the preferred leader.
 absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t factor, Layout* layout);
 
 // First spreads each partition's replicas over the racks. Then balances replicas and preferred leaders across the

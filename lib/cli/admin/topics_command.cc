@@ -251,8 +251,8 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
 }
 
 // Lists the reassignments in progress. A reassignment lasts only while some replica is outside the ISR, so the request
-// is skipped if all ISRs are full. The request is also skipped if the node runs an earlier release. A missing `elr`
-// (eligible leader replicas) field reveals such a node.
+// is skipped if all ISRs are full. It is also skipped if the partitions have no `elr` (eligible leader replicas) field,
+// which means that the node runs an earlier release.
 OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topics, AdminClient& admin) {
   const bool may_move = std::ranges::any_of(topics, [](const TopicDescription& topic) {
     return !topic.stale && std::ranges::any_of(topic.partitions, [](const PartitionDescription& partition) {
@@ -285,7 +285,7 @@ int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context)
         return FailTopic(args, context, topic.status);
       } else if (named && !args.topic.empty()) {
         missing.push_back(topic.name);
-      }  // else: deleted between being listed and being described
+      }  // otherwise, the topic was deleted after ListTopics returned it
     }
   }
   std::sort(shown.begin(), shown.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
@@ -312,7 +312,7 @@ int Alter(const TopicsArgs& args, AdminClient& admin, const Context& context) {
       wanted[i].assignments.emplace(all->begin() + static_cast<std::ptrdiff_t>(old), all->end());
     }
   }
-  // The controller limits the partitions that one request may create.
+  // Split the topics over several requests, because the controller limits how many partitions one request may create.
   const auto per_request =
       std::max<ptrdiff_t>(1, static_cast<ptrdiff_t>(limits::kRecordsPerOperationMax) / *args.partitions);
   std::vector<TopicResult> results;
@@ -367,7 +367,7 @@ int Delete(const TopicsArgs& args, AdminClient& admin, const Context& context) {
       }
     }
   }
-  // Kafka's tool says nothing when a topic was deleted.
+  // Like Kafka's tool, the human-readable output is empty after a successful deletion.
   if (args.format == OutputFormat::kJson) *context.out << Json{{"deleted", std::move(deleted)}}.dump(2) << '\n';
   if (CheckMissing(args, context, missing) != kExitOk) exit_code = kExitFailure;
   return exit_code;

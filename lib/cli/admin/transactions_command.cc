@@ -37,7 +37,7 @@ struct TransactionsArgs {
 struct TransactionsTable {
   std::vector<std::string> columns = {};
   std::vector<std::vector<nlohmann::ordered_json>> rows = {};
-  std::vector<std::string> failures = {};  // one for each partition that the rows don't cover
+  std::vector<std::string> failures = {};  // an error message for each partition that couldn't be searched
 };
 using TableOrError = absl::StatusOr<TransactionsTable>;
 
@@ -124,7 +124,7 @@ TableOrError AbortOneTransaction(AdminClient& admin, const TransactionsArgs& arg
   return TransactionsTable();
 }
 
-// Without this warning, the empty result for a mistyped id would read as "nothing hangs".
+// A mistyped --broker-id gives an empty result. Without this warning, the user would conclude that nothing hangs.
 void WarnOfUnknownBroker(const Context& context, AdminClient& admin, NodeId broker) {
   const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
   if (!cluster.ok() || std::ranges::count(cluster->brokers, broker, &BrokerDescription::id) > 0) return;
@@ -149,7 +149,7 @@ absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admi
 }
 
 // Finds hanging transactions. A transaction hangs if it is still open in a partition, but its coordinator doesn't list
-// that partition. In addition, the producer's last write must be older than the maximum transaction timeout.
+// that partition. A transaction is skipped if the producer has written within the maximum transaction timeout.
 TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs& args) {
   const absl::StatusOr<std::vector<TopicPartition>> partitions = PartitionsToSearch(admin, args);
   if (!partitions.ok()) return partitions.status();

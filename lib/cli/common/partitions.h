@@ -4,6 +4,7 @@
 // JSON files of Kafka's tools. Some commands also need an offset for each partition in the JSON file:
 //
 //   {"partitions": [{"topic": "mail", "partition": 0, "offset": 7}], "version": 1}
+//
 // The functions keep no state and have no side effects.
 #ifndef QUORATE_CLI_COMMON_PARTITIONS_H_
 #define QUORATE_CLI_COMMON_PARTITIONS_H_

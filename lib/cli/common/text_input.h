@@ -43,7 +43,7 @@ class TextDecoder {
 // Decodes a whole file with a TextDecoder.
 std::string DecodeText(absl::string_view bytes);
 
-// Strips the commas and spaces that a script's loop leaves at the end of a list. Kafka's tools ignore them too.
+// Strips trailing commas and spaces from a list, because scripts often leave them. Kafka's tools ignore them too.
 inline absl::string_view WithoutTrailingCommas(absl::string_view list) {
   return list.substr(0, list.find_last_not_of(", ") + 1);
 }
@@ -59,7 +59,7 @@ class LineReader {
     std::string text = {};  // without its line end
   };
 
-  // The maximum length of a line. No record can be larger than this.
+  // The maximum length of a line. A longer line couldn't be sent as a record anyway.
   static constexpr size_t kLineBytesMax = 1'000'000'000;
 
   explicit LineReader(ReadInput read) : read_(std::move(read)) {}

@@ -35,7 +35,7 @@ struct GroupsArgs {
   // The scope of --delete-offsets and --reset-offsets.
   std::vector<std::string> topics;
   bool all_topics = false;
-  // The target of a reset. Exactly one of these must be set.
+  // The target of a reset. Exactly one of the fields from `to_earliest` to `from_file` must be set.
   bool to_earliest = false, to_latest = false, to_current = false;
   std::optional<int64_t> to_offset, shift_by;
   std::string to_datetime, by_duration, from_file;
@@ -47,14 +47,14 @@ std::string GroupsMisuse(const GroupsArgs& args);
 
 struct GroupSelection {
   std::vector<std::string> names = {};
-  int exit_code = kExitOk;  // kExitFailure, after a warning, if --all-groups may have missed groups
+  int exit_code = kExitOk;  // kExitFailure if --all-groups may have missed groups; a warning was printed
 };
 
 // Returns the groups named by --group, or all consumer groups for --all-groups.
 absl::StatusOr<GroupSelection> SelectGroups(const GroupsArgs& args, const Context& context, AdminClient& admin);
 
-// Resolves "mail" to all its partitions, and "mail:0,2" to partitions 0 and 2. The error names a missing topic or
-// partition.
+// Resolves "mail" to all its partitions, and "mail:0,2" to partitions 0 and 2. If a topic or partition doesn't exist,
+// returns an error that names it.
 absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<std::string>& topics,
                                                              AdminClient& admin);
 
@@ -63,8 +63,9 @@ int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& a
 
 // ---- Groups text ----------------------------------------------------------------------------------------------------
 //
-// Prints consumer groups as the tables of Kafka's tool, or as JSON with the same content. On a terminal each lag has a
-// bar beside it, so that a partition that falls behind stands out.
+// Prints consumer groups in the table format of Kafka's tool, or as JSON with the same content. On a terminal, each lag
+// is also drawn as a bar, which makes lagging partitions easy to spot.
+//
 // The functions keep no state and have no side effects.
 
 // Aligns columns as kafka-consumer-groups.sh does: at least 15 characters wide, with a space between them.
@@ -99,7 +100,8 @@ std::string StateRemark(const GroupDescription& group);
 
 // ---- Offset reset ---------------------------------------------------------------------------------------------------
 //
-// Parses the targets of an offset reset: a time, a duration, or a file of offsets as --export writes it.
+// Parses the targets of an offset reset: a time, a duration, or a file of offsets in the format of --export.
+//
 // The functions keep no state and have no side effects.
 
 // Parses a time such as "2026-12-23T00:15:48.123". As in Kafka, it is in UTC unless a zone ("Z", "+01:00") follows. The
@@ -112,8 +114,8 @@ absl::StatusOr<absl::Duration> ParseIsoDuration(const std::string& text, const s
 using Offsets = std::map<TopicPartition, int64_t>;
 using GroupOffsets = std::map<std::string, Offsets>;
 
-// Parses lines of the form "topic,partition,offset", which apply to `group`, or "group,topic,partition,offset". The
-// first line may be a header, and semicolons or tabs may replace the commas. A partition must not be named twice.
+// Parses lines of the form "group,topic,partition,offset". If `group` is given, a line may omit the group. The first
+// line may be a header, and semicolons or tabs may replace the commas. A group must not name a partition twice.
 absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std::string& path,
                                              const std::optional<std::string>& group);
 // Writes the format that ParseOffsetFile reads, for --export. With `named`, each line begins with its group.

@@ -60,8 +60,8 @@ absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin)
   return groups;
 }
 
-// The groups in a partition of __consumer_offsets that has no leader are missing from a listing. If there is such a
-// partition, this function warns and returns kExitFailure. It succeeds if the user isn't allowed to describe the topic.
+// Warns and returns kExitFailure if a partition of __consumer_offsets has no leader, because a listing then misses that
+// partition's groups. Returns kExitOk if the user isn't allowed to describe __consumer_offsets.
 int CheckListingIsComplete(const Context& context, AdminClient& admin) {
   const auto topics = admin.DescribeTopics(std::vector<std::string>{"__consumer_offsets"});
   if (!topics.ok()) return kExitOk;
@@ -124,7 +124,8 @@ Positions PositionsOf(const GroupDescription& group, AdminClient& admin) {
   return list;
 }
 
-// Fills in the log end offsets. One lookup serves all groups, because each lookup waits for offline partitions.
+// Fills in the log end offsets of all groups with one ListOffsets call. A call per group would be slow, because each
+// call waits several seconds for any offline partition.
 absl::Status AddLogEnds(AdminClient& admin, std::vector<Positions>* groups) {
   std::map<TopicPartition, std::vector<GroupPosition*>> readers;
   for (Positions& positions : *groups) {

@@ -23,13 +23,13 @@
 namespace quorate::cli {
 namespace {
 
-// One record of a CSV file.
+// One row of a CSV file.
 struct CsvRow {
   absl::string_view text = {};
   std::vector<std::string> cells = {};
 };
 
-// Takes the first record from `rest`. A quoted cell keeps its spaces, and may contain separators and line breaks.
+// Removes the first row from `rest`. A quoted cell keeps its spaces, and may contain separators and line breaks.
 // Spreadsheets separate cells with commas, tabs or, in some countries, semicolons.
 CsvRow TakeRow(absl::string_view* rest) {
   size_t end = 0;
@@ -181,11 +181,11 @@ struct LogOffsets {
   absl::Status status = {};
   int64_t earliest = -1;
   int64_t latest = -1;
-  int64_t at_time = -1;  // for --to-datetime and --by-duration; -1 if no record is that new
+  int64_t at_time = -1;  // the offset for --to-datetime or --by-duration; -1 if all records are older
 };
 using LogOffsetsByPartition = std::map<TopicPartition, LogOffsets>;
 
-// `named` has the partitions of --topic.
+// `file` holds the offsets from --from-file, and `named` holds the partitions that --topic selects.
 absl::StatusOr<ResetScope> ScopeOf(const GroupsArgs& args, AdminClient& admin, const std::string& group,
                                    const GroupOffsets& file, const std::vector<TopicPartition>& named) {
   const absl::StatusOr<std::vector<PartitionOffset>> committed = admin.ListGroupOffsets(group);
@@ -220,8 +220,8 @@ absl::StatusOr<std::optional<int64_t>> TargetTimestamp(const GroupsArgs& args, c
   return std::optional(std::max<int64_t>(0, absl::ToUnixMillis(*time)));
 }
 
-// Looks up the partitions of all groups together. A lookup waits for offline partitions, so a partition that has failed
-// is left out of the following lookups.
+// Looks up the offsets for all groups together. Each ListOffsets call waits several seconds for any offline partition.
+// So once a partition has failed, the remaining calls leave it out.
 absl::StatusOr<LogOffsetsByPartition> LookUpLogOffsets(AdminClient& admin, const ResetScopes& scopes,
                                                        std::optional<int64_t> timestamp) {
   LogOffsetsByPartition logs;
@@ -259,7 +259,8 @@ absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const ResetScope& scope, 
       return Bad(absl::StrCat("Cannot shift offset for partition ", ToText(partition),
                               " since there is no current committed offset"));
     }
-    // The log end is also the target for a time after the newest record, and for --to-current without a commit.
+    // The log end is the target for --to-latest. It is also the fallback for a time after the newest record, and for
+    // --to-current without a committed offset.
     int64_t offset = log.latest;
     if (args.to_earliest) {
       offset = log.earliest;
@@ -416,7 +417,7 @@ int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& a
       continue;
     }
     if (ReasonOf(selected.status()) != Reason::kInvalidArgument) return Fail(context, selected.status());
-    // As in Kafka's tool, an unknown topic or partition gets a row, and the other topics' offsets are deleted.
+    // Like Kafka's tool, report an unknown topic or partition in the table, and still delete the other topics' offsets.
     const std::pair<std::string, std::string> parts = absl::StrSplit(text, absl::MaxSplits(':', 1));
     const std::string error(selected.status().message());
     rows.push_back({parts.first, parts.second.empty() ? "-" : parts.second, "Error: " + error});

@@ -35,9 +35,9 @@ namespace quorate::cli {
 
 namespace {
 
-// Describes which records to read. Without a group, the consumer commits nothing and contacts no coordinator. It reads
-// the selected partitions from `offset`. Partitions that are created later are read from their beginning. With a group,
-// it reads the assigned partitions and commits its offsets.
+// Describes which records to read. With a group, the consumer reads its assigned partitions and commits its offsets.
+// Without a group, it commits nothing, contacts no coordinator, and reads the selected partitions from `offset`.
+// Partitions that are created later are read from their beginning.
 struct RecordSelection {
   std::string topic = {};
   std::string include = {};  // instead of `topic`: comma-separated names and regular expressions
@@ -224,7 +224,8 @@ absl::StatusOr<RecordFormat> MakeFormat(const ConsumerArgs& args, const std::vec
   for (const char* key : {"key.deserializer", "value.deserializer"}) {
     const ClientProperty* property = FindProperty(of_client, key);
     if (property == nullptr || property->value.empty()) continue;
-    // Kafka's tool also ignores these keys here. Only warn, so that an application's properties file can be reused.
+    // Kafka's tool also ignores a deserializer among the client's properties. Only warn, so that the user can reuse an
+    // application's properties file.
     Warn(context, absl::StrCat(key, " has no effect among the client's properties; pass it with --formatter-property"));
   }
   for (const std::string& path : args.formatter_files) {

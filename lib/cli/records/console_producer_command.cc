@@ -140,7 +140,7 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
   }
 }
 
-// Waits until each record was written or has failed. A signal ends the wait.
+// Waits until every record has been written or has failed. A signal ends the wait.
 void Flush(rd_kafka_t* client, Signals* signals) {
   while (rd_kafka_flush(client, static_cast<int>(absl::ToInt64Milliseconds(kGlance))) != RD_KAFKA_RESP_ERR_NO_ERROR) {
     if (signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return;

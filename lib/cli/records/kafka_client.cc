@@ -23,9 +23,9 @@ namespace {
 
 constexpr int kBackoffMs = 20;
 
-// True if the last request was abandoned without a response. The client is then not destroyed, because librdkafka 2.0
-// may deadlock in that state, for example while a group has no coordinator. The command has failed anyway, and the
-// process's exit frees the client.
+// True if the last request was abandoned without a response. ~KafkaClient then leaks the librdkafka handle, because
+// destroying it may deadlock in librdkafka 2.0, for example while a group has no coordinator. The leak is harmless,
+// because the command has failed and the process is about to exit.
 std::atomic<bool> given_up = false;
 
 // Returns librdkafka settings that cut startup and retry delays, because a command may run for only milliseconds.
@@ -48,9 +48,9 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
       if (absl::StartsWith(setting.where, "--")) {
         return Bad(absl::StrCat(setting.where, ": '", setting.key, "' isn't a property that this client knows"));
       }
-      // Only warn, as Kafka's tools do, because the file may also hold properties for other programs. Quote the key
-      // only if the line looks like a property. Any other line may be part of a secret: a multi-line password or
-      // private key falls apart into separate lines if a continuation backslash is missing.
+      // Only warn, as Kafka's tools do, because the file may also hold properties for other programs. Print the key
+      // only if the line looks like a property, because any other line may be part of a secret. For example, if a
+      // multi-line private key lacks its continuation backslashes, each of its lines is parsed as an unknown property.
       if (setting.value.empty() || !absl::StrContains(setting.key, '.')) {
         Warn(context, absl::StrCat(setting.where, " isn't a known property, and has no effect"));
       } else {
@@ -83,7 +83,7 @@ absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, con
 }
 
 // Checks whether the port needs TLS or a login that the user hasn't configured. In that case librdkafka sees only a
-// closed connection, so this function connects with an AdminClient, which can tell the cause. Returns OK if it finds no
+// closed connection, so this function connects with an AdminClient, which reports the cause. Returns OK if it finds no
 // mismatch.
 absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers, absl::Duration timeout) {
   std::array<char, 32> protocol{};
@@ -96,7 +96,8 @@ absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers
   const absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(std::move(options));
   if (!admin.ok()) return absl::OkStatus();
   const absl::Status status = (*admin)->DescribeCluster().status();
-  // The admin client never logs in here, so its SASL error matters only if librdkafka doesn't use SASL either.
+  // This admin client has no login, so it gets a SASL error from every SASL listener. The error shows a mismatch only
+  // if librdkafka doesn't use SASL either.
   const bool lacks_login =
       KafkaErrorOf(status) == kafka_errors::kIllegalSaslState && !absl::StrContains(protocol.data(), "sasl");
   return lacks_login || absl::StrContains(status.message(), "expects TLS") ? status : absl::OkStatus();

@@ -111,7 +111,8 @@ class KafkaClient {
   // cluster is slow to respond, prints the reason to the error stream.
   absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration timeout);
 
-  // Why the cluster can't be reached, as far as that is known: "can't reach localhost:9092: Connection refused".
+  // Returns an error that says why the cluster can't be reached, such as "can't reach localhost:9092: Connection
+  // refused". It also marks the request as abandoned (see `given_up` in kafka_client.cc).
   [[nodiscard]] absl::Status Unreachable() const;
 
  private:

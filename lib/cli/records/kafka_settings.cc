@@ -30,8 +30,8 @@ const std::map<std::string, std::string>& Renamed() {
   return *renamed;
 }
 
-// These properties aren't passed to librdkafka. Some tune only the Java client, and Kafka's console tools override
-// others. quorate's commands apply the rest themselves.
+// These properties aren't passed to librdkafka, for one of three reasons. Either the property tunes only the Java
+// client, or Kafka's console tools override it anyway, or quorate's commands apply it themselves.
 constexpr std::array<absl::string_view, 25> kOfJava = {
     "key.serializer",
     "value.serializer",

@@ -23,6 +23,7 @@ namespace quorate::cli {
 // (--formatter-property), or as one line of JSON. The bytes of a value are printed unchanged.
 //
 //   CreateTime:1797983934116 <tab> Partition:0 <tab> Offset:7 <tab> h1:v1,h2:v2 <tab> key <tab> value
+//
 // The functions keep no state and have no side effects.
 
 // A record to print. Its string_views point into the Kafka client's memory.
@@ -57,7 +58,7 @@ struct RecordFormat {
   Deserializer value = Deserializer::kString;
   Deserializer header = Deserializer::kString;
 
-  // Later properties win.
+  // If a key appears several times, the last value wins.
   absl::Status Set(const std::vector<ClientProperty>& properties);
 };
 
@@ -76,6 +77,7 @@ absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& 
 //   h1:v1,h2:v2 <tab> key <tab> value
 //
 // The properties (--reader-property) and their meaning are those of Kafka's LineMessageReader.
+//
 // The functions keep no state and have no side effects.
 
 struct RecordHeader {
@@ -99,7 +101,7 @@ struct RecordReader {
   std::string headers_key_separator = ":";
   std::optional<std::string> null_marker = {};  // a key, header or value with this text is null
 
-  // Later properties win.
+  // If a key appears several times, the last value wins.
   absl::Status Set(const std::vector<ClientProperty>& properties);
   // `number` is the line number, from 1, for error messages.
   [[nodiscard]] absl::StatusOr<InputRecord> Read(const std::string& line, int64_t number) const;

@@ -29,8 +29,8 @@ struct DevArgs {
   bool verbose = false;
 };
 
-// Suppresses warnings during startup and shutdown. The nodes start and stop one at a time, so each node would warn that
-// it can't reach the others.
+// Suppresses warnings during startup and shutdown. The nodes start and stop one at a time, so each node would otherwise
+// warn that it can't reach its peers.
 class DevLog final : public LogSink {
  public:
   DevLog(std::shared_ptr<LogSink> sink, bool verbose) : sink_(std::move(sink)), verbose_(verbose) {}

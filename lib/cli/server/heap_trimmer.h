@@ -1,7 +1,8 @@
 // File: cli/server/heap_trimmer.h
 //
-// Returns free heap memory to the system when the server falls idle. glibc keeps freed blocks that lie between live
-// ones, so without this the process stays as large as its busiest moment. The library leaves this to the application.
+// Returns free heap memory to the system when the server becomes idle. glibc keeps freed blocks that lie between live
+// blocks, so without trimming the process would stay at its peak size. The quorate library never trims the heap; that
+// is the application's job.
 //
 // Not thread-safe.
 #ifndef QUORATE_CLI_SERVER_HEAP_TRIMMER_H_
@@ -27,8 +28,8 @@ class HeapTrimmer {
 #endif
   }
 
-  // `cpu` is the process's CPU time so far. A trim blocks allocations for a moment, so it waits until the process has
-  // worked since the last trim, and has been idle since the last call.
+  // Whether to trim now. `cpu` is the process's CPU time so far. A trim briefly blocks allocations, so it is due only
+  // if the process has been idle since the last call, and has used kWorkPerTrim of CPU time since the last trim.
   bool IsDue(Instant now, absl::Duration cpu) {
     const absl::Duration elapsed = now - std::exchange(checked_at_, now);
     const bool is_idle = cpu - std::exchange(cpu_at_check_, cpu) < elapsed / kElapsedPerIdleCpu;
@@ -38,7 +39,7 @@ class HeapTrimmer {
   }
 
  private:
-  static constexpr int kElapsedPerIdleCpu = 20;
+  static constexpr int kElapsedPerIdleCpu = 20;  // the process counts as idle below 1/20 of one core
   static constexpr absl::Duration kWorkPerTrim = absl::Seconds(1);
 
   Instant checked_at_;

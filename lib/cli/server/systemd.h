@@ -1,5 +1,5 @@
 // Sends sd_notify datagrams to systemd, if systemd started this process. Also detects whether standard error goes to
-// the systemd journal. Without the variables that systemd sets, nothing is sent.
+// the systemd journal. If the environment has no NOTIFY_SOCKET, nothing is sent.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_CLI_SERVER_SYSTEMD_H_

@@ -18,8 +18,8 @@
 namespace quorate::cli {
 namespace {
 
-// These variables don't map to a configuration key. Some are for the JVM or for start scripts, and ReadKafkaVariables
-// handles the others separately.
+// These variables don't map to a configuration key. Some are only for the JVM or for start scripts. ReadKafkaVariables
+// reads the cluster id and the initial controllers into fields of their own.
 constexpr absl::string_view kNoKeys[] = {
     "KAFKA_CLUSTER_ID",       "KAFKA_DEBUG",  "KAFKA_HOME", "KAFKA_INITIAL_CONTROLLERS",
     "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_VERSION"};
@@ -240,8 +240,8 @@ void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
     if (listener.login.has_value() && listener.login->username.empty() && !own.empty()) {
       listener.login = SaslOptions{listener.login->mechanism, own.front().username, own.front().password};
     }
-    // A SCRAM user can log in on any listener that enables the user's mechanism. To keep clients out, a controller
-    // listener enables only the mechanism that the controllers log in with, as in Bitnami's image.
+    // A SCRAM user can log in on any listener that enables the user's mechanism. To keep clients off a controller
+    // listener, enable only the controllers' own login mechanism on it. Bitnami's image does the same.
     if (is_controller && listener.login.has_value() && !users.clients.empty()) {
       listener.sasl->mechanisms = {listener.login->mechanism};
     }

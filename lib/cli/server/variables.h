@@ -1,5 +1,7 @@
 // Configures a node through environment variables, as the container images of Apache Kafka and of Bitnami do.
-// KAFKA_NODE_ID and KAFKA_CFG_NODE_ID both set node.id. In a variable's name, "__" stands for '_' and "___" for '-'.
+// KAFKA_NODE_ID and KAFKA_CFG_NODE_ID both set node.id. In a variable's name, "_" stands for '.', "__" for '_', and
+// "___" for '-'.
+//
 // The functions keep no state and have no side effects.
 #ifndef QUORATE_CLI_SERVER_VARIABLES_H_
 #define QUORATE_CLI_SERVER_VARIABLES_H_
@@ -60,8 +62,8 @@ absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, std::map<st
 // Adds `users` to the accounts that the SASL listeners accept. Also sets the credentials with which this node logs in
 // to other nodes. Accounts and credentials from the JAAS configuration take precedence.
 void AddImageUsers(const ImageUsers& users, NodeOptions* options);
-// Returns the SCRAM credentials for formatting a new directory. The result includes the brokers' users even on a
-// controller, because the cluster takes its initial users from the controller's directory.
+// Returns the SCRAM credentials for formatting a new directory. The result includes the client and inter-broker users
+// even on a controller, because the cluster takes all its initial users from the controller's directory.
 absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, Random* random);
 
 }  // namespace quorate::cli

@@ -23,13 +23,13 @@ int RunVersionMapping(const std::string& release, const Context& context);
 // storage feature-dependencies: prints the dependencies of each "feature=level".
 int RunFeatureDependencies(const std::vector<std::string>& features, const Context& context);
 
-// The values of --release-version and --feature for `storage format`. A version that has no effect in quorate causes a
-// warning.
+// The values of --release-version and --feature for `storage format`.
 struct WantedVersions {
   std::string release;
   std::vector<std::string> features;
 };
-// Set `dynamic` for a dynamic quorum (KIP-853), whose voters are stored in its log and can be changed.
+// Fails for an invalid release or feature, and warns about one that has no effect in quorate. `dynamic` says whether
+// the directory is formatted for a dynamic quorum (KIP-853).
 absl::Status CheckWantedVersions(const WantedVersions& wanted, bool dynamic, const Context& context);
 
 }  // namespace quorate::cli

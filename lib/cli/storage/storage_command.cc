@@ -1,4 +1,5 @@
-// quorate storage: kafka-storage.sh. Makes ids, formats data directories, shows what they hold.
+// quorate storage: kafka-storage.sh. Generates ids, and formats and inspects data directories. It also imports and
+// exports partitions, and recovers a lost quorum.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
@@ -209,8 +210,8 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
 
 namespace {
 
-// The arguments of import-partition and export-partition. The first copies a partition from a Kafka broker's directory
-// to this node, and the second copies in the other direction.
+// The arguments of import-partition and export-partition. An import copies a partition from a Kafka broker's directory
+// to this node, and an export copies in the other direction.
 struct ImportArgs {
   std::string directory;
   std::string config;
