@@ -37,8 +37,8 @@ struct Kafka {
     auto consumer = *quorate::Consumer::Create(cluster->node(at), {});
     REQUIRE(consumer->Assign({{topic, 0}, {topic, 1}, {topic, 2}}, quorate::ReadFrom::Beginning()).ok());
     std::map<std::string, int> values;
-    const auto patience = SteadyClock::now() + std::chrono::seconds(60);
-    for (size_t found = 0; found < count && SteadyClock::now() < patience;) {
+    const auto deadline = SteadyClock::now() + std::chrono::seconds(60);
+    for (size_t found = 0; found < count && SteadyClock::now() < deadline;) {
       auto polled = consumer->Poll(absl::Seconds(1));
       INFO(polled.status());
       REQUIRE(polled.ok());

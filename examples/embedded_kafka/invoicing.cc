@@ -10,7 +10,7 @@
 namespace {
 
 constexpr int kPollMs = 100;
-constexpr int kAnswerMs = 10'000;
+constexpr int kTimeoutMs = 10'000;
 
 std::unique_ptr<RdKafka::Conf> Configure(const std::map<std::string, std::string>& values) {
   std::unique_ptr<RdKafka::Conf> conf(RdKafka::Conf::create(RdKafka::Conf::CONF_GLOBAL));
@@ -39,7 +39,7 @@ Invoicing::Invoicing(const std::string& bootstrap_servers) {
 Invoicing::~Invoicing() {
   stop_ = true;
   thread_.join();
-  producer_->flush(kAnswerMs);
+  producer_->flush(kTimeoutMs);
   consumer_->close();
 }
 
@@ -48,10 +48,10 @@ void Invoicing::Run() {
   // reads them from the beginning.
   std::string error;
   const std::unique_ptr<RdKafka::Topic> orders(RdKafka::Topic::create(consumer_.get(), "orders", nullptr, error));
-  RdKafka::Metadata* answer = nullptr;
-  while (!stop_ && consumer_->metadata(false, orders.get(), &answer, kAnswerMs) != RdKafka::ERR_NO_ERROR) {
+  RdKafka::Metadata* response = nullptr;
+  while (!stop_ && consumer_->metadata(false, orders.get(), &response, kTimeoutMs) != RdKafka::ERR_NO_ERROR) {
   }
-  const std::unique_ptr<RdKafka::Metadata> metadata(answer);
+  const std::unique_ptr<RdKafka::Metadata> metadata(response);
   if (metadata == nullptr) return;
   std::vector<RdKafka::TopicPartition*> partitions;
   for (const RdKafka::PartitionMetadata* partition : *metadata->topics()->front()->partitions()) {

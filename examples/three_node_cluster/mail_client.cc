@@ -21,10 +21,10 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-constexpr milliseconds kPause{5};          // the interval between two sends
-constexpr milliseconds kBefore{2000};      // how long to send before the kill
-constexpr milliseconds kAfter{2000};       // how long to send once records are acknowledged again
-constexpr milliseconds kPatience{60'000};  // the timeout of every wait
+constexpr milliseconds kSendInterval{5};  // the interval between two sends
+constexpr milliseconds kBefore{2000};     // how long to send before the kill
+constexpr milliseconds kAfter{2000};      // how long to send once records are acknowledged again
+constexpr milliseconds kTimeout{60'000};  // the timeout of every wait
 constexpr int kPollMs = 1000;
 
 struct Deleter {
@@ -95,9 +95,9 @@ void SendUntil(rd_kafka_t* producer, const std::string& topic, Mailbox* box, Eno
   const SteadyClock::time_point began = SteadyClock::now();
   SteadyClock::time_point next = began;
   while (!enough()) {
-    if (SteadyClock::now() - began > kPatience) Fail("no record was acknowledged for a minute");
+    if (SteadyClock::now() - began > kTimeout) Fail("no record was acknowledged for a minute");
     Send(producer, topic, box);
-    next += kPause;
+    next += kSendInterval;
     for (auto now = SteadyClock::now(); now < next; now = SteadyClock::now()) {
       const auto left = std::chrono::duration_cast<milliseconds>(next - now).count();
       rd_kafka_poll(producer, static_cast<int>(std::max<int64_t>(left, 1)));
@@ -131,7 +131,7 @@ std::vector<size_t> ReadBack(const std::string& servers, const std::string& topi
   if (rd_kafka_assign(consumer.get(), partitions.get()) != 0) Fail("the partition can't be read");
   std::vector<size_t> numbers;
   const SteadyClock::time_point began = SteadyClock::now();
-  while (SteadyClock::now() - began < kPatience) {
+  while (SteadyClock::now() - began < kTimeout) {
     Owned<rd_kafka_message_t> message(rd_kafka_consumer_poll(consumer.get(), kPollMs));
     if (message == nullptr) continue;
     if (message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) return numbers;
@@ -184,7 +184,7 @@ int main(int argc, char** argv) {
   const SteadyClock::time_point back = SteadyClock::now();
   const size_t sent_during = box.mails.size();
   SendUntil(producer.get(), topic, &box, [&] { return SteadyClock::now() - back >= kAfter; });
-  rd_kafka_flush(producer.get(), static_cast<int>(kPatience.count()));
+  rd_kafka_flush(producer.get(), static_cast<int>(kTimeout.count()));
 
   const auto acknowledged = [&](size_t from, size_t to) {
     return std::count_if(box.mails.begin() + from, box.mails.begin() + to,

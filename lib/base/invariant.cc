@@ -7,9 +7,9 @@ namespace {
 
 // Shortens a source path to the part after "lib/", such as "raft/leader.cc".
 absl::string_view ShortName(absl::string_view file) {
-  constexpr absl::string_view kRooms = "lib/";
-  const size_t rooms = file.rfind(kRooms);
-  return rooms == absl::string_view::npos ? file : file.substr(rooms + kRooms.size());
+  constexpr absl::string_view kLibFolder = "lib/";
+  const size_t at = file.rfind(kLibFolder);
+  return at == absl::string_view::npos ? file : file.substr(at + kLibFolder.size());
 }
 
 }  // namespace

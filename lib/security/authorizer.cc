@@ -69,7 +69,7 @@ class AuditLog {
   uint64_t omitted_ QUORATE_GUARDED_BY(mutex_) = 0;
 };
 
-struct AclsInForce {
+struct EffectiveAcls {
   AclSource source;
   uint64_t version = 0;
   bool is_ready = false;
@@ -159,7 +159,7 @@ Authorizer::Authorizer(const AuthorizerOptions& options, Clock* clock, std::shar
 }
 
 void Authorizer::SetAcls(AclSource source) {
-  std::shared_ptr<const AclsInForce> former;  // destroyed without the lock
+  std::shared_ptr<const EffectiveAcls> former;  // destroyed without the lock
   const MutexLock lock(mutex_);
   former = acls_;
   source_ = std::move(source);
@@ -172,7 +172,7 @@ void Authorizer::SetReady() {
 }
 
 void Authorizer::PublishLocked() {
-  auto next = std::make_shared<AclsInForce>();
+  auto next = std::make_shared<EffectiveAcls>();
   next->source = source_;
   next->version = ++version_;
   next->is_ready = is_ready_;

@@ -102,7 +102,7 @@ class AclIndex {
 // ---- Authorizer -----------------------------------------------------------------------------------------------------
 
 class AuditLog;
-struct AclsInForce;
+struct EffectiveAcls;
 
 // Kafka's error for a refusal on this type of resource, with Kafka's message.
 absl::Status AuthorizationError(AclResourceType type);
@@ -137,7 +137,7 @@ class Access {
   friend class Authorizer;
   Access() = default;
 
-  std::shared_ptr<const AclsInForce> acls_;
+  std::shared_ptr<const EffectiveAcls> acls_;
   std::string principal_;
   std::string host_;
   absl::string_view api_;
@@ -180,7 +180,7 @@ class Authorizer {
   AclSource source_ QUORATE_GUARDED_BY(mutex_);
   bool is_ready_ QUORATE_GUARDED_BY(mutex_) = false;
   std::atomic<uint64_t> version_ = 0;  // written only while `mutex_` is held
-  std::shared_ptr<const AclsInForce> acls_ QUORATE_GUARDED_BY(mutex_);
+  std::shared_ptr<const EffectiveAcls> acls_ QUORATE_GUARDED_BY(mutex_);
 };
 
 // Like Authorizer::AccessOf, but `authorizer` may be null, which gives unrestricted access.
