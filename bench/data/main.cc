@@ -408,7 +408,7 @@ int Main(int argc, char** argv) {
   parser.Add("--list", &flags.list, "print the rows and their systems");
   parser
       .Add("--seconds", &flags.seconds,
-           "duration of a sustained row; other rows are shorter. Default: 30, or until 4 GiB are written to quorate")
+           "duration of a sustained row; others are shorter. Default: 30, or longer until quorate has stored 4 GiB")
       .Range(0.1, 86'400.0);
   parser.Add("--warm-up", &flags.warm_up, "Kafka's longest warm-up in seconds, even if the JIT compiler is still busy")
       .Range(0.0, 3600.0);
