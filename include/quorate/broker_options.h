@@ -64,7 +64,8 @@ struct BrokerOptions {
   int32_t transaction_log_min_isr = 2;                               // transaction.state.log.min.isr
   int32_t transaction_log_segment_bytes = 100 << 20;                 // transaction.state.log.segment.bytes
   absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
-  // transaction.abort.timed.out.transaction.cleanup.interval.ms
+  // transaction.abort.timed.out.transaction.cleanup.interval.ms. This field has no effect, because each transaction is
+  // aborted as soon as its timeout has passed.
   absl::Duration transaction_timeout_check_interval = absl::Seconds(10);
 
   // ---- Scrubbing ----------------------------------------------------------------------------------
