@@ -241,7 +241,7 @@ void BatchSender::Send(const Turn& turn) {
   if (!view.has_value()) return;
   if (view->now >= batch->deadline()) {
     return Complete(turn, MakeError(Reason::kDeadlineExceeded, batch->outcome(),
-                                    absl::StrCat("delivery_timeout passed after ", batch->attempts, " tries")));
+                                    absl::StrCat("delivery_timeout passed after ", batch->attempts, " attempts")));
   }
   const std::optional<TopicInfo> topic = view->image->FindTopic(turn.partition->topic);
   const std::optional<PartitionInfo> info =

@@ -128,7 +128,7 @@ absl::StatusOr<std::string> ClientLogin::ReadHandshake(absl::string_view body) c
   if (response->error_code == wire::kNone) return std::string();
   if (response->error_code == kafka_errors::kUnsupportedSaslMechanism) {
     return MakeKafkaError(response->error_code,
-                          absl::StrCat("the listener has only ", absl::StrJoin(response->mechanisms, ", ")));
+                          absl::StrCat("the listener supports only ", absl::StrJoin(response->mechanisms, ", ")));
   }
   return MakeKafkaError(kafka_errors::kIllegalSaslState, "the listener doesn't use SASL; check security.protocol");
 }
@@ -246,7 +246,7 @@ void ConnectionImpl::Call(ClientCall call) {
     } else if (state_ == State::kReady && login_ == nullptr) {
       problem = SendLocked(std::move(pending), &pending);
     } else if (waiting_.size() >= kWaitingCallsMax) {
-      problem = MakeError(Reason::kOverloaded, Outcome::kNotApplied, "too many calls wait for a connection");
+      problem = MakeError(Reason::kOverloaded, Outcome::kNotApplied, "too many calls are waiting for a connection");
     } else {
       waiting_.push_back(std::move(pending));
       if (state_ == State::kIdle) ConnectLocked();
@@ -347,7 +347,7 @@ void ConnectionImpl::Attempt() {
   }
   const std::optional<Endpoint> endpoint = options_.locate();
   if (!endpoint.has_value())
-    return OnAttemptFailed(Unreachable(Outcome::kNotApplied, "no address of that broker is known"), false);
+    return OnAttemptFailed(Unreachable(Outcome::kNotApplied, "the broker's address is unknown"), false);
   const MutexLock lock(mutex_);
   if (stopped_) return;
   dial_ = net::Dial::Start(thread_, *endpoint, {.timeout = options_.connect_timeout, .tls = options_.credentials.tls},
@@ -504,7 +504,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
   if (!stood) {
     if (!login_failure.ok()) return OnAttemptFailed(login_failure, false);
     if (absl::IsUnauthenticated(why)) return OnAttemptFailed(TlsFailure(why.message()), false);
-    absl::Status failed = Unreachable(Outcome::kNotApplied, absl::StrCat("during Kafka's handshake ", text));
+    absl::Status failed = Unreachable(Outcome::kNotApplied, absl::StrCat("during Kafka's handshake, ", text));
     failed.SetPayload(kHandshakeFailureUrl, absl::Cord());
     return OnAttemptFailed(failed, false);
   }
@@ -550,7 +550,8 @@ void ConnectionImpl::CheckDeadlines() {
     }
     WatchLocked(next);
   }
-  Fail(std::move(late), MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied, "no connection came in time"));
+  Fail(std::move(late),
+       MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied, "timed out waiting for a connection"));
 }
 
 // ---- End -----------------------------------------------------------------------------------------------------

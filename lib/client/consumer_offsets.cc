@@ -115,7 +115,8 @@ absl::Status GroupError(const std::string& group, wire::ErrorCode error) {
   return RecordError(
       error, Outcome::kUnknown,
       absl::StrCat("the coordinator of the group ", group,
-                   error == wire::kUnknownMemberId ? " refuses: only its members may commit" : " refuses"));
+                   error == wire::kUnknownMemberId ? " refuses the commit: only the group's members may commit"
+                                                   : " refuses the request"));
 }
 
 // Extracts the committed offsets from the response, which lists the topics and partitions in request order. The

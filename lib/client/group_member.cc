@@ -167,11 +167,12 @@ void GroupMember::RetryJoin(wire::ErrorCode error) {
       error == wire::kRebalanceInProgress) {
     return After(kMemberRetryBackoff, &GroupMember::SendJoin);
   }
-  const char* const remedy = error == wire::kInvalidSessionTimeout
-                                 ? ": session_timeout is outside group.min.session.timeout.ms and its maximum"
-                             : error == wire::kInconsistentGroupProtocol
-                                 ? ": its members must all support the range or the roundrobin assignor"
-                                 : "";
+  const char* const remedy =
+      error == wire::kInvalidSessionTimeout
+          ? ": session_timeout must be between group.min.session.timeout.ms and group.max.session.timeout.ms"
+      : error == wire::kInconsistentGroupProtocol
+          ? ": its members must all support the range or the roundrobin assignor"
+          : "";
   Report({.error = RecordError(error, Outcome::kNotApplied,
                                absl::StrCat("the group ", options_.group_id, " can't be joined", remedy))});
   After(kRefusedJoinBackoff, &GroupMember::SendJoin);

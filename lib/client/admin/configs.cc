@@ -96,7 +96,7 @@ absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDesc
     if (absl::StrCat(known.id.value()) != broker) continue;
     if (!known.fenced) return Route{.servers = known.endpoints, .accepts_rpc = true};
     return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
-                     absl::StrCat("broker ", broker, " is out of service, and only it knows its configuration"));
+                     absl::StrCat("broker ", broker, " is fenced, and no other node can describe its configuration"));
   }
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("there is no broker '", broker, "'"));
 }

@@ -43,7 +43,7 @@ Results<TopicResult> InOrderOf(const std::vector<std::string>& names, const std:
   return results;
 }
 
-absl::Status EndlessList() { return MalformedResponse("its list of topics doesn't come to an end"); }
+absl::Status EndlessList() { return MalformedResponse("the paged list of topics doesn't advance"); }
 
 // Returns true if the cluster runs quorate, and false if it runs Apache Kafka.
 absl::StatusOr<bool> IsQuorate(ClusterClient& cluster, const Deadline& deadline) {
