@@ -361,7 +361,7 @@ void AddAclsCommand(CLI::App* app, Context* context) {
         ->transform([](const std::string& text) { return std::string(absl::StripAsciiWhitespace(text)); });
   };
   using Type = AclResourceType;
-  command->add_flag("--list", args->list, "Show the ACLs of the resources, or all");
+  command->add_flag("--list", args->list, "Show the ACLs of the given resources, or all ACLs");
   command->add_flag("--add", args->add, "Add ACLs");
   command->add_flag("--remove", args->remove, "Remove ACLs; without a principal, all ACLs of the resources");
   command->add_flag("--force", args->force, "Remove without asking");
@@ -384,8 +384,10 @@ void AddAclsCommand(CLI::App* app, Context* context) {
   add_texts("--allow-principal", &args->allow_principals, "PRINCIPAL", "Allow User:NAME, or User:* for all");
   add_texts("--deny-principal", &args->deny_principals, "PRINCIPAL",
             "Deny this principal, even if another ACL allows it");
-  add_texts("--allow-host", &args->allow_hosts, "ADDRESS", "Only from this IP address or range");
-  add_texts("--deny-host", &args->deny_hosts, "ADDRESS", "The same for --deny-principal");
+  add_texts("--allow-host", &args->allow_hosts, "ADDRESS",
+            "With --allow-principal: allow only from this IP address or range");
+  add_texts("--deny-host", &args->deny_hosts, "ADDRESS",
+            "With --deny-principal: deny only from this IP address or range");
   add_texts(
       "--operation", &args->operations, "OPERATION",
       "All (default), Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs, ClusterAction, "

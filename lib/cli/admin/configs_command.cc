@@ -95,10 +95,10 @@ std::string Misuse(const ConfigsArgs& args) {
   if (args.describe == args.alter) return "Command must include exactly one action: --describe or --alter";
   const int types = (args.type ? 1 : 0) + (args.topic ? 1 : 0) + (args.broker ? 1 : 0) +
                     (args.broker_defaults ? 1 : 0) + (args.clients.empty() ? 0 : 1);
-  if (types == 0) return "say whose settings are meant: --topic NAME, --broker ID, --broker-defaults or --user NAME";
+  if (types == 0) return "select an entity: --topic NAME, --broker ID, --broker-defaults or --user NAME";
   if (types > 1) return "only users and clients may be named together";
   if (args.entity_default && args.type == ConfigResource::Type::kTopic) {
-    return "topics have no settings that all share; those of --broker-defaults are for topics without their own, too";
+    return "topics have no default entity; use --broker-defaults, whose settings apply unless a topic overrides them";
   }
   const bool changes = !args.add.empty() || !args.add_file.empty() || !args.remove.empty();
   if (args.describe && changes) return "--add-config, --add-config-file and --delete-config go with --alter only";
@@ -266,8 +266,9 @@ void AddEntityOptions(CLI::App* command, ConfigsArgs* args, EntityOptions* entit
   command->add_option("--client", entities->client, "A client id's quotas; may go with a user")->type_name("ID");
   command->add_option("--ip", entities->ip, "An IP address's connection rate")->type_name("ADDRESS");
   command->add_flag("--user-defaults", entities->user_defaults, "The default quotas for users without their own");
-  command->add_flag("--client-defaults", entities->client_defaults, "The same for client ids");
-  command->add_flag("--ip-defaults", entities->ip_defaults, "The same for IP addresses");
+  command->add_flag("--client-defaults", entities->client_defaults,
+                    "The default quotas for client ids without their own");
+  command->add_flag("--ip-defaults", entities->ip_defaults, "The default quotas for IP addresses without their own");
   command->add_option("--entity-type", entities->types, "The type of entity: topics, brokers, users, clients or ips")
       ->type_name("TYPE")
       ->allow_extra_args(false);
@@ -285,7 +286,7 @@ void AddConfigsCommand(CLI::App* app, Context* context) {
   auto args = std::make_shared<ConfigsArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
-  command->add_flag("--describe", args->describe, "Show what was set");
+  command->add_flag("--describe", args->describe, "Show the dynamic settings");
   command->add_flag("--all", args->all, "With --describe: also show defaults and static broker settings");
   command->add_flag("--alter", args->alter, "Change settings");
   auto entities = std::make_shared<EntityOptions>();

@@ -90,7 +90,7 @@ absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, 
   // quorate can't place a replica in a given directory. Only warn about that, because Kafka's tool writes log_dirs into
   // its rollback files, and those files must stay usable.
   if (names_directory)
-    Warn(context, absl::StrCat("the log_dirs of ", path, " are ignored: each broker chooses its own"));
+    Warn(context, absl::StrCat("the log_dirs of ", path, " are ignored: each broker chooses its own directories"));
   return assignments;
 }
 
@@ -335,8 +335,9 @@ void AddReassignPartitionsCommand(CLI::App* app, Context* context) {
   AddConnectionOptions(command, &args->connection);
   command->add_flag("--generate", args->generate, "Propose a reassignment file; changes nothing");
   command->add_flag("--execute", args->execute, "Start the file's reassignments");
-  command->add_flag("--verify", args->verify, "Show their state, and clear the throttles once all have ended");
-  command->add_flag("--cancel", args->cancel, "Cancel them, and clear the throttles");
+  command->add_flag("--verify", args->verify,
+                    "Show the state of the file's reassignments; clear the throttles once all have ended");
+  command->add_flag("--cancel", args->cancel, "Cancel the file's reassignments, and clear the throttles");
   command->add_flag("--list", args->list, "List the reassignments in progress");
   command
       ->add_option("--reassignment-json-file", args->reassignment_file,
@@ -348,7 +349,7 @@ void AddReassignPartitionsCommand(CLI::App* app, Context* context) {
   command->add_option("--broker-list", args->broker_list, "The brokers that should hold these topics")
       ->type_name("ID,...");
   command->add_flag("--disable-rack-aware", args->ignore_racks, "Ignore the brokers' racks");
-  command->add_option("--throttle", args->throttle, "Copy at most this many bytes per second and broker")
+  command->add_option("--throttle", args->throttle, "Copy at most this many bytes per second on each broker")
       ->type_name("BYTES")
       ->transform(WholeNumber(-1, INT64_MAX));
   command->add_option("--timeout", args->connection.timeout_ms, "The same as --timeout-ms")

@@ -374,7 +374,7 @@ std::shared_ptr<MoveArgs> SetUpMoveCommand(CLI::App* command, Context* context,
 
 void AddMoveOptions(CLI::App* command, MoveOptions* options) {
   command->add_flag("--dry-run", options->dry_run, "Show which replicas would move, and change nothing");
-  command->add_option("--throttle", options->throttle, "Copy at most this many bytes per second and broker")
+  command->add_option("--throttle", options->throttle, "Copy at most this many bytes per second on each broker")
       ->type_name("BYTES")
       ->transform(WholeNumber(1, INT64_MAX));
 }

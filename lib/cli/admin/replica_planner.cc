@@ -101,8 +101,8 @@ class CountedLayout {
 absl::Status TooFewBrokers(const Layout::Partition& partition, size_t factor) {
   return MakeError(
       Reason::kInvalidArgument, Outcome::kNotApplied,
-      absl::StrCat("too few brokers run and accept replicas for the ", factor, " replica(s) of ", partition.name.topic,
-                   "-", partition.name.partition, "; start another broker, or choose a lower replication factor",
+      absl::StrCat("too few brokers are available for the ", factor, " replica(s) of ", partition.name.topic, "-",
+                   partition.name.partition, "; start another broker, or choose a lower replication factor",
                    IsInternalTopic(partition.name.topic) ? absl::StrCat(". ", kInternalTopicHint) : ""));
 }
 

@@ -33,7 +33,7 @@ struct Layout {
 };
 
 inline constexpr char kInternalTopicHint[] =
-    "The controller gives an internal topic its replicas back, unless the leaving broker is cordoned first: "
+    "The controller restores the replicas of an internal topic, unless the leaving broker is cordoned first: "
     "quorate configs --alter --broker ID --add-config 'cordoned.log.dirs=*'";
 
 // If a function below fails, it may leave the layout partly changed.

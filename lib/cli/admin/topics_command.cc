@@ -69,7 +69,7 @@ absl::StatusOr<TopicResult> CreateTopic(const NewTopic& topic, const ConnectionA
     return second;
   }
   Warn(context, absl::StrCat("the answer to the first try was lost (", first.status().message(),
-                             "); the topic is there as it was asked for"));
+                             "); the topic exists and matches the request"));
   second->status = absl::OkStatus();
   second->topic_id = there->front().topic_id;
   second->partitions = static_cast<int32_t>(there->front().partitions.size());
@@ -113,7 +113,7 @@ int FailTopic(const TopicsArgs& args, const Context& context, const absl::Status
 
 int FailMissing(const TopicsArgs& args, const Context& context, const std::string& topic) {
   FailureStream(args, context) << "Error while executing topic command : Topic '" << ShownText(topic)
-                               << "' does not exist as expected. quorate topics --list shows those that do.\n";
+                               << "' does not exist as expected. quorate topics --list shows the existing topics.\n";
   return kExitFailure;
 }
 
@@ -145,7 +145,7 @@ std::string Misuse(const TopicsArgs& args) {
       return "change the partitions and the replication factor in two commands";
     }
   } else if (args.if_exists) {
-    return "--if-exists goes with --describe, --alter and --delete; with --create it is --if-not-exists";
+    return "--if-exists goes with --describe, --alter and --delete; with --create, use --if-not-exists";
   }
   if (args.filter.count() > 0 && !args.describe) {
     return "--under-replicated-partitions and the other filters go with --describe only";
@@ -397,21 +397,23 @@ void AddTopicsCommand(CLI::App* app, Context* context) {
   command->add_flag("--describe", args->describe, "Show leader, replicas and in-sync replicas of each partition");
   command->add_flag("--alter", args->alter, "Give topics more partitions, or another replication factor");
   command->add_flag("--delete", args->remove, "Delete topics");
-  command->add_option("--topic", args->topic, "The topic; except for --create also regular expressions, by commas")
+  command
+      ->add_option("--topic", args->topic,
+                   "The topic; all actions but --create also take comma-separated regular expressions")
       ->type_name("NAME");
-  command->add_option("--partitions", args->partitions, "How many partitions; else the cluster's num.partitions")
+  command->add_option("--partitions", args->partitions, "The number of partitions [the cluster's num.partitions]")
       ->type_name("N")
       ->transform(WholeNumber(1, limits::kPartitionsPerTopicMax));
   command
       ->add_option("--replication-factor", args->replication_factor,
-                   "How many copies of each; else the cluster's default.replication.factor")
+                   "The number of replicas per partition [the cluster's default.replication.factor]")
       ->type_name("N")
       ->transform(WholeNumber(1, INT16_MAX));
   command
       ->add_option("--replica-assignment", args->replica_assignment,
-                   "Instead of both: the brokers of each partition, the preferred leader first")
+                   "The brokers of each partition, the preferred leader first")
       ->type_name("B:B:...,B:B:...");
-  command->add_option("--config", args->configs, "With --create: a setting of the topic; once for each")
+  command->add_option("--config", args->configs, "With --create: a setting of the topic; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
   command->add_option("--partition-size-limit-per-response")
@@ -419,9 +421,9 @@ void AddTopicsCommand(CLI::App* app, Context* context) {
       ->type_name("N")
       ->transform(WholeNumber(1, INT32_MAX));
   AddMoveOptions(command, &args->moves);
-  command->add_flag("--if-not-exists", args->if_not_exists, "With --create: a topic that exists is no error");
-  command->add_flag("--if-exists", args->if_exists, "With --describe, --alter, --delete: a missing topic is no error");
-  command->add_flag("--exclude-internal", args->exclude_internal, "Leave out topics that brokers made for themselves");
+  command->add_flag("--if-not-exists", args->if_not_exists, "With --create: succeed if the topic already exists");
+  command->add_flag("--if-exists", args->if_exists, "With --describe, --alter, --delete: ignore missing topics");
+  command->add_flag("--exclude-internal", args->exclude_internal, "Leave out internal topics");
   command->add_flag("--under-replicated-partitions", args->filter.under_replicated,
                     "With --describe: only partitions with replicas that are not in sync");
   command->add_flag("--unavailable-partitions", args->filter.unavailable,
@@ -429,7 +431,7 @@ void AddTopicsCommand(CLI::App* app, Context* context) {
   command->add_flag("--under-min-isr-partitions", args->filter.under_min_isr,
                     "With --describe: only partitions with too few in-sync replicas for acks=all");
   command->add_flag("--at-min-isr-partitions", args->filter.at_min_isr,
-                    "With --describe: only partitions that have just enough of them");
+                    "With --describe: only partitions with exactly min.insync.replicas in-sync replicas");
   command->add_flag("--topics-with-overrides", args->filter.overrides,
                     "With --describe: only topics with settings that aren't defaults, without their partitions");
   command->callback([args, context, app] {

@@ -270,7 +270,7 @@ std::string GroupsMisuse(const GroupsArgs& args) {
   if (std::ranges::count(args.groups, "") > 0) return "--group: the value is empty";
   if (args.execute && args.dry_run) return "Option [reset-offsets] only accepts one of [execute], [dry-run]";
   if (ways != 1) {
-    return "Say where to, in one way: --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, "
+    return "Specify the reset target in one way: --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, "
            "--to-datetime, "
            "--by-duration or --from-file";
   }
@@ -311,8 +311,8 @@ absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<s
          absl::StrSplit(WithoutTrailingCommas(absl::string_view(text).substr(colon + 1)), ',')) {
       int32_t partition = 0;
       if (!absl::SimpleAtoi(part, &partition) || partition < 0 || partition >= count) {
-        return bad(
-            absl::StrCat("--topic: '", part, "' is no partition of '", name, "', which has ", count, ", from 0 on"));
+        return bad(absl::StrCat("--topic: '", part, "' is no partition of '", name, "', which has ", count,
+                                ", numbered from 0"));
       }
       selected.insert({name, partition});
     }
@@ -324,7 +324,7 @@ namespace {
 
 void AddResetFlags(CLI::App* command, GroupsArgs* args) {
   command->add_flag("--reset-offsets", args->reset_offsets, "Reset the offsets of groups that have no members");
-  command->add_option("--topic", args->topics, "TOPIC or TOPIC:0,2; once for each")
+  command->add_option("--topic", args->topics, "TOPIC or TOPIC:0,2; may be repeated")
       ->type_name("TOPIC")
       ->allow_extra_args(false);
   command->add_flag("--all-topics", args->all_topics, "All topics for which the group has offsets");
@@ -363,7 +363,9 @@ void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
   command->add_flag("--describe", args->describe, "Show the offsets, lag and members of groups");
   command->add_flag("--delete", args->remove, "Delete groups that have no members");
   command->add_flag("--delete-offsets", args->delete_offsets, "Delete a group's committed offsets for topics");
-  command->add_option("--group", args->groups, "The group; once for each")->type_name("GROUP")->allow_extra_args(false);
+  command->add_option("--group", args->groups, "The group; may be repeated")
+      ->type_name("GROUP")
+      ->allow_extra_args(false);
   command->add_flag("--all-groups", args->all_groups, "All groups");
   command->add_flag("--members", args->members, "With --describe: the members");
   command->add_flag("--offsets", args->offsets, "With --describe: offsets and lag (the default)");

@@ -154,7 +154,7 @@ absl::Status RecordSource::Start(const std::string& name, int32_t partitions, bo
   if (selection_.partition && *selection_.partition >= partitions) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("topic '", name, "' has no partition ", *selection_.partition, "; it has ",
-                                  partitions, ", from 0 on"));
+                                  partitions, ", numbered from 0"));
   }
   if (topic.handle == nullptr) topic.handle.reset(rd_kafka_topic_new(client_->handle(), name.c_str(), nullptr));
   for (; topic.started < partitions; ++topic.started) {
@@ -491,7 +491,7 @@ void AddConsoleConsumerCommand(CLI::App* app, Context* context) {
   AddKafkaOptions(command, &args->kafka, "consumer");
   AddOutputOption(command, &args->format);
   command->add_option("--topic", args->topic, "The topic")->type_name("NAME");
-  command->add_option("--include", args->include, "Instead: all topics that a regular expression matches")
+  command->add_option("--include", args->include, "Instead of --topic: all topics that match this regular expression")
       ->type_name("REGEX");
   command->add_option("--partition", args->partition, "Read only this partition")
       ->type_name("N")
@@ -499,26 +499,27 @@ void AddConsoleConsumerCommand(CLI::App* app, Context* context) {
   command
       ->add_option("--offset", args->offset, "With --partition, where to begin: a number, earliest, or latest [latest]")
       ->type_name("OFFSET");
-  command->add_flag("--from-beginning", args->from_beginning, "Begin with the oldest record, not with the next one");
+  command->add_flag("--from-beginning", args->from_beginning, "Begin with the oldest record instead of the log end");
   command->add_option("--max-messages", args->max_messages, "Exit after this many records")
       ->type_name("N")
       ->transform(WholeNumber(0, INT64_MAX));
-  command->add_option("--timeout-ms", args->timeout_ms, "End when nothing has come for so long")
+  command->add_option("--timeout-ms", args->timeout_ms, "Exit if no record arrives for this long")
       ->type_name("MS")
       ->transform(WholeNumber(0, INT32_MAX));
-  command->add_option("--group", args->group, "Read as a member of this group, which remembers what was read")
-      ->type_name("GROUP");
+  command->add_option("--group", args->group, "Read as a member of this group, and commit offsets")->type_name("GROUP");
   AddPropertyFlag(command, &args->kafka, "--isolation-level", "isolation.level", "LEVEL",
-                  "read_committed leaves out what transactions didn't commit [read_uncommitted]");
+                  "read_committed hides the records of open and aborted transactions [read_uncommitted]");
   command
-      ->add_option("--formatter-property,--property", args->formatter_properties,
-                   "What is printed: print.key=true, print.timestamp=true, key.separator=, and so on; once for each")
+      ->add_option(
+          "--formatter-property,--property", args->formatter_properties,
+          "The output format: print.key=true, print.timestamp=true, key.separator=, and so on; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
   command->add_option("--formatter-config", args->formatter_files, "A file of formatter properties")
       ->type_name("FILE")
       ->allow_extra_args(false);
-  command->add_option("--formatter", args->formatter, "DefaultMessageFormatter, or NoOpMessageFormatter for nothing")
+  command
+      ->add_option("--formatter", args->formatter, "DefaultMessageFormatter, or NoOpMessageFormatter to print nothing")
       ->type_name("CLASS");
   command
       ->add_option("--key-deserializer", args->key_deserializer, "The type of keys: String, Long, Integer, and so on")

@@ -228,13 +228,14 @@ void AddFlagsOfKafka(CLI::App* command, ProducerArgs* args) {
   AddPropertyFlag(command, kafka, "--request-required-acks", "acks", "ACKS",
                   "The replicas that must have a record: all (-1), 1, 0 [all]");
   AddPropertyFlag(command, kafka, "--compression-codec", "compression.type", "CODEC",
-                  "none, gzip, snappy, lz4 or zstd; gzip if no word follows")
+                  "none, gzip, snappy, lz4 or zstd; gzip if the flag has no value")
       ->expected(0, 1)
       ->default_str("gzip");
   AddPropertyFlag(command, kafka, "--batch-size", "batch.size", "BYTES", "The largest batch of records");
   AddPropertyFlag(command, kafka, "--max-partition-memory-bytes", "batch.size", "BYTES", "The same as --batch-size");
   AddPropertyFlag(command, kafka, "--max-memory-bytes", "buffer.memory", "BYTES", "The memory for unsent records");
-  AddPropertyFlag(command, kafka, "--timeout", "linger.ms", "MS", "How long a record may wait for others [5]");
+  AddPropertyFlag(command, kafka, "--timeout", "linger.ms", "MS",
+                  "How long a record may wait for its batch to fill [5]");
   AddPropertyFlag(command, kafka, "--message-send-max-retries", "retries", "N", "How many times to retry a send");
   AddPropertyFlag(command, kafka, "--retry-backoff-ms", "retry.backoff.ms", "MS", "The backoff before a retry");
   AddPropertyFlag(command, kafka, "--request-timeout-ms", "request.timeout.ms", "MS", "How long the brokers may take");
@@ -256,14 +257,14 @@ void AddConsoleProducerCommand(CLI::App* app, Context* context) {
   command->add_option("--topic", args->topic, "The topic")->type_name("NAME")->required();
   command
       ->add_option("--reader-property,--property", args->reader_properties,
-                   "How lines are read: parse.key=true, key.separator=, and so on; once for each")
+                   "How lines are read: parse.key=true, key.separator=, and so on; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
   command->add_option("--reader-config", args->reader_files, "A file of reader properties")
       ->type_name("FILE")
       ->allow_extra_args(false);
   command->add_option("--line-reader", args->line_reader, "Only Kafka's LineMessageReader")->type_name("CLASS");
-  command->add_flag("--sync", args->sync, "Send a record only when the one before is written");
+  command->add_flag("--sync", args->sync, "Wait for each record's acknowledgement before sending the next");
   AddFlagsOfKafka(command, args.get());
   command->callback([args, context] { context->exit_code = RunProducer(*args, *context); });
 }

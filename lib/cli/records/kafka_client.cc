@@ -152,7 +152,7 @@ void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role
       ->allow_extra_args(false);
   command
       ->add_option("--command-property", args->properties,
-                   absl::StrCat("A property of the ", role, ", over those of --command-config; once for each"))
+                   absl::StrCat("A property of the ", role, "; overrides --command-config; may be repeated"))
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
   // Also accept the names that these flags had before Kafka 4.2.

@@ -126,7 +126,8 @@ void AddDevCommand(CLI::App* app, Context* context) {
       ->type_name("N")
       ->transform(WholeNumber(1, kDevNodesMax));
   command
-      ->add_option("--port", args->port, "The first node's port; the others take the next ones. 0: free ports [9092]")
+      ->add_option("--port", args->port,
+                   "The first node's port; further nodes use consecutive ports. 0 picks free ports [9092]")
       ->type_name("PORT")
       ->transform(WholeNumber(0, UINT16_MAX - kDevNodesMax));
   command->add_option("--http-port", args->http_port, "The port of the status page and the metrics [a free one]")

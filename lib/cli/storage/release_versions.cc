@@ -61,7 +61,7 @@ absl::StatusOr<std::pair<std::string, int16_t>> ParseFeature(const std::string& 
   }
   int32_t level = 0;
   if (!absl::SimpleAtoi(text.substr(equals + 1), &level) || level < 0 || level > INT16_MAX) {
-    return Bad(absl::StrCat("Can't parse feature=level string ", text, ": the level must be a number from 0 on."));
+    return Bad(absl::StrCat("Can't parse feature=level string ", text, ": the level must be a non-negative number."));
   }
   return std::make_pair(text.substr(0, equals), static_cast<int16_t>(level));
 }
@@ -94,8 +94,8 @@ absl::Status CheckFeature(const std::string& text, bool dynamic, const Context& 
   }
   if (name == kQuorateVersionFeature) {
     return Bad(
-        "quorate.version rises by itself, once all nodes know the next level; quorate.version.max in the "
-        "configuration holds it back");
+        "quorate.version rises by itself, once all nodes support the next level; to limit it, set quorate.version.max "
+        "in the configuration");
   }
   if (std::find(std::begin(kOnlyKafkas), std::end(kOnlyKafkas), name) == std::end(kOnlyKafkas)) {
     return Bad(absl::StrCat("Unsupported feature: ", name, ". Supported features are: ", NamesOfFeatures()));
@@ -144,7 +144,7 @@ absl::Status CheckWantedVersions(const WantedVersions& wanted, bool dynamic, con
     const absl::StatusOr<int16_t> level = LevelOf(wanted.release);
     if (!level.ok()) return level.status();
     if (*level != kMetadataVersionMax) {
-      Warn(context, absl::StrCat("--release-version ", wanted.release, " has no effect: every cluster of quorate has ",
+      Warn(context, absl::StrCat("--release-version ", wanted.release, " has no effect: every quorate cluster has ",
                                  Shown(kMetadataVersionFeature, kMetadataVersionMax)));
     }
   }

@@ -153,12 +153,13 @@ absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const Recov
   });
   std::ostream& out = *context.out;
   out << "Surviving brokers: " << (brokers.empty() ? "none" : absl::StrJoin(brokers, ","))
-      << ". Name those of other machines with --other-brokers.\n";
+      << ". Name the survivors on other machines with --other-brokers.\n";
   PrintPartitions(out, "Partitions that lose all records", lost, true);
   PrintPartitions(out, "Partitions that may lose their newest records", behind, uncompared.empty());
   if (!uncompared.empty()) {
     out << "The logs of these brokers weren't compared: " << absl::StrJoin(uncompared, ",")
-        << ". If one has newer metadata, replicas that count as in sync here may lack acknowledged records.\n";
+        << ". If any of them has newer metadata, a replica that this report counts as in sync may lack acknowledged "
+           "records.\n";
   }
   out << "Partitions with a surviving replica that was in sync at "
       << AppendTimeText(survivors.front().stored.last_append) << ": " << intact << ".\n";
@@ -194,7 +195,7 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
   }
   const Survivor& best = survivors->front();
   if (!best.options.is_controller) {
-    return Fail(context, absl::StrCat("node ", best.options.id.value(), " has the best log, but is no controller"),
+    return Fail(context, absl::StrCat("node ", best.options.id.value(), " has the best log, but isn't a controller"),
                 "Give it the controller role and a controller listener, or leave it out and accept the larger loss");
   }
   const absl::StatusOr<Epoch> epoch = FormNewQuorum(best.storage);
@@ -252,7 +253,7 @@ int RunStorageExport(const ImportArgs& args, const Context& context) {
                << done->end.value() << ". Aborted transactions: " << done->aborted_transactions << ".\n";
   if (done->open_transactions == 0) return kExitOk;
   Warn(context, absl::StrCat("open transactions: ", done->open_transactions,
-                             ". In Kafka they hold read_committed consumers back, until you abort them with "
+                             ". In Kafka they block read_committed consumers until you abort the transactions with "
                              "kafka-transactions.sh"));
   return kExitOk;
 }
@@ -270,8 +271,8 @@ int RunStorageImport(const ImportArgs& args, const Context& context) {
   const std::string brokers =
       absl::StrJoin(done->other_replicas, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
   Warn(context, absl::StrCat(name, " has replicas on other brokers, too (", brokers,
-                             "). Import it on each of them before any is started: one without these records may lead, "
-                             "and then the others drop them"));
+                             "). Import it on each of them before you start any broker. If a replica without these "
+                             "records becomes the leader, its followers drop the records"));
   return kExitOk;
 }
 
@@ -289,15 +290,17 @@ void AddFormat(CLI::App* storage, Context* context) {
                    "Start a dynamic quorum with these controllers: the same list on each of them")
       ->type_name("ID@HOST:PORT:DIRECTORY_ID,...");
   command->add_flag("-N,--no-initial-controllers", args->no_initial_controllers,
-                    "A controller that will be added to a quorum which exists");
+                    "Format a controller that will join an existing quorum");
   command
       ->add_option("-r,--release-version", args->versions.release,
-                   "A release of Kafka; every cluster has the features of one")
+                   "A Kafka release; accepted for Kafka's scripts, but has no effect")
       ->type_name("RELEASE");
-  command->add_option("-f,--feature", args->versions.features, "The level of a feature; once for each")
+  command->add_option("-f,--feature", args->versions.features, "The level of a feature; may be repeated")
       ->type_name("FEATURE=LEVEL")
       ->allow_extra_args(false);
-  command->add_option("-S,--add-scram", args->scram_users, "A first user of a new cluster; the same on all controllers")
+  command
+      ->add_option("-S,--add-scram", args->scram_users,
+                   "An initial user of a new cluster; give the same users on all controllers")
       ->type_name("SCRAM-SHA-512=[name=NAME,password=PASSWORD]")
       ->allow_extra_args(false);
   command->callback([args, context] { context->exit_code = RunStorageFormat(*args, *context); });
@@ -316,9 +319,9 @@ void AddVersions(CLI::App* storage, Context* context) {
   auto release = std::make_shared<std::string>();
   mapping->add_option("-r,--release-version", *release, "The release [the newest]")->type_name("RELEASE");
   mapping->callback([release, context] { context->exit_code = RunVersionMapping(*release, *context); });
-  CLI::App* dependencies = storage->add_subcommand("feature-dependencies", "Show what levels of features depend on");
+  CLI::App* dependencies = storage->add_subcommand("feature-dependencies", "Show the dependencies of feature levels");
   auto features = std::make_shared<std::vector<std::string>>();
-  dependencies->add_option("-f,--feature", *features, "A feature to show; once for each")
+  dependencies->add_option("-f,--feature", *features, "A feature to show; may be repeated")
       ->type_name("FEATURE=LEVEL")
       ->allow_extra_args(false)
       ->required();
@@ -359,9 +362,11 @@ void AddExport(CLI::App* storage, Context* context) {
 
 void AddRecovery(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand(
-      "recover-quorum", "After a lost majority: show what stopped survivors hold, and form a new quorum from the best");
+      "recover-quorum", "After losing most voters: compare the stopped survivors' logs, and form a new quorum");
   auto args = std::make_shared<RecoveryArgs>();
-  command->add_option("-c,--config", args->configs, "A survivor's properties file; once for each on this machine")
+  command
+      ->add_option("-c,--config", args->configs,
+                   "A survivor's properties file; repeat for each survivor on this machine")
       ->type_name("FILE")
       ->allow_extra_args(false)
       ->required();
@@ -381,7 +386,7 @@ void AddRecovery(CLI::App* storage, Context* context) {
 
 void AddStorageCommand(CLI::App* app, Context* context) {
   CLI::App* storage =
-      app->add_subcommand("storage", "Make ids, format and look at data directories (kafka-storage.sh)");
+      app->add_subcommand("storage", "Generate ids; format and inspect data directories (kafka-storage.sh)");
   storage->require_subcommand(1);
   storage->add_subcommand("random-uuid", "Print a fresh id, for a cluster or a directory")->callback([context] {
     *context->out << NewUuid(context->random).ToString() << '\n';
