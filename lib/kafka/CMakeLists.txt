@@ -6,7 +6,10 @@ quorate_room(kafka
           handlers/init_producer_id.cc handlers/join_group.cc handlers/leave_group.cc handlers/list_groups.cc
           handlers/list_offsets.cc handlers/listener_view.cc handlers/metadata.cc handlers/offset_commit.cc
           handlers/offset_delete.cc handlers/offset_fetch.cc handlers/offset_for_leader_epoch.cc handlers/produce.cc
-          handlers/sync_group.cc handlers/transactions.cc access_rules.cc guard.cc
+          handlers/sync_group.cc handlers/add_offsets_to_txn.cc handlers/add_partitions_to_txn.cc
+          handlers/describe_producers.cc handlers/describe_transactions.cc handlers/end_txn.cc
+          handlers/list_transactions.cc handlers/txn_offset_commit.cc handlers/write_txn_markers.cc access_rules.cc
+          guard.cc
   COLD_SOURCES api_versions.cc login.cc handlers/alter_configs.cc handlers/backend.cc
           handlers/create_partitions.cc handlers/create_topics.cc handlers/delete_topics.cc
           handlers/describe_cluster.cc handlers/describe_configs.cc handlers/describe_log_dirs.cc

@@ -81,6 +81,17 @@ void ServeGroups(const Backend& backend, ApiTable* table) {
   ServeListGroups(backend, table);
 }
 
+void ServeTransactions(const Backend& backend, ApiTable* table) {
+  ServeAddPartitionsToTxn(backend, table);
+  ServeAddOffsetsToTxn(backend, table);
+  ServeTxnOffsetCommit(backend, table);
+  ServeEndTxn(backend, table);
+  ServeWriteTxnMarkers(backend, table);
+  ServeListTransactions(backend, table);
+  ServeDescribeTransactions(backend, table);
+  ServeDescribeProducers(backend, table);
+}
+
 void ServeBrokerApis(const Backend& backend, ApiTable* table) {
   ServeSasl(table);
   ServeMetadata(backend, table);

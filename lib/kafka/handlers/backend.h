@@ -132,12 +132,20 @@ void ServeConsumerGroupDescribe(const Backend& backend, ApiTable* table);
 void ServeOffsetFetch(const Backend& backend, ApiTable* table);
 void ServeListGroups(const Backend& backend, ApiTable* table);
 
-// This needs Backend::transactions.
-void ServeTransactions(const Backend& backend, ApiTable* table);
+// These need Backend::transactions.
+void ServeAddPartitionsToTxn(const Backend& backend, ApiTable* table);
+void ServeAddOffsetsToTxn(const Backend& backend, ApiTable* table);
+void ServeTxnOffsetCommit(const Backend& backend, ApiTable* table);
+void ServeEndTxn(const Backend& backend, ApiTable* table);
+void ServeWriteTxnMarkers(const Backend& backend, ApiTable* table);
+void ServeListTransactions(const Backend& backend, ApiTable* table);
+void ServeDescribeTransactions(const Backend& backend, ApiTable* table);
+void ServeDescribeProducers(const Backend& backend, ApiTable* table);
 
-// ServeRecords registers the APIs that need Backend::replicas, and ServeGroups those that need Backend::groups.
+// Each of these functions registers one of the three lists above.
 void ServeRecords(const Backend& backend, ApiTable* table);
 void ServeGroups(const Backend& backend, ApiTable* table);
+void ServeTransactions(const Backend& backend, ApiTable* table);
 
 // Registers all of the above.
 void ServeBrokerApis(const Backend& backend, ApiTable* table);

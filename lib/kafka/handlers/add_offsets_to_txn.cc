@@ -1,0 +1,56 @@
+// AddOffsetsToTxn: lets a producer commit a group's offsets in its transaction. This file converts the request to an
+// AddPartitionsToTxn, and transactions/coordinator.cc does the work.
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/coordinator/coordinators.h"
+#include "kafka/handlers/backend.h"
+#include "wire/coordinator_key.h"
+
+namespace quorate::kafka {
+namespace {
+
+// Adds the group's partition of __consumer_offsets to the transaction, as if the client had sent an AddPartitionsToTxn
+// request with the same version number.
+void AddOffsetsToTxn(const Backend& backend, const MetadataImage& image, int16_t version,
+                     const wire::AddOffsetsToTxnRequest& request, Reply<wire::AddOffsetsToTxnResponse> reply) {
+  const std::optional<TopicInfo> topic = image.FindTopic(broker::kGroupsTopic);
+  if (!topic.has_value()) return std::move(reply)({.error_code = wire::kCoordinatorNotAvailable});
+  const int32_t index = wire::CoordinatorPartition(request.group_id, topic->partition_count);
+  transactions::AddRequest add{request.transactional_id,
+                               request.producer_id,
+                               request.producer_epoch,
+                               false,
+                               {{std::string(broker::kGroupsTopic), {index}}}};
+  backend.transactions->Handle(
+      {std::min<int16_t>(version, transactions::kAddVersionOfBrokers - 1)}, std::move(add),
+      [reply = std::move(reply)](const transactions::Response& response) mutable {
+        const wire::ErrorCode error = transactions::ErrorOf(response);
+        std::move(reply)(
+            {.error_code = error == wire::kUnknownTopicOrPartition ? wire::kCoordinatorLoadInProgress : error});
+      });
+}
+
+}  // namespace
+
+void ServeAddOffsetsToTxn(const Backend& backend, ApiTable* table) {
+  using wire::AddOffsetsToTxnRequest;
+  using wire::AddOffsetsToTxnResponse;
+  table->Serve<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>(
+      {}, [backend](const Call& call, AddOffsetsToTxnRequest request, Reply<AddOffsetsToTxnResponse> reply) {
+        const MetadataImagePtr image = backend.requests->Image();
+        if (image->FindTopic(broker::kGroupsTopic).has_value()) {
+          return AddOffsetsToTxn(backend, *image, call.version(), request, std::move(reply));
+        }
+        // Create __consumer_offsets here, because clients send FindCoordinator for the group only after this request.
+        CreateTopicsAndThen(backend, call, GroupsTopic(PropertiesOf(backend), *image),
+                            [backend, version = call.version(), request = std::move(request),
+                             reply = std::move(reply)](const MetadataImage& now) mutable {
+                              AddOffsetsToTxn(backend, now, version, request, std::move(reply));
+                            });
+      });
+}
+
+}  // namespace quorate::kafka

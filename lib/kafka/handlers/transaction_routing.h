@@ -1,0 +1,57 @@
+// File: kafka/handlers/transaction_routing.h
+//
+// Routes each transaction request to its transactional id's coordinator on this broker
+// (broker/coordinator/coordinators.h). A request that names several transactional ids is split, and the responses are
+// merged in request order.
+//
+// Calls may come from any thread.
+#ifndef QUORATE_KAFKA_HANDLERS_TRANSACTION_ROUTING_H_
+#define QUORATE_KAFKA_HANDLERS_TRANSACTION_ROUTING_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "broker/coordinator/coordinators.h"
+#include "broker/replicas.h"
+#include "kafka/handlers/backend.h"
+
+namespace quorate::kafka {
+
+// `done` is called with the coordinator's `Response`.
+template <typename Response, typename Done>
+void RouteToTransaction(const Backend& backend, int16_t version, transactions::Request request, Done done) {
+  backend.transactions->Handle({version}, std::move(request),
+                               [done = std::move(done)](transactions::Response response) mutable {
+                                 std::move(done)(std::get<Response>(std::move(response)));
+                               });
+}
+
+template <typename Request, typename Response>
+void ServeByCoordinator(const Backend& backend, ApiTable* table) {
+  table->Serve<Request, Response>({}, [backend](const Call& call, Request request, Reply<Response> reply) {
+    RouteToTransaction<Response>(backend, call.version(), std::move(request), std::move(reply));
+  });
+}
+
+template <typename Response, typename Result, typename Request>
+void RouteToTransactions(const Backend& backend, int16_t version, std::vector<Request> requests,
+                         std::vector<Result> Response::*results, Reply<Response> reply) {
+  const auto pending = broker::PendingResponse<Response>::Make(std::move(reply));
+  (pending->response.*results).resize(requests.size());
+  for (size_t i = 0; i < requests.size(); ++i) {
+    pending->Expect();
+    RouteToTransaction<Result>(backend, version, std::move(requests[i]),
+                               [pending, slot = &(pending->response.*results)[i]](Result result) {
+                                 *slot = std::move(result);
+                                 pending->Done();
+                               });
+  }
+  pending->Done();
+}
+
+}  // namespace quorate::kafka
+
+#endif  // QUORATE_KAFKA_HANDLERS_TRANSACTION_ROUTING_H_
