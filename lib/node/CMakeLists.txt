@@ -2,7 +2,7 @@
 quorate_room(node
   SOURCES data_plane.cc metadata_applier.cc publisher_hub.cc record_access.cc rpc_replicas.cc
   COLD_SOURCES broker_role.cc failure_detection.cc networks.cc node.cc node_impl.cc node_ports.cc partition_import.cc
-          status_board.cc stored_metadata.cc test_cluster.cc test_security.cc topic_settings.cc
+          status_board.cc stored_metadata.cc test_cluster.cc test_security.cc
           cluster_faults.cc leader_mover.cc log_dirs.cc log_reporter.cc access_control.cc
           scram_users.cc monitor.cc node_tls.cc
   DEPENDS quorate::broker quorate::client quorate::config quorate::controller quorate::groups quorate::grpc quorate::journal

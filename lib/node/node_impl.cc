@@ -56,6 +56,38 @@ std::vector<FeatureRange> SupportedFeatures() {
 
 absl::Status Done(const requests::Nothing&) { return absl::OkStatus(); }
 
+// Carries a broker's requests to the active controller, through the requests' service.
+//
+// Thread-safe.
+class ForwardingChannel final : public broker::ControllerChannel {
+ public:
+  // `requests` outlives it.
+  explicit ForwardingChannel(requests::Service* requests) : requests_(requests) {}
+
+  void Register(broker::BrokerRegistrationRequest registration, absl::Duration timeout,
+                broker::ChannelDone<BrokerEpoch> done) override {
+    requests_->CallWithin(
+        timeout, std::move(registration),
+        [done = std::move(done)](absl::StatusOr<metadata::BrokerRegistrationResponse> response) mutable {
+          if (!response.ok()) return std::move(done)(response.status());
+          std::move(done)(response->epoch);
+        });
+  }
+
+  void SendHeartbeat(broker::BrokerHeartbeatRequest heartbeat, absl::Duration timeout,
+                     broker::ChannelDone<broker::BrokerHeartbeatResponse> done) override {
+    requests_->CallWithin(timeout, heartbeat, std::move(done));
+  }
+
+  void AlterPartition(broker::AlterPartitionRequest request, absl::Duration timeout,
+                      broker::ChannelDone<broker::AlterPartitionResponse> done) override {
+    requests_->CallWithin(timeout, std::move(request), std::move(done));
+  }
+
+ private:
+  requests::Service* const requests_;
+};
+
 }  // namespace
 
 NodeImpl::NodeImpl(NodeOptions options, NodeDependencies dependencies, QuorumOptions quorum,

@@ -18,10 +18,10 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "broker/lifecycle/controller_channel.h"
 #include "node/access_control.h"
 #include "node/broker_role.h"
 #include "node/data_plane.h"
-#include "node/forwarding_channel.h"
 #include "node/metadata_applier.h"
 #include "node/monitor.h"
 #include "node/node_ports.h"
@@ -128,7 +128,7 @@ class NodeImpl final : public Node {
   std::unique_ptr<RpcClient> rpc_client_;
   NodePorts ports_;
   std::shared_ptr<requests::Service> requests_;
-  std::unique_ptr<ForwardingChannel> channel_;
+  std::unique_ptr<broker::ControllerChannel> channel_;
   std::unique_ptr<DataPlane> data_;
   std::unique_ptr<BrokerRole> broker_;  // null: no broker
   requests::ActiveController active_controller_;
