@@ -212,7 +212,7 @@ class ConnectionImpl final : public ClientConnection,
   std::unique_ptr<ClientLogin> login_ QUORATE_GUARDED_BY(mutex_);
   Instant login_due_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
   absl::Status login_failure_ QUORATE_GUARDED_BY(mutex_);  // set if stream_ is closing because the login failed
-  Instant stands_since_ QUORATE_GUARDED_BY(mutex_);
+  Instant ready_since_ QUORATE_GUARDED_BY(mutex_);
   // True while the connection is finding out whether the peer is down, after a disconnect or a call to CheckAlive.
   bool lost_ QUORATE_GUARDED_BY(mutex_) = false;
   Instant lost_at_ QUORATE_GUARDED_BY(mutex_);
@@ -432,7 +432,7 @@ bool ConnectionImpl::OnSetupResponse(absl::string_view frame) {
       return false;
     }
     if (login_ != nullptr) return true;
-    if (std::exchange(state_, State::kReady) != State::kReady) stands_since_ = net::MonotonicNow();
+    if (std::exchange(state_, State::kReady) != State::kReady) ready_since_ = net::MonotonicNow();
     response_due_ = Instant::Infinite();
     lost_ = false;
     gone_ = false;
@@ -473,7 +473,7 @@ void ConnectionImpl::OnAttemptFailed(const absl::Status& why, bool refused) {
 
 void ConnectionImpl::OnClosed(absl::Status why) {
   Calls in_flight;
-  bool stood = false;
+  bool was_ready = false;
   absl::Status login_failure;
   {
     const MutexLock lock(mutex_);
@@ -484,13 +484,13 @@ void ConnectionImpl::OnClosed(absl::Status why) {
     login_failure = std::exchange(login_failure_, absl::OkStatus());
     ranges_.clear();
     in_flight.swap(in_flight_);
-    stood = state_ == State::kReady;
-    if (stood) {
+    was_ready = state_ == State::kReady;
+    if (was_ready) {
       state_ = State::kIdle;
       lost_ = options_.on_gone != nullptr;
       lost_at_ = net::MonotonicNow();
       // Back off after a short-lived connection, because the peer may close the next one just as quickly.
-      if (net::MonotonicNow() - stands_since_ < kShortLifetime) {
+      if (net::MonotonicNow() - ready_since_ < kShortLifetime) {
         BackOffLocked();
       } else {
         backoff_.Reset();
@@ -501,7 +501,7 @@ void ConnectionImpl::OnClosed(absl::Status why) {
   }
   const std::string text =
       absl::StrCat("the connection broke: ", why.ok() ? "the other side closed it" : why.message());
-  if (!stood) {
+  if (!was_ready) {
     if (!login_failure.ok()) return OnAttemptFailed(login_failure, false);
     if (absl::IsUnauthenticated(why)) return OnAttemptFailed(TlsFailure(why.message()), false);
     absl::Status failed = Unreachable(Outcome::kNotApplied, absl::StrCat("during Kafka's handshake, ", text));

@@ -70,22 +70,22 @@ absl::Status ExplainRefusal(const Endpoint& server, const absl::Status& error) {
 // Combines the servers' errors into one. Errors from servers that responded come first, because they say more than
 // "unreachable".
 absl::Status GiveUp(const std::vector<absl::Status>& errors, const Deadline& deadline, bool retried) {
-  std::vector<absl::Status> heard;
+  std::vector<absl::Status> distinct;
   for (const absl::Status& error : errors) {
     const auto is_same = [&](const absl::Status& other) { return other.message() == error.message(); };
-    if (!error.ok() && std::ranges::none_of(heard, is_same)) heard.push_back(error);
+    if (!error.ok() && std::ranges::none_of(distinct, is_same)) distinct.push_back(error);
   }
   const std::string timeout = ShownDuration(deadline.timeout);
-  if (heard.empty()) {
+  if (distinct.empty()) {
     return MakeError(Reason::kDeadlineExceeded, Outcome::kNotApplied,
                      absl::StrCat("the timeout of ", timeout, " left no time to contact a server"));
   }
-  std::stable_partition(heard.begin(), heard.end(),
+  std::stable_partition(distinct.begin(), distinct.end(),
                         [](const absl::Status& error) { return ReasonOf(error) != Reason::kUnreachable; });
-  std::string message(heard.front().message());
-  for (size_t i = 1; i < heard.size(); ++i) absl::StrAppend(&message, "; ", heard[i].message());
+  std::string message(distinct.front().message());
+  for (size_t i = 1; i < distinct.size(); ++i) absl::StrAppend(&message, "; ", distinct[i].message());
   if (retried) absl::StrAppend(&message, " (gave up after ", timeout, ")");
-  return MakeError(DetailOf(heard.front()).value_or(StatusDetail()), message);
+  return MakeError(DetailOf(distinct.front()).value_or(StatusDetail()), message);
 }
 
 bool NeedsBroker(const Route& route) {
@@ -328,13 +328,13 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
     // partitions move to other brokers much sooner. Also query a broker that seems to lead no partition, because the
     // bootstrap server's metadata may lag.
     const bool may_lead = MayLead(*before, id);
-    Server hurried = broker;
+    Server limited = broker;
     const absl::Duration share = may_lead ? timeout_ / 3 : std::min(timeout_ / 3, kFirstProbeMax);
-    hurried.deadline = std::min(broker.deadline, SystemClock()->Now() + share);
-    absl::Status status = list(hurried);
+    limited.deadline = std::min(broker.deadline, SystemClock()->Now() + share);
+    absl::Status status = list(limited);
     const bool timed_out = ReasonOf(status) == Reason::kDeadlineExceeded;
-    if (!may_lead && (timed_out || WasNotReached(status)) && hurried.deadline < broker.deadline) continue;
-    if (timed_out && hurried.deadline < broker.deadline) {
+    if (!may_lead && (timed_out || WasNotReached(status)) && limited.deadline < broker.deadline) continue;
+    if (timed_out && limited.deadline < broker.deadline) {
       status = check_unmoved();
       if (status.ok()) status = list(broker);  // no coordinator has moved, so the broker may just be slow
     }

@@ -32,19 +32,21 @@ absl::StatusOr<TopicResult> CreateOnce(const NewTopic& topic, AdminClient& admin
   return MakeError(Reason::kCorruption, Outcome::kUnknown, "The cluster's response doesn't match the request");
 }
 
-bool IsAsAsked(const NewTopic& requested, const TopicDescription& there) {
-  const auto count = static_cast<int32_t>(there.partitions.size());
+bool MatchesRequest(const NewTopic& requested, const TopicDescription& existing) {
+  const auto count = static_cast<int32_t>(existing.partitions.size());
   if (!requested.assignments.empty()) {
     return std::equal(
-        requested.assignments.begin(), requested.assignments.end(), there.partitions.begin(), there.partitions.end(),
+        requested.assignments.begin(), requested.assignments.end(), existing.partitions.begin(),
+        existing.partitions.end(),
         [](const std::vector<NodeId>& replicas, const PartitionDescription& one) { return one.replicas == replicas; });
   }
   const bool has_configs = std::all_of(requested.configs.begin(), requested.configs.end(), [&](const auto& config) {
-    const auto found = there.configs.find(config.first);
-    return found == there.configs.end() || found->second == config.second;  // `there` omits keys with default values
+    const auto found = existing.configs.find(config.first);
+    return found == existing.configs.end() ||
+           found->second == config.second;  // `existing` omits keys with default values
   });
   return has_configs && (requested.partitions < 0 || requested.partitions == count) &&
-         (requested.replication_factor < 0 || requested.replication_factor == there.replication_factor);
+         (requested.replication_factor < 0 || requested.replication_factor == existing.replication_factor);
 }
 
 // Creates a topic within the connection's timeout. If the outcome of the first attempt is unknown, this function tries
@@ -64,16 +66,17 @@ absl::StatusOr<TopicResult> CreateTopic(const NewTopic& topic, const ConnectionA
   absl::StatusOr<TopicResult> second = CreateOnce(topic, **again);
   if (!second.ok()) return first;  // the first attempt may have succeeded, so report its unknown outcome
   if (KafkaErrorOf(second->status) != kafka_errors::kTopicAlreadyExists) return second;
-  const auto there = (*again)->DescribeTopics({{topic.name}});
-  if (!there.ok() || there->size() != 1 || !there->front().status.ok() || !IsAsAsked(topic, there->front())) {
+  const auto existing = (*again)->DescribeTopics({{topic.name}});
+  if (!existing.ok() || existing->size() != 1 || !existing->front().status.ok() ||
+      !MatchesRequest(topic, existing->front())) {
     return second;
   }
   Warn(context, absl::StrCat("the answer to the first try was lost (", first.status().message(),
                              "); the topic exists and matches the request"));
   second->status = absl::OkStatus();
-  second->topic_id = there->front().topic_id;
-  second->partitions = static_cast<int32_t>(there->front().partitions.size());
-  second->replication_factor = there->front().replication_factor;
+  second->topic_id = existing->front().topic_id;
+  second->partitions = static_cast<int32_t>(existing->front().partitions.size());
+  second->replication_factor = existing->front().replication_factor;
   return second;
 }
 
@@ -203,22 +206,22 @@ int Create(const TopicsArgs& args, AdminClient& admin, const Context& context) {
 
 // The topics that --topic selects; all topics if it isn't given.
 absl::StatusOr<TopicSelection> Select(const TopicsArgs& args, AdminClient& admin, const Context& context) {
-  const std::vector<std::string> pieces = SplitTopicList(args.topic);
+  const std::vector<std::string> patterns = SplitTopicList(args.topic);
   TopicSelection selection;
-  if (!pieces.empty() && OnlyTopicNames(pieces) && !args.list) {
+  if (!patterns.empty() && OnlyTopicNames(patterns) && !args.list) {
     // Skip ListTopics, because the caller's next request reports any missing topics.
-    selection.names = pieces;
+    selection.names = patterns;
     std::sort(selection.names.begin(), selection.names.end());
     selection.names.erase(std::unique(selection.names.begin(), selection.names.end()), selection.names.end());
   } else {
     absl::StatusOr<TopicList> existing = admin.ListTopics();
     if (!existing.ok()) return OfRead(existing.status());
     if (!args.describe) WarnIfStale(context, existing->stale);  // --describe prints its own warning
-    if (pieces.empty()) {
+    if (patterns.empty()) {
       selection.names = std::move(existing->names);
       std::sort(selection.names.begin(), selection.names.end());
     } else {
-      absl::StatusOr<TopicSelection> matched = MatchTopics(pieces, existing->names);
+      absl::StatusOr<TopicSelection> matched = MatchTopics(patterns, existing->names);
       if (!matched.ok()) return matched.status();
       selection = *std::move(matched);
     }

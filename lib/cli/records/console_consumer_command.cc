@@ -376,7 +376,7 @@ class Printer {
       RdOwned<rd_kafka_message_t> message = source->Next(absl::ZeroDuration());
       if (message == nullptr) {
         if (!Write()) return kExitFailure;
-        message = source->Next(kGlance);
+        message = source->Next(kSignalCheckInterval);
       }
       const bool record = message != nullptr && message->err == RD_KAFKA_RESP_ERR_NO_ERROR;
       if (record && !Print(*message)) {
@@ -399,7 +399,7 @@ class Printer {
                     "Check the consumer's properties against the group's members and the brokers' group.* settings");
       }
       if (message != nullptr && !record) Complain(*message);
-      if (record && output_.size() < kOutputBytes && count_ % kRecordsPerGlance != 0) continue;
+      if (record && output_.size() < kOutputBytes && count_ % kRecordsPerTimeoutCheck != 0) continue;
       if (!Write()) return kExitFailure;
       const Instant now = context_.clock->Now();
       if (std::exchange(count_at_last, count_) != count_) last = now;
@@ -410,7 +410,7 @@ class Printer {
   [[nodiscard]] int64_t count() const { return count_; }
 
  private:
-  static constexpr int64_t kRecordsPerGlance = 1000;
+  static constexpr int64_t kRecordsPerTimeoutCheck = 1000;
 
   bool Print(const rd_kafka_message_t& message) {
     const OutputRecord record = RecordOf(message);

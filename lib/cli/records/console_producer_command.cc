@@ -24,9 +24,9 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr absl::Duration kCreation = absl::Seconds(3);  // the time for a broker to auto-create the topic
+constexpr absl::Duration kAutoCreationWait = absl::Seconds(3);  // the time for a broker to auto-create the topic
 constexpr int kPollMs = 10;
-constexpr int64_t kLinesPerGlance = 4096;
+constexpr int64_t kLinesPerSignalCheck = 4096;
 constexpr size_t kReasonsMax = 5;
 
 struct ProducerArgs {
@@ -94,7 +94,7 @@ absl::Status AwaitTopic(const ProducerArgs& args, const Context& context, KafkaC
   if (!properties.ok()) return properties.status();
   absl::Duration timeout = kKafkaTimeoutDefault;
   if (absl::Status applied = ApplyTimeout(*properties, "max.block.ms", &timeout); !applied.ok()) return applied;
-  const Instant limit = context.clock->Now() + kCreation;
+  const Instant limit = context.clock->Now() + kAutoCreationWait;
   while (true) {
     auto topics = client->Topics({{args.topic}}, timeout);
     if (!topics.ok()) return topics.status();
@@ -142,7 +142,8 @@ void Send(const InputRecord& record, const std::string& topic, int64_t line, rd_
 
 // Waits until every record has been written or has failed. A signal ends the wait.
 void Flush(rd_kafka_t* client, Signals* signals) {
-  while (rd_kafka_flush(client, static_cast<int>(absl::ToInt64Milliseconds(kGlance))) != RD_KAFKA_RESP_ERR_NO_ERROR) {
+  while (rd_kafka_flush(client, static_cast<int>(absl::ToInt64Milliseconds(kSignalCheckInterval))) !=
+         RD_KAFKA_RESP_ERR_NO_ERROR) {
     if (signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return;
   }
 }
@@ -156,7 +157,7 @@ absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const
   bool requested = false;
   while (true) {
     if (prompt && !std::exchange(requested, true)) *context.out << '>' << std::flush;
-    absl::StatusOr<LineReader::Line> line = lines.Next(kGlance);
+    absl::StatusOr<LineReader::Line> line = lines.Next(kSignalCheckInterval);
     if (!line.ok()) return line.status();
     if (line->state == LineReader::State::kEnd) return absl::OkStatus();
     if (line->state == LineReader::State::kLine) {
@@ -167,8 +168,8 @@ absl::Status SendAll(const ProducerArgs& args, const RecordReader& reader, const
       if (args.sync) Flush(client->handle(), signals);
     }
     rd_kafka_poll(client->handle(), 0);
-    const bool glance = line->state == LineReader::State::kNothingYet || number % kLinesPerGlance == 0;
-    if (glance && signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return absl::OkStatus();
+    const bool checks_signals = line->state == LineReader::State::kNothingYet || number % kLinesPerSignalCheck == 0;
+    if (checks_signals && signals->Wait(absl::ZeroDuration()) == Signals::Event::kStop) return absl::OkStatus();
   }
 }
 

@@ -29,7 +29,7 @@ constexpr int kBackoffMs = 20;
 std::atomic<bool> given_up = false;
 
 // Returns librdkafka settings that cut startup and retry delays, because a command may run for only milliseconds.
-const KafkaDefaults& ShortLife() {
+const KafkaDefaults& ShortRunDefaults() {
   static const auto* const defaults = new KafkaDefaults{
       {"socket.nagle.disable", "true"},    {"reconnect.backoff.ms", "10"},
       {"reconnect.backoff.max.ms", "500"}, {"topic.metadata.refresh.fast.interval.ms", "10"},
@@ -198,7 +198,7 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(const Context& 
   });
   std::unique_ptr<rd_kafka_conf_t, ConfDeleter> conf(rd_kafka_conf_new());
   std::vector<KafkaSetting> all = {{"bootstrap.servers", client->servers_, "--bootstrap-server"}};
-  for (const auto& [key, value] : ShortLife()) all.push_back({key, value, key});
+  for (const auto& [key, value] : ShortRunDefaults()) all.push_back({key, value, key});
   for (const auto& [key, value] : defaults) all.push_back({key, value, key});
   all.insert(all.end(), settings->begin(), settings->end());
   bool debug = false;

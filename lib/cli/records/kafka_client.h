@@ -42,7 +42,7 @@ namespace quorate::cli {
 inline int Millis(absl::Duration duration) { return static_cast<int>(absl::ToInt64Milliseconds(duration)); }
 
 // The interval between checks for signals and responses.
-inline constexpr absl::Duration kGlance = absl::Milliseconds(100);
+inline constexpr absl::Duration kSignalCheckInterval = absl::Milliseconds(100);
 
 struct KafkaArgs {
   std::string bootstrap_server;

@@ -32,7 +32,7 @@ const std::map<std::string, std::string>& Renamed() {
 
 // These properties aren't passed to librdkafka, for one of three reasons. Either the property tunes only the Java
 // client, or Kafka's console tools override it anyway, or quorate's commands apply it themselves.
-constexpr std::array<absl::string_view, 25> kOfJava = {
+constexpr std::array<absl::string_view, 25> kJavaOnlyKeys = {
     "key.serializer",
     "value.serializer",
     "key.deserializer",
@@ -110,7 +110,8 @@ absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& pro
   }
   // librdkafka 2.0 has only the classic protocol, and would reject group.protocol as unknown.
   if (key == "group.protocol" && absl::EqualsIgnoreCase(property.value, "classic")) return std::vector<KafkaSetting>{};
-  if (std::find(kOfJava.begin(), kOfJava.end(), key) != kOfJava.end()) return std::vector<KafkaSetting>{};
+  if (std::find(kJavaOnlyKeys.begin(), kJavaOnlyKeys.end(), key) != kJavaOnlyKeys.end())
+    return std::vector<KafkaSetting>{};
   if (IsJavaSecurityKey(key)) return std::vector<KafkaSetting>{};
   KafkaSetting setting{key, property.value, property.where};
   if (key == "buffer.memory") {

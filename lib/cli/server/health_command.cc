@@ -22,7 +22,7 @@ using Json = nlohmann::ordered_json;
 // A health probe must report a hung broker quickly, so its timeout is shorter than that of the other commands.
 constexpr int64_t kHealthTimeoutMs = 3000;
 constexpr absl::Duration kHealthInterval = absl::Milliseconds(250);
-constexpr absl::Duration kReseatingTime = absl::Seconds(2);
+constexpr absl::Duration kVoterReplacementTime = absl::Seconds(2);
 
 struct HealthArgs {
   ConnectionArgs connection;
@@ -60,7 +60,7 @@ int RunHealth(const HealthArgs& args, const Context& context) {
     if (!problems.empty() || awaited != "voter_lost") continue;
     // A voter with a new disk is removed from the quorum and then added again. The cluster looks healthy between those
     // two steps, so check once more after a delay.
-    absl::SleepFor(kReseatingTime);
+    absl::SleepFor(kVoterReplacementTime);
     problems = CheckHealth(**admin);
   }
   PrintHealth(problems, args.format, *context.out);

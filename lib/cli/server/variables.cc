@@ -20,13 +20,14 @@ namespace {
 
 // These variables don't map to a configuration key. Some are only for the JVM or for start scripts. ReadKafkaVariables
 // reads the cluster id and the initial controllers into fields of their own.
-constexpr absl::string_view kNoKeys[] = {
+constexpr absl::string_view kNonConfigVariables[] = {
     "KAFKA_CLUSTER_ID",       "KAFKA_DEBUG",  "KAFKA_HOME", "KAFKA_INITIAL_CONTROLLERS",
     "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_VERSION"};
 
 bool IsForScripts(absl::string_view name) {
   return absl::EndsWith(name, "_OPTS") || absl::StrContains(name, "_LOG4J_") || absl::StartsWith(name, "KAFKA_JMX_") ||
-         std::find(std::begin(kNoKeys), std::end(kNoKeys), name) != std::end(kNoKeys);
+         std::find(std::begin(kNonConfigVariables), std::end(kNonConfigVariables), name) !=
+             std::end(kNonConfigVariables);
 }
 
 // For a service named kafka or kafka-x, Kubernetes gives every pod variables such as KAFKA_X_SERVICE_HOST,

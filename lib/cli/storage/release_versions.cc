@@ -37,8 +37,8 @@ constexpr Feature kFeatures[] = {{kMetadataVersionFeature, kMetadataVersionMin, 
                                  {kQuorateVersionFeature, kQuorateVersionMin, kQuorateVersionMax}};
 // Only Kafka has these feature flags. In quorate, the behaviour behind each flag is either always on or not
 // implemented.
-constexpr absl::string_view kOnlyKafkas[] = {"eligible.leader.replicas.version", "group.version", "share.version",
-                                             "streams.version", "transaction.version"};
+constexpr absl::string_view kKafkaOnlyFeatures[] = {"eligible.leader.replicas.version", "group.version",
+                                                    "share.version", "streams.version", "transaction.version"};
 
 // Returns the metadata.version level of a release, written as "3.9", "3.9.1" or "3.9-IV0". Without an -IV suffix, the
 // release's highest level is returned.
@@ -97,7 +97,7 @@ absl::Status CheckFeature(const std::string& text, bool dynamic, const Context& 
         "quorate.version rises by itself, once all nodes support the next level; to limit it, set quorate.version.max "
         "in the configuration");
   }
-  if (std::find(std::begin(kOnlyKafkas), std::end(kOnlyKafkas), name) == std::end(kOnlyKafkas)) {
+  if (std::find(std::begin(kKafkaOnlyFeatures), std::end(kKafkaOnlyFeatures), name) == std::end(kKafkaOnlyFeatures)) {
     return Bad(absl::StrCat("Unsupported feature: ", name, ". Supported features are: ", NamesOfFeatures()));
   }
   Warn(context, absl::StrCat("--feature ", text, " has no effect: quorate has no such feature"));
