@@ -1,7 +1,7 @@
 // File: controller/admin_decisions.h
 //
-// These functions decide admin requests on the controller. A decision is a set of metadata records, which they collect
-// in a Draft. The code is in features.cc, reassignments.cc and security.cc.
+// These functions handle admin requests on the controller. Each function validates a request, and adds the resulting
+// metadata records to a Draft (draft.h). The code is in features.cc, reassignments.cc and security.cc.
 #ifndef QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
 #define QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
 
@@ -40,7 +40,8 @@ RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const Cont
 // These functions keep no state; they add their records to `draft`.
 
 // Each partition succeeds or fails by itself. The whole request fails with UNSUPPORTED_VERSION if quorate.version is
-// too low.
+// too low. One call handles a bounded number of partitions, starting at the index `portion.from`. If partitions remain,
+// it sets `portion.next`.
 absl::StatusOr<AlterReassignmentsResponse> AlterReassignments(const AlterReassignmentsRequest& request,
                                                               const ControllerConfig& config, Portion& portion,
                                                               Draft& draft);

@@ -22,7 +22,7 @@ struct CreatePartitionsRequest {
   struct Topic {
     std::string name;
     int32_t count = -1;  // the new total, including the existing partitions
-    // Lists the replicas of each new partition. If it is absent, the controller chooses them.
+    // Lists the replicas of each new partition. If the field is absent, the controller chooses the replicas.
     std::optional<std::vector<ReplicaList>> assignments = {};
   };
   std::vector<Topic> topics;

@@ -23,14 +23,14 @@ bool IsCertainlyDead(const BrokerInfo& broker, const ControllerConfig& config, c
   const auto misses_heartbeat = [&](NodeId id) {
     return sessions.SilenceOf(id, now) >= config.broker_session_timeout / 3;
   };
-  // If an earlier report wrongly declared this broker dead, a firewall is probably refusing the connections. Fence the
-  // broker again only if it also misses heartbeats.
+  // If this broker was declared dead before and turned out to be alive, a firewall is probably refusing the
+  // connections. Fence the broker again only if it also misses heartbeats.
   if (sessions.OutlivedReport(broker.id, broker.epoch) && !misses_heartbeat(broker.id)) return false;
   const std::optional<Instant> heard = sessions.LastHeard(broker.id);
   bool is_refused = false;
   bool is_refused_elsewhere = false;  // a node other than this controller reported a refused connection
   bool has_abstainers = false;        // some other broker seems dead too, or reports only timeouts
-  bool has_objectors = false;
+  bool has_objectors = false;         // some other live broker reports no trouble with `broker`
   image.ForEachBroker([&](const BrokerInfo& other) {
     if (other.id == broker.id || other.fenced) return true;
     const std::optional<Instant> refused_at = suspicions.RefusedAt(broker, other.id);
@@ -101,8 +101,8 @@ absl::StatusOr<BrokerGoneResponse> BrokerGone(const BrokerGoneRequest& request, 
   std::optional<Instant> refused_at;
   if (!request.silent) refused_at = now + -request.ago;
   if (sessions.OverSince(request.reporter).has_value()) {
-    // The reporter is restarting after a crash. If the reported broker is down too, mark its session as over, so that
-    // both brokers are fenced together when the reporter registers again (F-B06).
+    // The reporter is restarting after a crash. If the reported broker is down too, end the reported broker's
+    // session. Both brokers are then fenced together when the reporter registers again (F-B06).
     if (refused_at.has_value() && !(sessions.LastHeard(broker->id) > *refused_at)) sessions.SetOver(broker->id, now);
     return BrokerGoneResponse{false};
   }

@@ -151,7 +151,7 @@ absl::Status CheckReassignmentKeys(const ConfigMap& values, const MetadataImage&
 absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& image) {
   for (const auto& [key, value] : values) {
     if (config::FindStoreLocationKey(key) == nullptr) continue;
-    return metadata::RequireQuorateVersion(image, kQuorateVersionSecurity, "A store's location");
+    return metadata::RequireQuorateVersion(image, kQuorateVersionSecurity, "Changing the location of a TLS store");
   }
   return absl::OkStatus();
 }
@@ -254,8 +254,8 @@ bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& imag
          !image.ClusterConfigs().contains(kMinIsrKey);
 }
 
-// Sets the cluster-wide min.insync.replicas. No ELR needs to be cleared: the affected topics used the value 1 until
-// now, and with that value their ELRs are empty.
+// Sets the cluster-wide min.insync.replicas. No eligible leader replicas (ELR) need to be cleared. The affected topics
+// have the value 1 before this change, and a partition with that value has an empty ELR.
 void PublishMinIsr(const ControllerConfig& config, Draft& draft) {
   if (!MustPublishMinIsr(config, draft.image())) return;
   draft.Add(metadata::ConfigRecord{metadata::ResourceOf(kNoNode), std::string(kMinIsrKey),

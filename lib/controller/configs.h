@@ -3,7 +3,7 @@
 // Dynamic configuration of topics and brokers (KIP-226, KIP-339). The table of keys (config/keys.h) says which values
 // are valid. Each resource of a request succeeds or fails on its own. The successful changes are committed atomically.
 //
-// These functions keep no state. Those that change something add their records to `draft`.
+// These functions keep no state. They make changes by adding metadata records to `draft`.
 #ifndef QUORATE_CONTROLLER_CONFIGS_H_
 #define QUORATE_CONTROLLER_CONFIGS_H_
 
@@ -34,8 +34,8 @@ bool IsCordoned(const MetadataImage& image, NodeId broker);
 
 // The functions below handle min.insync.replicas. Electing an eligible leader replica (ELR) is safe only because the
 // high watermark doesn't advance while the ISR is smaller than this value (KIP-966). The controller and the partition
-// leaders must therefore agree on the value. The controller reads it from the metadata, and a leader never uses a lower
-// value than the metadata has.
+// leaders must therefore agree on the value. The controller reads the value from the metadata. A leader uses that value
+// or a higher one.
 
 inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 

@@ -25,8 +25,8 @@ std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage
   if (requested.level < 0) return "A feature version cannot be less than 0.";
   if (requested.name == kTransactionFeature) {
     if (image.quorate_version() >= kQuorateVersionTransactions && requested.level == kTransactionLevel) return {};
-    return absl::StrCat("It can't be changed: it is ", kTransactionLevel, " from level ", kQuorateVersionTransactions,
-                        " of quorate.version on.");
+    return absl::StrCat("It can't be changed: its level is ", kTransactionLevel, " once quorate.version reaches ",
+                        kQuorateVersionTransactions, ".");
   }
   if (requested.name != kMetadataVersionFeature && requested.name != kQuorateVersionFeature) {
     return "The controller does not support this feature.";
@@ -63,8 +63,9 @@ int16_t KnownTo(const BrokerInfo& broker) {
 }
 
 // Returns true if the broker may have missed an unclean election. Below quorate.version 3, the metadata doesn't say
-// which elections were unclean. A replica that missed such an election must truncate its log before the version rises,
-// because at version 3 the replica would refuse to truncate. A replica that is back in the ISR has already truncated.
+// which elections were unclean. A replica that missed an unclean election must truncate its log before the version
+// rises. From version 3 on, a replica truncates committed records only if the metadata marks the election as unclean.
+// A replica that is back in the ISR has already truncated its log.
 bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
   if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
   bool missed = false;

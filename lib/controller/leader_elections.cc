@@ -186,7 +186,7 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& dra
     }
     return true;
   });
-  // The metadata log may reject these records. Another pass then repeats the elections.
+  // Schedule another pass, because these records may fail to commit. That pass would then repeat the elections.
   if (draft.size() > before) changed_ = true;
   at_ = std::move(next);
   due_ = at_.has_value() ? now : now + interval_;

@@ -23,17 +23,18 @@
 namespace quorate::controller {
 
 // Each partition succeeds or fails by itself. The whole request fails with POLICY_VIOLATION if it needs too many
-// elections.
+// elections. One call handles a bounded number of partitions, starting at `portion.from`. If partitions remain, it sets
+// `portion.next`.
 absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& request, const ControllerConfig& config,
                                                   const LogReports& reports, Portion& portion, Draft& draft);
 
 // Moves leaderships back to the preferred replicas automatically (auto.leader.rebalance.enable). Without balancing, the
 // last broker of a rolling restart would lead no partitions, and the other brokers would do its work.
 //
-// A periodic pass scans all partitions. The pass is skipped if the previous pass found no work and nothing has changed
-// since. A pass runs in short steps, so that the controller can handle heartbeats in between. A leadership moves only
-// to a preferred replica that is unfenced and in sync. The interval between passes keeps a flapping broker from
-// regaining its leaderships every time it comes back.
+// The class scans all partitions periodically; one scan is called a pass. A pass is skipped if the previous pass found
+// no work and nothing has changed in the meantime. A pass runs in short steps, so that the controller can handle
+// heartbeats in between. A leadership moves only to a preferred replica that is unfenced and in sync. The interval
+// between passes keeps a flapping broker from regaining its leaderships every time it comes back.
 //
 // Not thread-safe. The caller supplies the current time.
 class LeaderBalance {

@@ -41,7 +41,8 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
   if (!partition.isr.empty() || !partition.elr.empty()) {
     ReplicaList complete = partition.isr;
     complete.insert(complete.end(), partition.elr.begin(), partition.elr.end());
-    return absl::StrCat("it waits for one of the brokers with every committed record: ", JoinBrokers(complete));
+    return absl::StrCat("it waits for one of these brokers, which have every committed record: ",
+                        JoinBrokers(complete));
   }
   const ReplicaLog* best_log = reports.Find(image, id, partition, best);
   ReplicaList silent;

@@ -3,10 +3,10 @@
 // Elects a leader for a partition whose ISR is empty and that has no eligible leader replicas (ELR, KIP-966). The
 // election waits until every assigned replica has reported its log under its current broker epoch. The logs are
 // compared by the leader epoch of their last record, then by end offset, and the highest wins. The epoch comes first
-// because a deposed leader may have the longest log only thanks to uncommitted records.
+// because a deposed leader's log may be the longest, yet end in records that were never committed.
 //
-// A replica whose directory has failed is reported as offline. The replica loses its leadership and leaves the ISR and
-// the ELR. The election treats its log as not yet reported.
+// If a data directory fails, the broker reports the replicas in that directory as offline. An offline replica loses its
+// leadership and leaves the ISR and the ELR. An offline report doesn't count as a report of the replica's log.
 //
 // Reports aren't stored in the metadata log. Brokers repeat them while a partition has no leader, so a new controller
 // gets them again.

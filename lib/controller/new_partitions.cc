@@ -31,8 +31,8 @@ absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size
         partition, absl::StrCat("has ", brokers.size(), " replicas; at most ", limits::kReplicasMax, " are allowed"));
   }
   if (brokers.size() != replication_factor) {
-    return BadAssignment(partition,
-                         absl::StrCat("has ", brokers.size(), " replicas where others have ", replication_factor));
+    return BadAssignment(partition, absl::StrCat("has ", brokers.size(), " replicas, but the other partitions have ",
+                                                 replication_factor));
   }
   bool any_active = false;
   absl::btree_set<NodeId> seen;
@@ -75,7 +75,7 @@ absl::StatusOr<int32_t> CheckCount(const RequestedGrowth& requested, int32_t pre
                           absl::StrCat("The topic ", requested.name, " currently has ", present, " partition(s); ",
                                        requested.count, " would not be an increase."));
   }
-  // The partition count decides which partition holds each group or transactional id.
+  // These two topics can't grow. Groups and transactional ids are mapped to partitions by the partition count.
   if (requested.name == "__consumer_offsets" || requested.name == "__transaction_state") {
     return MakeKafkaError(kInvalidPartitions, absl::StrCat("The topic ", requested.name, " can't get more partitions, ",
                                                            "because its coordinators would lose their state."));

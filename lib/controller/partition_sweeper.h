@@ -7,9 +7,9 @@
 // gains no leadership. The partition records follow, starting with the partitions that the broker leads.
 //
 // The metadata itself shows which partitions still need a change. Such a partition has a fenced leader or ISR member,
-// or has no leader although one could be elected. A new controller therefore resumes where the previous one stopped. If
-// the metadata log rejects a slice, that slice is simply redone. This class only remembers each sweep's position, so
-// that the next slice needn't scan from the beginning.
+// or is leaderless although a replica could be elected. A new controller can therefore resume where the previous
+// controller stopped. If a slice's records fail to commit, the slice is simply redone. This class only remembers each
+// sweep's position, so that the next slice needn't scan from the beginning.
 //
 // If only a few partitions are affected, registry.h changes them together with the broker's record, and no sweep is
 // needed.
@@ -36,7 +36,7 @@ namespace quorate::controller {
 // Whether these brokers replicate so few partitions that one slice can change them all.
 bool FitsOneSlice(const ControllerConfig& config, const MetadataImage& image, const std::vector<NodeId>& brokers);
 
-// Like FitsOneSlice, for removing one broker from its ISRs and ELRs.
+// Like FitsOneSlice, for removing one broker from its ISRs and from the lists of eligible leader replicas (ELRs).
 bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image, NodeId broker);
 
 class PartitionSweeper {
@@ -44,7 +44,7 @@ class PartitionSweeper {
   PartitionSweeper(const ControllerConfig& config, const LogReports& reports) : config_(config), reports_(reports) {}
 
   void Clear();
-  // Picks up the work that a previous controller left.
+  // Call it when this controller becomes active. Queues the sweeps that the previous controller didn't finish.
   void Begin(const MetadataImage& image);
   // Call it when a broker has registered, been removed, or changed its state.
   void OnBrokerChanged(const MetadataImage& image, NodeId broker);

@@ -72,7 +72,7 @@ absl::Status StartReassignment(const ReassignedPartition& partition, const Repli
 
 // Returns true if an original replica is known to have every committed record, so that the added replicas can be
 // dropped. A leaderless partition must also have no added replica in its ISR or among its eligible leader replicas
-// (ELR). Such an added replica might be the only replica that ever comes back.
+// (ELR). The original replicas might never come back, and only that added replica could then lead.
 bool OriginalsSuffice(const PartitionInfo& partition, const MetadataImage& image) {
   const auto is_added = [&](NodeId replica) {
     return std::ranges::find(partition.adding_replicas, replica) != partition.adding_replicas.end();

@@ -225,9 +225,9 @@ absl::StatusOr<DeleteAclsResponse> DeleteAcls(const DeleteAclsRequest& request, 
   const auto scans = static_cast<size_t>(std::ranges::count_if(
       request.filters, [](const AclFilter& filter) { return !filter.resource_name.has_value(); }));
   if (scans * table.size() > kAclsScannedMax) {
-    return MakeKafkaError(kPolicyViolation,
-                          absl::StrCat("With ", table.size(), " ACLs, a request may have at most ",
-                                       kAclsScannedMax / table.size(), " filters without a resource name. Split it."));
+    return MakeKafkaError(kPolicyViolation, absl::StrCat("With ", table.size(), " ACLs, a request may have at most ",
+                                                         kAclsScannedMax / table.size(),
+                                                         " filters without a resource name. Split the request."));
   }
   DeleteAclsResponse response;
   std::set<const AclBinding*> removed;

@@ -40,7 +40,7 @@ class Suspicions {
   void DelayScan(const BrokerInfo& broker, Instant until) { Of(broker).next_scan = until; }
 
   // Call it when the broker has lost a leadership through a fault. Automatic preferred-leader elections then skip the
-  // broker for twice `balance_interval`. Each further fault doubles that time.
+  // broker for twice `balance_interval`. A new fault after the penalty has ended doubles the penalty, up to a limit.
   void Penalize(const BrokerInfo& broker, Instant now);
   [[nodiscard]] bool IsPenalized(const BrokerInfo& broker, Instant now) const;
 
