@@ -20,14 +20,14 @@ namespace quorate::metadata {
 struct BrokerRegistrationRequest {
   NodeId broker = kNoNode;
   ClusterId cluster;
-  IncarnationId incarnation;  // new in each start of the process
+  IncarnationId incarnation;  // changes each time the broker's process starts
   std::vector<BrokerEndpoint> endpoints;
   std::vector<FeatureRange> features;  // the supported features; must include metadata.version
-  std::vector<DirectoryId> log_dirs;   // may be empty: a broker without data of its own
+  std::vector<DirectoryId> log_dirs;   // empty if the broker stores no data
   std::optional<std::string> rack;
   // The broker guarantees that `log_dirs` still holds every write acknowledged in `previous_epoch` or earlier.
   // Kafka's brokers can give this guarantee only after a clean shutdown. If a broker syncs before it acknowledges, a
-  // crash loses no acknowledged write. Such a broker may send the maximum epoch.
+  // crash loses no acknowledged write. Such a broker may set this field to the largest possible epoch.
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
 };
 struct BrokerRegistrationResponse {
@@ -37,7 +37,7 @@ struct BrokerRegistrationResponse {
 struct BrokerHeartbeatRequest {
   NodeId broker = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;
-  Offset current_metadata_offset = kNoOffset;  // the last record that the broker has applied
+  Offset current_metadata_offset = kNoOffset;  // the offset of the last record that the broker has applied
   bool want_fence = false;
   bool want_shut_down = false;
 };

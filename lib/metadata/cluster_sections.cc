@@ -17,7 +17,7 @@ void FeaturesSection::Changes::Describe(const ImageState&, MetadataDelta* delta)
 }
 
 absl::Status FeaturesSection::Apply(const FeatureLevelRecord& record, const ImageState&, Changes* changes) {
-  if (record.name.empty() || record.level < 0) return Contradiction("a feature without a name or a valid level is set");
+  if (record.name.empty() || record.level < 0) return Contradiction("a feature has no name or a negative level");
   if (record.name == kQuorateVersionFeature && record.level > kQuorateVersionMax) {
     return MakeError(Reason::kUnsupportedVersion, Outcome::kUnknown,
                      absl::StrCat("this cluster is at level ", record.level, " of ", record.name,
@@ -64,11 +64,11 @@ void BrokersSection::Changes::Describe(const ImageState&, MetadataDelta* delta) 
 absl::StatusOr<BrokerInfo> BrokersSection::InForce(NodeId broker, BrokerEpoch epoch) const {
   const auto* registered = registrations_.Find(broker);
   if (registered == nullptr) {
-    return Contradiction(absl::StrCat("broker ", broker.value(), " is changed and isn't registered"));
+    return Contradiction(absl::StrCat("broker ", broker.value(), " is changed, but isn't registered"));
   }
   if ((*registered)->epoch != epoch) {
-    return Contradiction(absl::StrCat("broker ", broker.value(), " is changed in its epoch ", epoch.value(),
-                                      " and is registered in epoch ", (*registered)->epoch.value()));
+    return Contradiction(absl::StrCat("broker ", broker.value(), " is changed in epoch ", epoch.value(),
+                                      ", but is registered in epoch ", (*registered)->epoch.value()));
   }
   return **registered;
 }
@@ -160,8 +160,8 @@ void ProducerIdsSection::Changes::Describe(const ImageState&, MetadataDelta* del
 
 absl::Status ProducerIdsSection::Apply(const ProducerIdsRecord& record, const ImageState&, Changes* changes) {
   if (record.next_producer_id <= next_) {
-    return Contradiction(absl::StrCat("producer ids below ", record.next_producer_id,
-                                      " are given away, and those below ", next_, " were already"));
+    return Contradiction(absl::StrCat("a new block of producer ids ends at ", record.next_producer_id,
+                                      ", but all ids below ", next_, " are already allocated"));
   }
   if (changes != nullptr) changes->any = true;
   next_ = record.next_producer_id;

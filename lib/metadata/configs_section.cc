@@ -53,7 +53,8 @@ absl::Status ConfigsSection::Apply(const ConfigRecord& record, const ImageState&
     return absl::OkStatus();
   }
   const std::optional<NodeId> broker = BrokerOf(resource);
-  if (!broker) return Contradiction(absl::StrCat(record.key, " is set for '", resource.name, "', which is no broker"));
+  if (!broker)
+    return Contradiction(absl::StrCat(record.key, " is set for '", resource.name, "', which isn't a broker id"));
   if (changes != nullptr) changes->brokers.insert(*broker);
   Set(brokers_, *broker, record);
   return absl::OkStatus();

@@ -1,9 +1,9 @@
 // File: metadata/partition_codec.h
 //
 // A fast path that encodes and decodes PartitionRecord and PartitionChangeRecord, which make up most of a large
-// metadata log. The encoder produces the same bytes as protobuf (docs/internals/formats/records.md). Neither function
-// builds a protobuf object, which would cost ten times as much. If the fast path can't handle an input, the general
-// code in record_codec.cc takes over and reports any error.
+// metadata log. The encoder produces the same bytes as protobuf (docs/internals/formats/records.md). Building a
+// protobuf object would cost ten times as much. If the fast path can't handle an input, the general code in
+// record_codec.cc takes over and reports any error.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_METADATA_PARTITION_CODEC_H_

@@ -4,19 +4,19 @@
 // configs, producer ids, ACLs, quotas and SCRAM credentials. A section keeps all the logic for its records in one
 // place:
 //
-//   apply     Apply(record, image, changes) for each type in `Applied`; any other type is a compile error
-//   records   `Written`, the section's record types in a snapshot, and a Cursor that returns them one by one
-//   digest    the sum of the hashes of its entries, kept up to date
-//   delta     a Changes, in which Apply notes each change; Changes::Describe turns them into a MetadataDelta
+//   apply     `Applied` lists the record types that the section handles. Each type has an overload of Apply.
+//   snapshot  `Written` lists the record types that the section writes to snapshots. A Cursor returns these records.
+//   digest    digest() returns a checksum of the section: the sum of the hashes of its entries.
+//   delta     Apply records each change in a `Changes` object. Changes::Describe fills a MetadataDelta from it.
 //
-// image_state.h lists the sections, and fails to compile unless each record type is applied by some section. So every
-// new record type must belong to a section. That section then handles the type in snapshots, the digest and deltas.
+// image_state.h lists the sections. It compiles only if each record type is applied by some section. So every new
+// record type must belong to a section. That section then handles the type in snapshots, the digest and deltas.
 //
 // A section may read the other sections of its image, but changes only itself. A record may concern several sections:
 // both the topics section and the configs section apply a topic's deletion.
 //
-// Thread contract: a section is a value, like ImageState, so any thread may call its const methods. Only one thread at
-// a time may use a Changes or a Cursor.
+// Thread contract: any thread may call a section's const methods. Only one thread at a time may use a `Changes` object
+// or a Cursor.
 #ifndef QUORATE_METADATA_SECTION_H_
 #define QUORATE_METADATA_SECTION_H_
 

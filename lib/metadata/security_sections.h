@@ -50,7 +50,7 @@ class AclTable : public RefCounted {
   bool ForEach(Visitor visit) const;
   // Visits the bindings that apply to this resource, whether through its literal name, the wildcard, or a prefix of its
   // name. If `principal` is given, visits only that principal's bindings. Finding them costs O(log n) per pattern,
-  // however many principals there are.
+  // regardless of the number of principals.
   bool ForEachCovering(AclResourceType type, absl::string_view name, Visitor visit,
                        std::optional<absl::string_view> principal = std::nullopt) const;
   // Visits the bindings that match `filter`. Unless the filter names a resource, this scans the whole table.
@@ -203,8 +203,8 @@ class ScramSection {
 
 MetadataDigest HashAcl(const AclBinding& binding);
 MetadataDigest HashQuota(const ClientQuotaEntity& entity, absl::string_view key, double value);
-// Leaves the stored key and the server key out of the hash. Digests are public, so an attacker could otherwise use a
-// digest to test guessed passwords.
+// Leaves the stored key and the server key out of the hash. The hash goes into the metadata's digest, which is public.
+// If the keys were included, an attacker could use the digest to test guessed passwords.
 MetadataDigest HashScramUser(const ScramUser& user);
 
 }  // namespace quorate::metadata

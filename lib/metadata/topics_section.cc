@@ -29,7 +29,7 @@ PartitionInfo Changed(PartitionInfo partition, const PartitionChangeRecord& chan
 void SortUnique(std::vector<PartitionId>& partitions) {
   const auto out_of_order = [](const PartitionId& one, const PartitionId& next) { return !(one < next); };
   if (std::adjacent_find(partitions.begin(), partitions.end(), out_of_order) == partitions.end()) return;
-  // Each topic's partitions are usually adjacent and already sorted. In that case, sorting these groups is enough.
+  // Each topic's partitions are usually adjacent and already sorted. In that case, only the topics need sorting.
   std::vector<absl::Span<const PartitionId>> rows;
   for (size_t begin = 0, end = 0; begin < partitions.size(); begin = end) {
     while (end < partitions.size() && partitions[end].topic == partitions[begin].topic) ++end;
@@ -96,7 +96,7 @@ absl::Status TopicsSection::Apply(const PartitionChangeRecord& record, const Ima
   const std::optional<Slot> topic = SlotOf(record.id.topic);
   if (!topic || record.id.partition < 0 || record.id.partition >= topics[*topic].partition_count) {
     return Contradiction(absl::StrCat("partition ", record.id.partition, " of topic ", record.id.topic.ToString(),
-                                      " is changed and doesn't exist"));
+                                      " is changed, but doesn't exist"));
   }
   const Slot slot = topics[*topic].SlotOf(record.id.partition);
   if (changes != nullptr) changes->partitions.push_back(record.id);

@@ -5,16 +5,16 @@
 // of the change.
 //
 // Topics and partitions live in two vectors. A slot is a 4-byte position in one of them, and the indexes refer to
-// entries by slot. Partitions that are created together get consecutive slots (an Extent). Slots of deleted
-// topics are used again, lowest first. Slots never leave this node: two nodes with equal contents may number them
-// differently, so no decision, listing or digest depends on slot numbers.
+// entries by slot. Partitions that are created together get consecutive slots (an Extent). The slots of deleted
+// topics are reused, lowest first. Two nodes with equal metadata may number their slots differently. So slot numbers
+// are never sent to another node, and no decision, listing or digest depends on them.
 //
 // Each broker has one index, `replicates`, which lists the partitions that have a replica on that broker. To find the
 // partitions that a broker leads or is in sync for, a query filters this index, which takes nanoseconds per partition.
-// Separate indexes for leaders and ISRs would triple the memory without noticeably speeding up fencing. Only the number
-// of leaderships and ISR memberships is stored, because every heartbeat needs these counts.
+// Separate indexes for leaders and ISRs would triple the memory without noticeably speeding up fencing. Each broker's
+// counts of leaderships and ISR memberships are stored, though, because every heartbeat needs them.
 //
-// Thread contract: a value; const methods from any thread.
+// Thread contract: any thread may call the const methods.
 #ifndef QUORATE_METADATA_TOPICS_STATE_H_
 #define QUORATE_METADATA_TOPICS_STATE_H_
 
@@ -48,7 +48,7 @@ struct TopicState {
   SharedString name;
   int32_t partition_count = 0;
   Slot home = 0;             // the slot of partition 0
-  std::vector<Extent> more;  // further extents; hardly ever any
+  std::vector<Extent> more;  // the extents after the first; usually empty
   MetadataDigest digest;     // the sum of the partitions' hashes, so that a deletion needn't rehash them
 
   [[nodiscard]] Slot SlotOf(int32_t partition) const;  // 0 <= partition < partition_count
@@ -87,12 +87,12 @@ struct TopicsState {
   size_t partition_count = 0;
   MetadataDigest digest_sum;
 
-  // Queries. A topic slot must be in use.
+  // Queries. A topic slot that is passed in must hold a topic.
   [[nodiscard]] std::optional<Slot> FindTopicSlot(const TopicId& id) const;
   [[nodiscard]] TopicInfo InfoOf(Slot topic) const;
   [[nodiscard]] PartitionId IdOf(const PartitionState& partition) const;
 
-  // Changes. An error leaves the contents as they were.
+  // Modifiers. A method that fails leaves the state unchanged.
   absl::Status AddTopic(const TopicId& id, absl::string_view name);
   absl::Status RemoveTopic(const TopicId& id);
   absl::Status AddPartition(Slot topic, const PartitionId& id, const PartitionInfo& info);

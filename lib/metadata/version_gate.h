@@ -34,7 +34,7 @@ inline absl::Status RequireQuorateVersion(const MetadataImage& image, int16_t le
   return MakeKafkaError(
       kafka_errors::kUnsupportedVersion,
       absl::StrCat(what, " needs level ", level, " of ", kQuorateVersionFeature, ", and this cluster is at level ",
-                   present, ": it rises once all nodes run a version that knows it, unless a controller's ",
+                   present, ". The level rises once all nodes support it, unless a controller's ",
                    "quorate.version.max holds it back."));
 }
 
