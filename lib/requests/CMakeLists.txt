@@ -1,4 +1,4 @@
-# requests: one row per request: its struct, codec, handler, and who serves it.
+# requests: decodes, authorizes, routes and executes admin and controller requests.
 quorate_proto(admin_proto PROTOS quorate/v1/admin.proto quorate/v1/broker.proto)
 
 quorate_room(requests

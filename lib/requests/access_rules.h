@@ -1,8 +1,8 @@
 // File: requests/access_rules.h
 //
 // Defines an ACL rule for each type of admin or controller request. The rule is the same on every wire protocol. A rule
-// checks the client's principal and address. It is applied twice: by the node that receives the request, and by the
-// controller to which the request is forwarded. A request type (rows.h) without a rule isn't served.
+// checks the client's principal and address. The node that receives a request applies the rule. If the request is
+// forwarded, the controller applies the rule again. A request type (rows.h) is served only if it has a rule.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ACCESS_RULES_H_
@@ -29,10 +29,11 @@ struct Verdict {
   [[nodiscard]] bool allows_all() const { return refusal.ok() && merge == nullptr; }
 };
 
+// The input to a rule: the request, and the client's permissions.
 struct Petition {
   const security::Access& access;
   const MetadataImage& image;
-  const void* request;  // null for an ImageRow request (rows.h), whose handler filters the response
+  const void* request;  // null for requests such as ListTopics (ImageRow in rows.h), whose handlers filter the response
   bool on_controller_listener;
 };
 

@@ -32,8 +32,8 @@ std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request) {
     to->set_name(topic.name);
     to->set_partitions(topic.partitions);
     to->set_replication_factor(topic.replication_factor);
-    // Sort the assignments, because release 0.1 accepts them only in partition order. A list that skips a partition
-    // number needs no such care, because every release refuses it.
+    // Sort the assignments, because release 0.1 accepts them only in partition order. If the sorted list skips a
+    // partition number, the following numbers are sent explicitly, and every release refuses the request.
     std::vector<controller::CreateTopicsRequest::Assignment> partitions = topic.assignments;
     std::stable_sort(partitions.begin(), partitions.end(),
                      [](const auto& a, const auto& b) { return a.partition < b.partition; });
@@ -213,7 +213,7 @@ void ToWire(const absl::Status& status, v1::ErrorInfo* out) {
 
 absl::Status FromWire(const v1::ErrorInfo& error) {
   absl::Status status = DecodeStatus(error.status());
-  // An error must not become a success by being unreadable.
+  // If the encoded status is missing or decodes as OK, still report an error.
   return status.ok() ? MakeError(Reason::kCorruption, Outcome::kUnknown, error.message()) : status;
 }
 

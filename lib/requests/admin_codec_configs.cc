@@ -28,7 +28,7 @@ ConfigResource FromWire(const v1::ConfigResource& resource) {
 // Rejects only malformed resources. The node that handles the request checks whether the resource exists.
 absl::Status CheckResource(const v1::ConfigResource& resource) {
   if (resource.type() < 0 || resource.type() > INT8_MAX) {
-    return Invalid(absl::StrCat("there is no type of resource ", resource.type(), "; 2 is a topic, 4 a broker"));
+    return Invalid(absl::StrCat("resource type ", resource.type(), " is unknown; use 2 for a topic or 4 for a broker"));
   }
   return CheckName(resource.name(), "a resource's name");
 }
@@ -84,8 +84,8 @@ absl::StatusOr<controller::AlterConfigsRequest> DecodeAlterConfigs(absl::string_
     if (absl::Status bad = CheckCount(count); !bad.ok()) return bad;
     for (const v1::ConfigChange& change : resource.changes()) {
       if (change.operation() < 0 || change.operation() > static_cast<int32_t>(controller::ConfigOperation::kSubtract)) {
-        return Invalid(absl::StrCat("there is no operation ", change.operation(),
-                                    " on settings; 0 sets, 1 deletes, 2 appends, 3 removes from a list"));
+        return Invalid(absl::StrCat("config operation ", change.operation(),
+                                    " is unknown; use 0 (SET), 1 (DELETE), 2 (APPEND) or 3 (SUBTRACT)"));
       }
       to.changes.push_back({change.key(), change.has_value() ? std::optional(change.value()) : std::nullopt,
                             static_cast<controller::ConfigOperation>(change.operation())});

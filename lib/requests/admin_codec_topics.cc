@@ -80,7 +80,7 @@ absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes)
   v1::DescribeTopicsRequest in;
   if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
   if (absl::Status bad = CheckTopicCount(in.names_size()); !bad.ok()) return bad;
-  if (in.all() && in.names_size() > 0) return Invalid("names must not be given together with all");
+  if (in.all() && in.names_size() > 0) return Invalid("the fields `names` and `all` must not both be set");
   DescribeTopicsCall call;
   call.after = in.after();
   call.with_elr = in.with_elr();
@@ -316,7 +316,7 @@ absl::StatusOr<controller::ElectLeadersRequest> DecodeElectLeaders(absl::string_
   v1::ElectLeadersRequest in;
   if (absl::Status parsed = ParseStrictly(bytes, &in); !parsed.ok()) return parsed;
   *forwarded = in.forwarded();
-  if (in.all() && in.partitions_size() > 0) return Invalid("partitions must not be given together with all");
+  if (in.all() && in.partitions_size() > 0) return Invalid("the fields `partitions` and `all` must not both be set");
   if (in.partitions_size() > static_cast<int>(limits::kRecordsPerOperationMax)) {
     return Invalid(absl::StrCat("one request may elect leaders of at most ", limits::kRecordsPerOperationMax,
                                 " partitions, not ", in.partitions_size()));
@@ -382,7 +382,8 @@ absl::StatusOr<controller::AlterReassignmentsRequest> DecodeAlterReassignments(a
   request.allow_replication_factor_change = !in.keep_replication_factor();
   for (const v1::Reassignment& from : in.partitions()) {
     if (absl::Status bad = CheckName(from.partition().topic()); !bad.ok()) return bad;
-    if (from.cancel() && from.broker_ids_size() > 0) return Invalid("brokers must not be given together with cancel");
+    if (from.cancel() && from.broker_ids_size() > 0)
+      return Invalid("the fields `broker_ids` and `cancel` must not both be set");
     request.partitions.push_back({from.partition().topic(), from.partition().partition()});
     if (from.cancel()) continue;
     ReplicaList& replicas = request.partitions.back().replicas.emplace();

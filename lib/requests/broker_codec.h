@@ -2,8 +2,8 @@
 //
 // Encodes and decodes the messages between brokers and the active controller (proto/quorate/v1/broker.proto).
 //
-// Decoders check everything that can be checked without knowing the cluster: presence, ranges, lengths, counts
-// (limits.h). kInvalidArgument says what is wrong.
+// The decoders make every check that needs no cluster state: required fields, ranges, lengths and counts (limits.h). A
+// failed check returns kInvalidArgument, with a message that names the problem.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_BROKER_CODEC_H_
@@ -49,8 +49,8 @@ absl::StatusOr<controller::ReportLogsRequest> DecodeLogReport(absl::string_view 
 std::string EncodeLogsReported(const controller::ReportLogsResponse& response);
 absl::StatusOr<controller::ReportLogsResponse> DecodeLogsReported(absl::string_view bytes);
 
-// Returns an envelope that identifies `client`. A node puts the envelope in front of a request that it forwards for
-// that client.
+// Returns an envelope: a prefix that identifies `client`. A node that forwards the client's request puts the envelope
+// in front of the request.
 std::string EncodeEnvelope(const CallContext& client);
 // Removes the envelope from the front of `bytes`, and returns the client that the envelope identifies. Returns nullopt
 // if the request has no envelope.

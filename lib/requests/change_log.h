@@ -1,7 +1,7 @@
 // File: requests/change_log.h
 //
-// Builds the log lines about changes of the cluster. An admin request is logged by the node that receives it from the
-// client. The active controller logs the resulting changes to brokers and partitions. It writes one summary for each
+// Builds the log lines that report changes to the cluster. An admin request is logged by the node that receives it from
+// the client. The active controller logs the resulting changes to brokers and partitions, with one summary for each
 // decision. A decision is a group of metadata records that are proposed together.
 //
 // The functions keep no state, so any thread may call them.

@@ -47,8 +47,8 @@ class DecidedImages {
     decisions_.push_back(std::move(decision));
   }
 
-  // Returns `base` as updated by the log's records up to `end`. Returns nullopt if a decision in that range
-  // wasn't kept. Drops the decisions that begin below `end`.
+  // Returns the image that results from applying the log's records up to `end` to `base`. Returns nullopt if this class
+  // didn't keep every decision in that range. Drops the decisions that begin below `end`.
   std::optional<metadata::BuiltImage> Take(const MetadataImagePtr& base, MetadataProvenance end) {
     metadata::BuiltImage built{base, {}};
     MetadataDelta& delta = built.delta;

@@ -124,7 +124,7 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
     } else if (requested.resource.type != ConfigResourceType::kBroker) {
       to.status = MakeKafkaError(
           kafka_errors::kInvalidRequest,
-          absl::StrCat("Resource type ", static_cast<int>(requested.resource.type), " isn't known here."));
+          absl::StrCat("Resource type ", static_cast<int>(requested.resource.type), " isn't supported."));
     } else if (name.empty()) {
       to.configs = OfAllBrokers(requested.keys, *node.cluster);
     } else if (name == absl::StrCat(self.value())) {

@@ -7,17 +7,17 @@
 //
 //   controller::CreateTopicsRequest request = …;
 //   requests->Call(std::move(request), context, [](absl::StatusOr<controller::CreateTopicsResponse> response) {
-//     // The whole request's error: KafkaErrorOf(response.status()). Each topic's: response->topics[i].status
+//     // response.status() is the error of the whole request. response->topics[i].status is the error of one topic.
 //   });
 //
 //   requests->FreshImage(context, [](absl::StatusOr<requests::FreshImage> now) { … now->image->FindTopic(name) … });
 //
-// The structs of requests to the quorum's leader are below. The controller's are in controller/requests.h. Calling with
-// a request type that has no ResponseTypeOf is a compile error.
+// This file defines the requests to the quorum's leader. The requests to the controller are in controller/requests.h.
+// Call compiles only for a request type that has a specialization of ResponseTypeOf.
 //
-// Thread-safe. `done` runs exactly once, by the context's deadline (30 s if it has none), and never with a lock held.
-// It may run on any thread, even inside the call. It must not block, because it may run on the serial executor that
-// runs Raft.
+// Thread-safe. `done` runs exactly once, no later than the context's deadline (by default after 30 s). It may run on
+// any thread, even inside the call, but never with a lock held. It must not block, because it may run on the serial
+// executor that runs Raft.
 #ifndef QUORATE_REQUESTS_REQUESTS_H_
 #define QUORATE_REQUESTS_REQUESTS_H_
 

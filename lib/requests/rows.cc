@@ -99,8 +99,8 @@ Row ByController(const char* method, const Codec<Request>& codec,
       });
 }
 
-// Marks a request that brokers send to the controller. Such a request is safe to retry. A broker process may register
-// twice, and a heartbeat only reports the current state. An ISR change carries epochs, so it can't apply twice.
+// Marks a request that brokers send to the controller. Such a request is safe to retry. A repeated registration is
+// harmless, and a heartbeat only reports the current state. An ISR change carries epochs, so it can't apply twice.
 Row OfBrokers(Row row) {
   row.of_brokers = true;
   row.repeatable = [](const void*) { return true; };
@@ -294,7 +294,7 @@ std::vector<Row> SecurityRows() {
                            &DecodeScramUsersAltered},
                           &Controller::AlterScramUsers),
   };
-  // A deletion isn't retried, because it would fail if the first attempt succeeded.
+  // The deletion of a SCRAM credential isn't retried, because it would fail if the first attempt succeeded.
   rows.back().repeatable = [](const void* request) {
     return std::ranges::all_of(static_cast<const Users*>(request)->changes,
                                [](const auto& change) { return change.credential.has_value(); });
@@ -350,7 +350,7 @@ std::vector<Row> BrokerRows() {
                                                &Alone<Gone, &EncodeBrokerFenced>, &DecodeBrokerFenced},
                                               &Controller::BrokerGone))),
   };
-  rows.back().repeatable = [](const void*) { return false; };  // the broker may be back by the time of a retry
+  rows.back().repeatable = [](const void*) { return false; };  // BrokerGone: the broker may be back before a retry
   return rows;
 }
 

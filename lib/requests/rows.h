@@ -1,10 +1,10 @@
 // File: requests/rows.h
 //
 // A table with one Row for each request type that nodes serve. A row gives the RPC name and the encoding of its type.
-// It also says which node handles the request, and whether the request may be retried. Every source of requests (RPCs,
-// Kafka's protocol, the node itself) uses these rows (service.h). docs/internals/contributing.md says how to add one.
+// It also says which node handles the request, and whether the request may be retried. Service (service.h) uses these
+// rows for RPCs, Kafka's protocol and in-process calls alike. docs/internals/contributing.md says how to add a row.
 //
-// These are constants, so any thread may read them.
+// The rows are constant, so any thread may read them.
 #ifndef QUORATE_REQUESTS_ROWS_H_
 #define QUORATE_REQUESTS_ROWS_H_
 
@@ -42,7 +42,7 @@ struct ImageView {
   bool stale = false;
   NodeId self;
   const config::Values& file;                          // this node's static broker configuration
-  const security::Access& access;                      // an ImageRow omits anything that the client may not see
+  const security::Access& access;                      // the client's permissions, for filtering the response
   const std::function<config::Values()>& own_configs;  // returns read-only configs that change at run time; may be null
 };
 
@@ -67,8 +67,8 @@ struct Row {
   std::function<std::string(const void* response, const void* request)> encode_response;
   std::function<absl::StatusOr<AnyResponse>(absl::string_view bytes)> decode_response;
 
-  // Either `decide` or `serve` is set. `decide` runs on the presumed leader, and the Deciders verify that this node
-  // really is the leader. `timeout` is the time left until the request's deadline.
+  // Either `decide` or `serve` is set. `decide` runs on the node that is believed to lead. The controller or the
+  // engine then verifies that the node really leads. `timeout` is the time left until the request's deadline.
   std::function<void(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout,
                      Done<AnyResponse> done)>
       decide;

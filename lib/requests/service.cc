@@ -169,7 +169,7 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
   if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
   call.payload = [this, &row, request, client = call.client] {
     // The envelope is a prefix that identifies the original client. A controller of an earlier release refuses any
-    // request with an envelope. That is safer than running the request with this node's rights.
+    // request with an envelope. The refusal is safer than running the request with this node's permissions.
     const bool wraps =
         client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
     return wraps ? EncodeEnvelope(*client) + row.encode(request.get()) : row.encode(request.get());
@@ -236,7 +236,7 @@ void Service::Decide(ControllerCall call, ControllerReply reply) {
   row.decide({parts_.controller, engine_}, call.request, call.timeout, std::move(done));
 }
 
-// The request that exceeds the quota is still accepted, and the client's next request has to wait (Q48).
+// As in Kafka, the request that exceeds the quota is still accepted, and the client's next request has to wait (Q48).
 absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call, Done<AnyResponse>* done) {
   if (parts_.quotas == nullptr || !parts_.quotas->Has(security::QuotaKind::kMutations)) return absl::OkStatus();
   if (call.client == nullptr || call.client->as_node) return absl::OkStatus();
@@ -244,8 +244,8 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
   const double taken = CountMutations(row, call.request.get(), nullptr, *image, parts_.file);
   if (taken == 0) return absl::OkStatus();
   if (const absl::Duration wait = parts_.quotas->TakeMutations(*call.client, taken); wait > absl::ZeroDuration()) {
-    // Cap the wait. An invalid request that is still in flight may be all that puts the client over its quota. That
-    // request's charge is refunded when it fails.
+    // Cap the wait, because the client may be back within its quota much sooner. A huge but invalid request may still
+    // be in flight, and its charge is refunded when it fails.
     const StatusDetail detail{.reason = Reason::kRefused,
                               .outcome = Outcome::kNotApplied,
                               .retry_after = std::min(wait, absl::Minutes(1)),
@@ -331,7 +331,7 @@ absl::Status Service::Unwrap(const Row& row, absl::string_view* bytes, CallConte
       AccessOf(*caller, row.method).Check(AclOperation::kClusterAction, security::Resource::Cluster());
   if (KafkaErrorOf(trusted) != 0) return RefuseForwarded("its sender lacks CLUSTER_ACTION");
   if (!trusted.ok()) return trusted;
-  if (!caller->on_controller_listener) return RefuseForwarded("this is no controller listener");
+  if (!caller->on_controller_listener) return RefuseForwarded("it didn't arrive on a controller listener");
   *caller = **std::move(client);
   caller->forwarded = true;
   return absl::OkStatus();
@@ -356,7 +356,7 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
   // it would run with the forwarding node's rights.
   if (forwarded && !client.forwarded && parts_.authorizer != nullptr) {
     return std::move(reply)(
-        RefuseForwarded("it doesn't name its client; the node that forwarded it needs the authorizer"));
+        RefuseForwarded("it doesn't name its client; configure the authorizer on the forwarding node"));
   }
   auto responded = [&row, request = *request,
                     reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {

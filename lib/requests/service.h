@@ -3,13 +3,14 @@
 // Every request passes through this class, whether it comes from an RPC port, a Kafka listener, this node's broker or
 // the application.
 //
-//   bytes or struct -> row (rows.h) -> access_rules.h -> forwarder -> local:  the decider    -> response as a struct
-//                                                                  -> remote: bytes over RPC -> response in bytes
+// The class looks up the request's type in a table (rows.h), and authorizes the request (access_rules.h). The Forwarder
+// then routes the request to the leader. If this node leads, the request runs locally and returns a struct. Otherwise
+// the request goes over RPC and returns encoded bytes.
 //
 // The receiving node serves metadata reads itself. It first catches up with everything that was committed when the
 // request arrived (Raft thesis, 6.4). So a client that creates a topic through one node finds it through another.
-// Kafka's brokers respond from metadata that may lag. quorate does so only while there is no quorum, and then marks the
-// response "stale".
+// Kafka's brokers, in contrast, respond from metadata that may lag. quorate uses lagging metadata only while there is
+// no quorum, and then marks the response "stale".
 //
 // Thread-safe, except Attach. It never blocks.
 #ifndef QUORATE_REQUESTS_SERVICE_H_
@@ -62,7 +63,7 @@ class Service final : public Requests {
   void ServeAdmin(RpcServer* server, bool is_controller_listener);
   void ServeBrokers(RpcServer* server);
 
-  // `active_here`: this node's controller takes requests.
+  // `active_here` is true if this node's controller is the active controller.
   void OnLeadership(const Leadership& leadership, bool active_here);
   // Refuses new calls and fails the pending ones. `why` is a clause such as "this node is shutting down".
   void Stop(Reason reason, const std::string& why) { forwarder_->Stop(reason, why); }
@@ -74,7 +75,7 @@ class Service final : public Requests {
   void CallEncoded(absl::string_view method, absl::string_view request, const CallContext& context,
                    Done<std::string> done) override;
 
-  // Like Call, with the node's own rights, and a timeout instead of a context.
+  // Like Call, but runs with the node's own permissions, and takes a timeout instead of a context.
   template <typename Request>
   void CallWithin(absl::Duration timeout, Request request, Done<ResponseTo<Request>> done) {
     const Row& row = *FindRow(TagOf<Request>());
@@ -107,7 +108,8 @@ class Service final : public Requests {
   // Sends the call for a client that is too old to understand THROTTLING_QUOTA_EXCEEDED. If the controller returns that
   // error, this method waits and then retries the call.
   void SendWithinQuota(ControllerCall call, ControllerReply reply);
-  // If `bytes` begins with a forwarding envelope, removes it and sets `caller` to the client that it names.
+  // A forwarded request may begin with an envelope, which identifies the original client. If `bytes` has an envelope,
+  // this method removes it and sets `caller` to that client.
   absl::Status Unwrap(const Row& row, absl::string_view* bytes, CallContext* caller) const;
   [[nodiscard]] security::Access AccessOf(const CallContext& client, absl::string_view method) const;
   static CallContext InProcessClient();

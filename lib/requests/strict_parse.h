@@ -2,7 +2,7 @@
 //
 // Protobuf's parser accepts unknown fields. quorate refuses a request with an unknown field, because silently ignoring
 // a field is worse than a refusal (fault F-P12). In a response, quorate ignores unknown fields, because a later release
-// may add fields. Release 0.1, however, refuses them there too, so a response that is sent to release 0.1 must not
+// may add fields. Release 0.1, however, also refuses unknown fields in responses. So a response to release 0.1 must not
 // contain new fields (docs/internals/contributing.md).
 //
 // Only for .cc files, because this header includes protobuf. The functions keep no state, so any thread may call them.
@@ -22,7 +22,8 @@ inline absl::Status Invalid(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
-// kInvalidArgument, naming the message's type, for malformed bytes, text that isn't UTF-8, and unknown fields.
+// Parses `bytes` into `message`. Fails with kInvalidArgument for malformed bytes, invalid UTF-8 or an unknown field.
+// The error names the message's type.
 absl::Status ParseStrictly(absl::string_view bytes, google::protobuf::Message* message);
 
 // Like ParseStrictly, but ignores unknown fields.
