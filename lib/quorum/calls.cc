@@ -70,10 +70,10 @@ absl::Status CheckVoter(const VoterChange& change) {
   };
   if (const std::string fault = FindVoterFault(change.voter); !fault.empty()) return bad(fault);
   if (change.voter.key.directory.is_zero()) {
-    return bad("has no directory id; a voter is a node on a certain data directory");
+    return bad("has no directory id; a voter is identified by its node id and its directory id");
   }
   if (change.kind == VoterChange::Kind::kRemove) return absl::OkStatus();
-  if (change.voter.endpoints.empty()) return bad("has no endpoint; the others couldn't reach it");
+  if (change.voter.endpoints.empty()) return bad("has no endpoint, so the other voters couldn't reach it");
   return absl::OkStatus();
 }
 
@@ -97,7 +97,7 @@ absl::Status EncodeForSession(Proposal* proposal, uint32_t sessions_max) {
   const ProposalId& id = *proposal->id;
   if (id.opens_session() != proposal->records.empty()) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "a proposal with an id needs at least one record, and a session from OpenSession");
+                     "a proposal with an id needs at least one record, and its session must come from OpenSession");
   }
   if (id.settled_below > id.sequence) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
@@ -144,10 +144,10 @@ absl::Status Calls::Refusal() const {
                                         leader.id.value(), " does, in epoch ", context_.core->epoch().value()));
 }
 
-// Checks that all members can read the records of client sessions. Only the first session needs this check, because the
-// quorum then refuses connections from older releases. So an unreachable voter blocks only the first session. A
-// follower checks only its leader's release. That keeps the follower from forwarding a session's proposal to an older
-// leader.
+// Checks that all members run a release that can read the records of client sessions. A voter that hasn't connected yet
+// fails the check. Only the quorum's first session needs the check: once a session exists, the quorum refuses
+// connections from older releases. A follower checks only its leader's release, so that it never forwards a session's
+// proposal to an older leader.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;
@@ -253,8 +253,9 @@ bool Calls::MayAppend() const {
 // Appends the queued proposals as one batch. Returns true if there are effects to perform now.
 bool Calls::AppendProposals() {
   if (!proposals_.has_queued() || !MayAppend()) return false;
-  // A new leader's first proposals don't wait for the sync of its LeaderChange record. The followers are still opening
-  // their fetch sessions. They therefore get that record and the proposals in one push, and sync once.
+  // A new leader appends its first proposals without waiting for its LeaderChange record to be synced. At that time the
+  // followers are still opening their fetch sessions. So each follower receives the LeaderChange record and the
+  // proposals in one message, and syncs only once.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
   const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
   if (must_wait && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;

@@ -3,8 +3,8 @@
 // Validates, tracks and completes the application's calls: proposals, read barriers, voter changes and leadership
 // transfers.
 //
-// Group commit: a proposal is appended at once if no append is being written. Otherwise the proposal waits for that
-// append to finish, and goes into the next batch with all proposals that arrived meanwhile. There is no linger timer.
+// Group commit: a proposal is appended at once if no write to the log is in flight. Otherwise the proposal waits for
+// that write, and goes into the next batch with all proposals that arrived meanwhile. There is no linger timer.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_CALLS_H_
@@ -39,10 +39,10 @@ using CallDone = absl::AnyInvocable<void(absl::Status) &&>;
 // Tracks the calls whose outcome the Raft core decides: voter changes and leadership transfers.
 //
 // The core also knows each deadline, and normally fails an overdue call first, with a more precise error. The deadline
-// here ensures that every call ends even if the core doesn't respond. An outcome for a call that has already ended is
-// ignored.
+// in this table ensures that every call ends even if the core doesn't respond. An outcome for a call that has already
+// ended is ignored.
 //
-// The table belongs to the engine's strand. Callbacks may add calls.
+// Only the engine's strand may use the table. A call's callback may add further calls.
 class PendingCalls {
  public:
   static constexpr size_t kCallsMax = 1024;
@@ -86,7 +86,7 @@ class Calls {
   [[nodiscard]] bool MayAppend() const;
   bool AppendProposals();
   void AskForReads();
-  // Completes the calls whose outcomes are among these effects.
+  // Completes the calls whose outcomes the Raft core reports in `effects`.
   void Complete(raft::Effects& effects);
   void ExpireCalls();
   // Completes a bounded number of the calls that have succeeded or failed by now.

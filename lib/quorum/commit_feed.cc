@@ -56,7 +56,7 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
       chunk.proposals.push_back(std::move(waiter));
     } else {  // a later leader's record is committed in its place (M-31)
       waiter->Complete(MakeError(Reason::kLeadershipLost, Outcome::kNotApplied,
-                                 "leadership changed, and another record is committed where this one was"));
+                                 "leadership changed, and another record is committed at this proposal's offset"));
     }
   }
   handed_out_ = chunk.end();
@@ -117,9 +117,9 @@ void CommitFeed::WatchApply() {
   if (stalled) {
     context_.Log(LogLevel::kError, "quorum",
                  absl::StrCat("event=apply_stalled applied_end=", applied_end_.value(), " role=",
-                              ToString(context_.core->role()), " cause=\"the state machine has not come back from ",
+                              ToString(context_.core->role()), " cause=\"the state machine has not returned from ",
                               loading_ ? "LoadSnapshot" : "Apply", " for ", absl::FormatDuration(ApplyAge()),
-                              "\" next=\"leads no more if another voter can, until it does\""));
+                              "\" next=\"lets another voter lead, if possible, until the call returns\""));
   } else {
     context_.Log(LogLevel::kInfo, "quorum", absl::StrCat("event=apply_goes_on applied_end=", applied_end_.value()));
   }

@@ -49,9 +49,9 @@ class CommitFeed {
   SnapshotSchedule& snapshot_schedule_;
   Calls& calls_;
 
-  Offset handed_out_;  // everything below went to the sink
-  // A correct leader never puts the high watermark in the middle of a batch. If a leader does, this field holds that
-  // high watermark, and the batch doesn't count as committed yet (F-N17).
+  Offset handed_out_;  // all batches below this offset have been passed to the sink
+  // A correct leader never puts the high watermark in the middle of a batch. If a faulty leader does so, this field
+  // holds that high watermark, and the batch doesn't count as committed yet (F-N17).
   Offset high_watermark_in_batch_ = kNoOffset;
   Offset applied_end_;
   int chunks_in_flight_ = 0;

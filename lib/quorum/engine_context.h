@@ -36,8 +36,8 @@ namespace quorate::quorum {
 // Committed batches and the local proposals that they carry. The sink completes each proposal with
 // ProposalWaiter::Complete, and then calls Engine::Applied.
 struct CommittedChunk {
-  std::vector<Batch> batches;  // data and control, in order, without a gap to the chunk before
-  std::vector<std::shared_ptr<ProposalWaiter>> proposals;  // ascending; each within one batch
+  std::vector<Batch> batches;  // data and control batches, in order; they directly follow the previous chunk
+  std::vector<std::shared_ptr<ProposalWaiter>> proposals;  // in offset order; no proposal spans two batches
   [[nodiscard]] Offset end() const { return batches.back().end_offset(); }
 };
 
@@ -64,10 +64,11 @@ class CommitSink {
   // Applies the chunk, now or later. The sink must call Engine::Applied(chunk.end()) for each chunk, in order. The
   // engine lets only a few chunks be outstanding at a time.
   virtual void Commit(CommittedChunk chunk) = 0;
-  // Captures the applied state, now or a little later. `done` runs once, on any thread. The engine retries a failure.
+  // Captures the applied state, now or a little later. `done` runs once, on any thread. If the capture fails, the
+  // engine retries it later.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }
-  // Returns the expected end of the sink's urgent work. The engine postpones a scheduled snapshot until then, but
-  // only for a limited time.
+  // Returns the time until which the sink expects to be busy with urgent work. The engine postpones a scheduled
+  // snapshot until that time, up to a limit.
   [[nodiscard]] virtual Instant busy_until() const { return {}; }
   // Starts replacing the state with a snapshot, after all earlier chunks. The sink calls Engine::Loaded on success, or
   // Engine::Halt on failure. No chunk arrives during the load. The next chunk begins at the snapshot's end (I-23).
@@ -83,7 +84,7 @@ class CommitSink {
   // Reports the newest leadership. The call is ordered after all earlier Commit calls. `is_self` is set only once this
   // node has applied the records of earlier epochs.
   virtual void LeadershipChanged(const Leadership& leadership) = 0;
-  // The node halted itself; nothing follows.
+  // Reports that the node has halted itself. The sink gets no further calls.
   virtual void Halted(const absl::Status& cause) = 0;
 };
 
@@ -107,7 +108,7 @@ inline Endpoint DefaultEndpoint(const LeaderInfo& leader) {
 }
 
 struct EngineContext {
-  // `flush` runs after each round of events.
+  // The strand calls `flush` each time it has run a group of queued tasks.
   EngineContext(QuorumOptions quorum_options, QuorumDependencies adapters, CommitSink* commit_sink,
                 absl::AnyInvocable<void()> flush, absl::AnyInvocable<void(absl::Status)> on_halt);
 
@@ -116,7 +117,7 @@ struct EngineContext {
     dependencies.log_sink->Write(level, component, line);
   }
   [[nodiscard]] bool runs() const { return !stopped && core != nullptr; }
-  // Runs `task` on the strand unless everything has stopped by then.
+  // Runs `task` on the strand. Skips the task if the engine isn't running when the task's turn comes.
   void RunUnlessStopped(Task task);
 
   const QuorumOptions options;

@@ -33,7 +33,8 @@ std::string Health::DiskText() const {
   if (context_.stopped || !since.has_value() || context_.Now() - *since < context_.options.timeouts.disk_stall)
     return "";
   const std::string place = context_.dependencies.log->place();
-  return absl::StrCat("; its disk", place.empty() ? "" : absl::StrCat(" (", place, ")"), " has been at one write for ",
+  return absl::StrCat("; its disk", place.empty() ? "" : absl::StrCat(" (", place, ")"),
+                      " has been stuck in one write for ",
                       absl::FormatDuration(absl::Trunc(context_.Now() - *since, absl::Milliseconds(1))));
 }
 
@@ -59,7 +60,7 @@ void Health::WatchDisk() {
     context_.Log(LogLevel::kWarning, "quorum",
                  absl::StrCat("event=", slow ? "slow_disk" : "slow_disk_goes_on",
                               " log=", context_.dependencies.log->place(), " role=", ToString(context_.core->role()),
-                              slow ? " next=\"leads no more if the other voters' disks are faster\"" : "", lasts));
+                              slow ? " next=\"gives up leading if the other voters' disks are faster\"" : "", lasts));
   };
   slow ? slow_disk_.Holds(context_.Now(), say, slow_disk_.holds() ? 0 : 1) : slow_disk_.Ends(context_.Now(), say);
 }
@@ -70,7 +71,7 @@ void Health::WatchVoters() {
   std::string advice;
   // Operators expect a second voter to make the quorum safer. But a quorum of two stops when either voter fails.
   if (voters.size() == 2)
-    advice = "both must be alive from now on; a third one lets the quorum survive the loss of any";
+    advice = "both must be alive from now on; with a third voter, the quorum survives the loss of one";
   if (const std::string local = FindLocalAddress(voters, context_.options.self.id); !local.empty()) {
     absl::StrAppend(&advice, advice.empty() ? "" : "; ", "the quorum ", local, ", unless all run on one machine");
   }

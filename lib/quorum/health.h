@@ -25,7 +25,7 @@ class Health {
   void WatchLeaderless(const Leadership& before);
   void WatchDisk();
   void LogRefusedLife(const raft::RefusedLife& life);
-  // Stops reporting that there is no leader. It logs nothing, since the engine logs the new leadership itself.
+  // Ends the repeated "no leader" warnings. This method logs nothing, because the engine logs the new leader itself.
   void LeaderIsKnown();
   void AfterEvents();
 

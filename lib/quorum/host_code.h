@@ -1,8 +1,9 @@
 // File: quorum/host_code.h
 //
 // Runs the application's code, and tracks which of its functions run on which thread. An exception from that code
-// becomes a status (F-H01). Shutdown waits for all application code to return, so it would wait for itself if that code
-// called it. RunsHere detects this case. If Shutdown times out, Describe names the code that is still running.
+// becomes a status (F-H01). The node's Shutdown method waits for all application code to return. So a Shutdown call
+// from inside application code would wait for itself; RunsHere detects this case. If Shutdown times out, Describe names
+// the code that is still running.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_HOST_CODE_H_
@@ -43,14 +44,14 @@ class HostCode {
                        [](const Running* each) { return each->thread == std::this_thread::get_id(); });
   }
 
-  // Waits until no other thread runs application code. False if that takes longer than `patience`.
-  bool AwaitOthers(absl::Duration patience) {
+  // Waits until no other thread runs application code. Returns false if that takes longer than `timeout`.
+  bool AwaitOthers(absl::Duration timeout) {
     std::unique_lock<std::mutex> lock(mutex_);
     const auto alone = [this] {
       return std::all_of(running_.begin(), running_.end(),
                          [](const Running* each) { return each->thread == std::this_thread::get_id(); });
     };
-    return changed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(patience, absl::Hours(24))), alone);
+    return changed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(timeout, absl::Hours(24))), alone);
   }
 
   // Lists the running code, such as "a read's completion; the state machine's Apply at offsets 3..9". Empty if none

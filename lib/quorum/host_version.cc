@@ -14,7 +14,7 @@ std::string HostVersion::ToString() const {
                           " hasn't said what its program reads: it wasn't connected since this node started");
     case Source::kRemembered:
       return absl::StrCat("the program of node ", node.value(),
-                          ", which isn't connected now, read records up to version ", version);
+                          ", which isn't connected now, last reported that it reads records up to version ", version);
     case Source::kConnected:
       break;
     case Source::kItself:

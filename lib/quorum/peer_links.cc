@@ -40,7 +40,7 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
 }
 
 void PeerLinks::OnMessage(Message message) {
-  // Messages are the most frequent event, so use Strand::Enter. It allocates nothing if no other engine task is
+  // Messages are the most frequent event, so avoid an allocation: Strand::Enter needs none if no other engine task is
   // running.
   context_.strand.Enter([this, message = std::move(message)] {
     if (context_.runs()) context_.core->Receive(context_.Now(), message);
@@ -59,7 +59,7 @@ void PeerLinks::OnPeerConnected(NodeId peer) {
 
 void PeerLinks::OnPeerDisconnected(NodeId peer) {
   context_.RunUnlessStopped([this, peer] {
-    // Log once per loss, not for each attempt to reach a peer that stays away.
+    // Log only the loss of an established connection, and not each failed attempt to reconnect.
     if (connected_.erase(peer) > 0) {
       lost_peers_[peer].Holds(context_.Now(),
                               [&](absl::string_view lasts) { LogPeer("peer_disconnected", peer, lasts); });
@@ -112,7 +112,7 @@ absl::Status PeerLinks::CheckReaders(int32_t host_version) const {
   if (lowest.version >= host_version) return absl::OkStatus();
   return MakeError(
       Reason::kUnsupportedVersion, Outcome::kNotApplied,
-      absl::StrCat("the proposal is for programs of version ", host_version, " on, and ", lowest.ToString()));
+      absl::StrCat("the proposal needs programs of version ", host_version, " or later, but ", lowest.ToString()));
 }
 
 LeastVersion PeerLinks::FindLeastVersion() const {

@@ -29,7 +29,7 @@ namespace quorate::quorum {
 // feature quorate.version. The other is the newest version of the application's records that the peer can read
 // (quorate/host_version.h).
 //
-// The cluster may raise quorate.version to a level that all members support. From then on, Introduce refuses a peer
+// The cluster may raise quorate.version to a level that all members support. From then on, Introduce() refuses a peer
 // that lacks this level. Such a peer would otherwise halt at the first record that it can't read (fault F-P12). The
 // versions of the application's records ("host versions") are only stored; the application gives them their meaning.
 //
@@ -39,7 +39,7 @@ class PeerVersions {
   // The level that this node supports. Set it before the transport starts.
   void set_own(int16_t version) { own_ = version; }
   [[nodiscard]] int16_t own() const { return own_; }
-  // Sets the cluster's level. Introduce refuses peers below it.
+  // Sets the cluster's level. Introduce() refuses a peer that supports only lower levels.
   void Require(int16_t level) { required_.store(level, std::memory_order_relaxed); }
   [[nodiscard]] int16_t required() const { return required_.load(std::memory_order_relaxed); }
 
@@ -81,7 +81,7 @@ class PeerLinks final : public PeerHandler {
   PeerVersions& versions() { return versions_; }
 
  private:
-  // PeerHandler, on transport threads.
+  // These methods implement PeerHandler. The transport calls them on its own threads.
   void OnMessage(Message message) override;
   void OnPeerDisconnected(NodeId peer) override;
   void OnPeerConnected(NodeId peer) override;

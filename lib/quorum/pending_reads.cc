@@ -41,8 +41,8 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset) {
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
   probes_.erase(found);
-  // This confirmation also covers all earlier reads. So drop any earlier confirmation unless its offset is lower: it
-  // couldn't complete its reads any sooner.
+  // This confirmation also covers all earlier reads. So keep an earlier confirmation only if it has a lower offset,
+  // which lets its reads complete sooner.
   while (!confirmed_.empty() && (confirmed_.back().offset >= offset || confirmed_.size() >= kConfirmedMax)) {
     confirmed_.pop_back();
   }
@@ -86,7 +86,7 @@ void PendingReads::Expire(Instant now, size_t most) {
   detail.leader = LeaderHintFrom(last_refusal_);
   const absl::Status late = MakeError(
       detail, last_refusal_.ok() ? "the read's deadline passed before a majority of the voters confirmed it"
-                                 : absl::StrCat("the read's deadline passed; last: ", last_refusal_.message()));
+                                 : absl::StrCat("the read's deadline passed; last error: ", last_refusal_.message()));
   for (; most > 0 && !by_deadline_.empty() && by_deadline_.begin()->first <= now; --most) {
     const auto read = reads_.find(by_deadline_.begin()->second);
     by_deadline_.erase(by_deadline_.begin());

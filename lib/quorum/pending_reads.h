@@ -66,8 +66,8 @@ class PendingReads {
 
  private:
   static constexpr size_t kProbesMax = 32;
-  // The limit on confirmations that wait for the state machine. At the limit, a new confirmation absorbs the previous
-  // one. Some reads then wait longer, but stay correct.
+  // The maximum number of confirmed probes that wait for the state machine to catch up. At the limit, a new
+  // confirmation replaces the newest stored one. The reads of the replaced probe then wait longer, but stay correct.
   static constexpr size_t kConfirmedMax = 1024;
 
   struct Read {
@@ -76,7 +76,7 @@ class PendingReads {
   };
   struct Probe {
     uint64_t id;
-    uint64_t up_to;  // the newest read that it covers
+    uint64_t up_to;  // the id of the newest read that this probe covers
   };
   struct Confirmation {
     uint64_t up_to;

@@ -1,6 +1,6 @@
-// A new quorum is formed by appending one control batch to a surviving replica's log, in an epoch far ahead of the old
-// quorum's. This gap in the epochs fences the old quorum. Any replica with a non-empty log halts when it sees such a
-// gap between its own epoch and a newer one (raft/epoch_gaps.h).
+// Recovers a quorum that has lost its majority. FormNewQuorum appends one control batch to a surviving replica's log.
+// The batch's epoch is far ahead of the old quorum's epoch. This gap fences the old quorum: a replica with a non-empty
+// log halts when it sees an epoch that far ahead of its own (raft/epoch_gaps.h).
 #include "quorate/quorum_recovery.h"
 
 #include <algorithm>
@@ -85,7 +85,7 @@ class StoppedReplica {
     const int64_t next = int64_t{stored_.epoch.value()} + raft::kRecoveryEpochGap - jitter;
     if (next + raft::kLeftBehindEpochGap > raft::kEpochJumpMax) {
       return RefuseRecovery("this quorum is in epoch ", stored_.epoch.value(),
-                            ", and empty nodes can't join one beyond ", raft::kEpochJumpMax,
+                            ", and empty nodes can't join a quorum beyond epoch ", raft::kEpochJumpMax,
                             ": recover from an earlier backup, or copy the data to a new cluster");
     }
     const Epoch epoch(static_cast<int32_t>(next));
@@ -102,14 +102,14 @@ class StoppedReplica {
     return epoch;
   }
 
-  // Makes this replica join the new quorum of `epoch` with an empty log. The old records are removed late, by ResetLog.
-  // If the process crashes before that step, the replica still has records, so the epoch gap still fences it.
+  // Makes this replica join the new quorum of `epoch` with an empty log. ResetLog removes the old records in one of
+  // the last steps. After a crash before that step, the replica still has records, so the epoch gap still fences it.
   absl::StatusOr<std::string> Rejoin(Epoch epoch) {
     if (int64_t{epoch.value()} - stored_.epoch.value() < raft::kLeftBehindEpochGap ||
         epoch.value() > raft::kEpochJumpMax) {
-      return RefuseRecovery(options_.path, " is in epoch ", stored_.epoch.value(),
-                            ", so no quorum that was formed in epoch ", epoch.value(),
-                            " has left it behind: give the epoch that forming the new quorum reported");
+      return RefuseRecovery(options_.path, " is in epoch ", stored_.epoch.value(), ", so epoch ", epoch.value(),
+                            " can't come from a recovery of its quorum: give the epoch that was reported when the new "
+                            "quorum was formed");
     }
     FileSystem* const files = options_.files;
     const absl::StatusOr<std::vector<std::string>> names = files->List(options_.path);
@@ -118,7 +118,8 @@ class StoppedReplica {
     for (int n = 2; std::count(names->begin(), names->end(), kept) > 0; ++n) kept = absl::StrCat("before-recovery-", n);
     kept = storage::JoinPath(options_.path, kept);
     absl::Status status = CopyLog(*names, kept);
-    // This replica keeps its directory id but forgets what it acknowledged, so it must not vote in the old quorum.
+    // This replica keeps its directory id but loses the records that it acknowledged, so it must not vote in the old
+    // quorum. Store a log end in the new epoch as "lost". The replica then refuses every candidate with an older log.
     if (status.ok()) {
       status = storage::RememberLostEnd(files, options_.path, stored_.replica.directory, {epoch, Offset(1)});
     }
@@ -140,7 +141,7 @@ class StoppedReplica {
 
  private:
   // Returns a voter set that has only this replica. The other voters are listed as removed, each by its node id without
-  // a directory id. This lets a static voter rejoin with any directory id.
+  // a directory id. A voter from controller.quorum.voters can then rejoin with any directory id.
   raft::VotersRecord SoleVoter() const {
     raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
     std::erase(record.removed, stored_.replica);

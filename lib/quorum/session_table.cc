@@ -50,7 +50,7 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
   if (found == sessions_.end() || found->second.id != id.session) {
     return MakeError(Reason::kSessionExpired, Outcome::kNotApplied,
                      absl::StrCat("the client session of offset ", id.session.offset.value(),
-                                  " has expired; open another one. Earlier attempts may have been applied"));
+                                  " has expired; open a new session. Earlier attempts may have been applied"));
   }
   Session& session = found->second;
   by_last_use_.erase(std::exchange(session.last_used, offset));

@@ -3,9 +3,9 @@
 // Tracks a quorum's client sessions and their applied proposals, so that a retried proposal isn't applied twice
 // (quorate/client_session.h).
 //
-// The table is computed from the log alone (M-30). The state machine's results may differ in size between members. The
-// table may drop results to save memory, but never expires a session for that reason. Otherwise members would disagree
-// about which proposals to apply.
+// Only the log decides which sessions and proposals the table holds (M-30). Otherwise members would disagree about
+// which proposals to apply. The table also keeps the state machine's result for each proposal, and the size of a result
+// may differ between members. So if the results take too much memory, the table drops results, but never a session.
 //
 // Only the apply thread uses the table.
 #ifndef QUORATE_QUORUM_SESSION_TABLE_H_
@@ -37,7 +37,8 @@ class SessionTable {
   std::optional<absl::StatusOr<Proposed>> Admit(const ProposalId& id, Offset offset);
   void Remember(const ProposalId& id, const Proposed& response);
 
-  // Returns the records that precede the state machine's records in a snapshot; none if no session was ever opened.
+  // Encodes the table for a snapshot, where its records precede the state machine's records. Returns no records if no
+  // session was ever opened.
   [[nodiscard]] std::vector<std::string> Encode() const;
   // Replaces the table with the next `count` records.
   absl::Status Load(SnapshotRecords& records, uint64_t count);
@@ -76,8 +77,8 @@ class SessionTable {
 //
 // The functions keep no state, so any thread may call them.
 
-// A QuorumNode tells its peers that it can read session records by reporting this level. The level goes in the field
-// that otherwise carries quorate.version.
+// A QuorumNode reports this level to its peers, to show that it can read session records. It sends the level in the
+// field in which a full Node sends its quorate.version.
 inline constexpr int16_t kSessionsLevel = 1;
 
 // Every record has a prefix. A proposal's first record also carries the proposal's id.
@@ -92,7 +93,7 @@ struct LoggedProposal {
   uint32_t sessions_max = 0;                    // set only if the proposal opens a session
 };
 
-// The leader's limit is written into the record, so that all members expire the same sessions.
+// The record holds the leader's `sessions_max`, so that all members use the same limit and expire the same sessions.
 std::string EncodeOpenSession(uint32_t sessions_max);
 // Prefixes the records in place. A proposal without an id needs prefixes only if another proposal in its batch has an
 // id.

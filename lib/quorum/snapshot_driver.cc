@@ -60,7 +60,7 @@ void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState> captured) {
   });
 }
 
-// M-21: a snapshot ends at or below what is committed, with the epoch that the log has there.
+// M-21: a snapshot must end at or below the high watermark. Its epoch must match the log's epoch at that offset.
 absl::Status SnapshotDriver::CheckCaptured(const CapturedState& captured) const {
   const LogPosition position = captured.position;
   if (position.end <= context_.core->high_watermark() && context_.core->EpochAt(position.end - 1) == position.epoch) {
@@ -165,7 +165,7 @@ void SnapshotDriver::CheckSnapshot(LogPosition id) {
       if (found.ok() || !context_.fault.ok()) return;
       context_.Log(LogLevel::kError, "snapshot",
                    absl::StrCat("event=snapshot_damaged end=", id.end.value(), " epoch=", id.epoch.value(), " cause=\"",
-                                found.message(), "\" next=\"serves the one before, and takes another\""));
+                                found.message(), "\" next=\"serves the previous snapshot, and takes a new one\""));
       context_.core->SnapshotDamaged(context_.Now(), id);
       snapshot_schedule_.Request(context_.Now(), [](const absl::StatusOr<LogPosition>&) {});
     });
@@ -188,8 +188,9 @@ void SnapshotDriver::LogOvertaken(const raft::OvertakenDownload& download) {
     context_.Log(LogLevel::kWarning, "snapshot",
                  absl::StrCat("event=snapshot_overtaken follower=", download.follower.value(),
                               " end=", download.snapshot.end.value(), " bytes=", download.bytes,
-                              " cause=\"the leader had removed it before all of it was loaded\" next=\"",
-                              ours ? "begins with a newer one" : "waits longer before it takes the next", "\"", lasts));
+                              " cause=\"the leader removed the snapshot before the download finished\" next=\"",
+                              ours ? "downloads a newer snapshot" : "waits longer before it takes the next snapshot",
+                              "\"", lasts));
   });
 }
 
