@@ -16,9 +16,9 @@ bool Candidacy::MayLead() const {
 
 bool Candidacy::CountsInQuorum() const {
   if (state_.is_voter()) return true;
-  // This replica's log may hold the only copy of a new voter set that removes this replica. Only this replica can then
-  // get that set committed (Raft thesis, section 4.2.2). So it campaigns and may lead, but doesn't count itself in
-  // majorities (M-07).
+  // An uncommitted voter set may have removed this replica. If no other log has that set, only this replica can get the
+  // set committed (Raft thesis, section 4.2.2). So this replica still campaigns and may lead, but doesn't count itself
+  // in majorities (M-07).
   const VoterSet* before = state_.log.voters_before(state_.high_watermark);
   return before != nullptr && before->Contains(state_.config.self);
 }

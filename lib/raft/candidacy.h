@@ -6,16 +6,18 @@
 // (F-H02). A stuck replica replicates normally, but is useless as a leader, because callers get no result for the
 // records that it commits. docs/internals/elections.md has the details.
 //
-// A stuck replica behaves as a voter with priority 0: it votes and stores, campaigns only as the last resort, isn't
-// named as a successor, and isn't a transfer target. Its fetches carry priority 0, which tells the leader that the
-// replica is stuck. A stuck leader transfers its leadership (transfer.cc) to a voter that isn't stuck. That voter must
-// have all committed records, or get them soon. The leader doesn't simply resign, because a successor that lacks
-// records can't win the election. If no voter qualifies, the stuck leader keeps leading, since it can still commit. So
-// the quorum keeps a leader even if one record blocks every state machine.
+// A stuck replica behaves like a voter with priority 0. It still votes and stores records, but campaigns only as a last
+// resort. A leader never chooses it as a successor. The replica's fetches carry priority 0, so the leader knows that
+// the replica is stuck.
 //
-// A stuck leader doesn't hand over at once. A record that blocks one state machine blocks all of them; the leader just
-// reaches it first. Handing over to a replica that is about to get stuck could leave no willing leader. So the leader
-// first gives the others time to report their state.
+// A stuck leader transfers its leadership (transfer.cc) to a voter that isn't stuck. That voter must have all committed
+// records, or get them soon. The leader doesn't simply resign, because a successor that lacks records can't win the
+// election. If no voter qualifies, the stuck leader keeps leading, since it can still commit. So the quorum keeps a
+// leader even if one record blocks every state machine.
+//
+// A stuck leader doesn't hand over at once. The record that blocks its state machine probably blocks the followers too,
+// but the leader reaches that record first. A successor could therefore get stuck right after the transfer. So the
+// leader first gives the followers time to report that they are stuck.
 //
 // To keep leadership from flapping, a stuck replica may lead again only after its state machine has made progress.
 #ifndef QUORATE_RAFT_CANDIDACY_H_
@@ -31,22 +33,24 @@
 
 namespace quorate::raft {
 
-// Makes a voter yield to the others for a while if it is elected again and again while nothing is committed.
+// Detects a voter that is elected again and again without committing anything. Such a voter yields: for a while, it
+// lets the other voters win the elections.
 //
-// If no follower can fetch from a leader, the leader resigns and names a successor (M-09). But if two voters have this
-// fault, they can keep deposing each other before either resigns. Each election gives the winner the most up-to-date
-// log, because a new leader writes a record. The two may also have the highest priorities, so the other voters may
-// never win. Voters yield only in a quorum of five or more, because a smaller quorum has no majority without those two
-// voters.
+// If no follower can fetch from a leader, the leader resigns and names a successor (M-09). But suppose that two voters
+// can't serve fetches. They can keep deposing each other before either resigns. Each election gives the winner the most
+// up-to-date log, because a new leader writes a record. The two faulty voters may also have the highest priorities. So
+// the healthy voters may never win. Voters yield only in a quorum of five or more, because a smaller quorum has no
+// majority without the two faulty voters.
 class FutileTerms {
  public:
-  // `term` is a duration, not a Raft term. It covers one election, plus the time that a leader lasts without fetches.
+  // `term` is a duration, not a Raft term. It is the time for one election, plus the time until a leader that gets no
+  // fetches resigns.
   void Elected(Instant now, Offset high_watermark, size_t voters, absl::Duration term) {
     const size_t minority = (voters - 1) / 2;
     const bool again = high_watermark == elected_at_;
     elected_at_ = high_watermark;
-    // Up to `minority` voters may have this fault. Yield for one `term` for each of them, plus one `term` in which the
-    // healthy voters elect a leader.
+    // Up to `minority` voters may be faulty, and each of them may be elected once. So yield for one `term` per faulty
+    // voter, plus one `term` in which the healthy voters elect a leader.
     yields_until_ = again && minority > 1 ? now + term * (minority + 1) : Instant();
   }
   [[nodiscard]] bool MustYield(Instant now, Offset high_watermark) const {
@@ -58,7 +62,7 @@ class FutileTerms {
   Instant yields_until_;
 };
 
-// The history of this replica's elections, across roles and epochs.
+// Statistics on this replica's past rounds of pre-votes and votes. They are kept when the role or the epoch changes.
 struct PastRounds {
   absl::Duration round_trip;  // how long the last pre-vote round took to win
   absl::Duration stored_for;  // how long storing the last epoch or vote took
@@ -66,9 +70,9 @@ struct PastRounds {
   int failed = 0;  // consecutive failed rounds
 };
 
-// Arguments for CampaignAtLatest.
-inline constexpr int kInAMoment = 0;
-inline constexpr int kOthersFirst = 4;  // gives willing voters several rounds first
+// Delays for CampaignAtLatest, in election timeouts.
+inline constexpr int kInAMoment = 0;    // only a short random delay
+inline constexpr int kOthersFirst = 4;  // long enough for the other voters to run several elections
 
 class Candidacy {
  public:
@@ -79,8 +83,8 @@ class Candidacy {
   // Whether this replica is a voter that avoids leading. Such a voter still campaigns as a last resort, because it may
   // hold the only copy of the last committed record.
   bool IsLastResort() const;
-  // Does nothing unless IsLastResort(). Schedules a pre-vote after `timeouts` election timeouts, or keeps an earlier
-  // deadline. Hearing from a leader cancels the pre-vote.
+  // Does nothing unless IsLastResort(). Schedules a pre-vote after `timeouts` election timeouts, unless an earlier
+  // pre-vote is already scheduled. Hearing from a leader cancels the pre-vote.
   void CampaignAtLatest(int timeouts);
   void CancelLastResort() { last_resort_at_ = Instant::Infinite(); }
   Instant last_resort_at() const { return last_resort_at_; }
@@ -97,7 +101,7 @@ class Candidacy {
   bool apply_stalled_ = false;
   PastRounds past_rounds_;
   // The time at which this replica will campaign as a last resort. It applies only in the Unattached and Follower
-  // roles. The timer keeps running if a stale hint makes this node follow a dead leader.
+  // roles. The timer keeps running in the Follower role, because a peer may have named a leader that is dead.
   Instant last_resort_at_ = Instant::Infinite();
 };
 

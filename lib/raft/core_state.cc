@@ -58,18 +58,18 @@ void CoreState::StoreElection() {
   effects.store = StoreElectionState{ElectionState{epoch, voted_for, leader.id()}, sequence};
 }
 
-// The leader is addressed by its node id alone. This replica's voter set may be so old that it names a directory id
-// that the leader no longer has (F-D16). If requests carried that id, the leader would refuse them, and this replica
-// would never get the newer set. Only votes and BeginEpoch requests are bound to a directory id (F-N10).
+// The leader is addressed by its node id alone. This replica's voter set may be outdated, and list the directory id of
+// a disk that the leader has replaced (F-D16). The leader would refuse requests with that id, so this replica would
+// never get the newer voter set. Only votes and BeginEpoch requests are bound to a directory id (F-N10).
 void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
   outbox.Ask(ReplicaKey{leader.id(), DirectoryId()}, request_id, std::move(body));
 }
 
 const LeaderInfo& CoreState::LeaderForPeers() const {
   static const auto* const nobody = new LeaderInfo();
-  // A Prospective replica still remembers a leader that it can't hear, and a Resigned replica remembers itself. Neither
-  // reports that leader. If no new leader is found, a replica may become a Follower of the old leader again. Such a
-  // Follower reports the old leader only after hearing from that leader.
+  // Report a leader only in the Leader and Follower roles. In other roles `leader` may be stale: a Prospective replica
+  // keeps the leader that it lost, and a Resigned replica keeps itself. After a failed election, a replica may follow
+  // its old leader again. The replica reports that leader only after receiving a new message from it.
   const bool known = As<Leader>() != nullptr || (As<Follower>() != nullptr && leader.MayBeNamed());
   return known ? leader.info() : *nobody;
 }
@@ -99,7 +99,7 @@ absl::Status CoreState::NotLeaderError() const {
   const LeaderInfo known = LeaderForPeers();
   if (known.id == kNoNode) {
     return MakeError(detail, absl::StrCat("node ", config.self.id.value(), " doesn't lead epoch ", epoch.value(),
-                                          " and knows nobody who does"));
+                                          " and knows no leader"));
   }
   detail.leader = LeaderHint{known.id, epoch, known.endpoints.empty() ? Endpoint() : known.endpoints.front()};
   return MakeError(detail, absl::StrCat("node ", config.self.id.value(), " doesn't lead epoch ", epoch.value(),

@@ -1,7 +1,8 @@
 // File: raft/core_state.h
 //
 // The state that all parts of the Raft protocol share (protocol.h): the persistent state, the role, the time, and the
-// effects of the current event. State that only one part needs is private to that part.
+// effects (I/O requests and results) that the current event has produced. State that only one part needs is private to
+// that part.
 //
 // Each role is a struct (role_state.h). Leader-only functions take the Leader struct as an argument. A role transition
 // (roles.h) destroys the previous struct. So code that may have caused a transition must return, or look the role up
@@ -47,13 +48,13 @@ struct CoreState {
   const R* As() const {
     return life == Life::kHalted ? nullptr : std::get_if<R>(&role);
   }
-  // Returns the Leader role if this replica leads epoch `asked`, and otherwise null.
+  // Returns the Leader role if this replica is the leader of the given epoch, and otherwise null.
   Leader* LeaderOf(Epoch asked) { return asked == epoch ? As<Leader>() : nullptr; }
   PeerError WhyNotLeaderOf(Epoch asked) const;
   absl::Status NotLeaderError() const;
   bool handing_over() const;
   ElectionRound* Round();  // null unless an election round is running
-  // The deadline of the next election step; null if the present role has none.
+  // The deadline of the next election step; null if the current role has no such deadline.
   Instant* ElectionDeadline();
   void StoreElection();
   // While an epoch or a vote is being stored, no new message can be sent, and the election timer is suspended.
@@ -93,7 +94,7 @@ struct CoreState {
   Instant now;
   Outbox outbox;
   Effects effects;
-  uint64_t last_work_id = 0;  // the newest id given to a read, write or verify effect
+  uint64_t last_work_id = 0;  // the id of the most recent request to read, write or verify data
 
   // Raft's persistent state, and the state derived from it.
   ReplicaLog log;

@@ -45,7 +45,8 @@ class Elections {
   void PriorityChanged();
 
  private:
-  // Returns the unreachable nodes, plus the leader if it has timed out. An election doesn't wait for their votes.
+  // Returns the unreachable nodes, plus the leader if it has been silent for too long. An election doesn't wait for
+  // their votes.
   std::set<NodeId> OutOfReach() const;
   void PreElectionFailed();
   bool IsUpToDate(const LogPosition& asker) const;

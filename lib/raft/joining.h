@@ -5,8 +5,9 @@
 //
 // In a static quorum (controller.quorum.voters), a voter that starts on a new disk asks to replace its old entry.
 //
-// A replica that was removed from the voter set sends no such request (M-36). Otherwise it would rejoin at once
-// (KAFKA-19850). The replica learns of its removal from the log's VotersRecord, which also lists the removed voters.
+// A replica that was removed from the voter set doesn't ask to become a voter again (M-36). Otherwise it would undo its
+// removal at once (KAFKA-19850). The replica learns of its removal from the log's VotersRecord, which also lists the
+// removed voters.
 #ifndef QUORATE_RAFT_JOINING_H_
 #define QUORATE_RAFT_JOINING_H_
 
@@ -18,6 +19,7 @@
 
 namespace quorate::raft {
 
+// The change to the voter set that this replica wants, and the state of its request to the leader.
 struct Wish {
   std::optional<VoterChange> change;
   Instant ask_at = Instant::Infinite();

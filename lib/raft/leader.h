@@ -41,8 +41,8 @@ class Leading {
 
  private:
   void OpenFetch(Leader& role, const Message& message, const FetchRequest& request, Progress& replica);
-  // Handles a fetch from an unknown incarnation (process run) of a replica. The fetch may be a delayed one from an old
-  // process, so the leader asks the sender to prove that it is the current process.
+  // Handles a fetch from an unknown incarnation (process run) of a replica. The fetch may be a delayed message from an
+  // earlier process. So the leader asks the sender to prove that the sender is the replica's current process.
   void AskForProof(Leader& role, const Message& message, const FetchRequest& request, const Progress& replica);
   std::optional<FetchResponse> CheckPosition(const FetchRequest& request) const;
   void PushTo(Leader& role, const ReplicaKey& key, Progress& replica);

@@ -4,17 +4,17 @@
 //
 // There are three kinds of evidence against a leader, of different weight:
 //
-//   gone      Its connection broke, or the application or a message reports it dead. It may be back in a moment, as
-//             the same leader.
+//   gone      The connection to the leader broke, or the application or a peer reports that the leader is dead. The
+//             leader may still come back and continue to lead.
 //   deposed   The leader itself has said that it no longer leads. That is final for this epoch (M-02), so this replica
-//             ignores peers that still name that leader. If it believed them, it would return to the old leader and be
-//             refused, again and again.
-//   silent    The leader has timed out. Until that node speaks again, this replica neither waits for the node's vote
-//             nor reports the node to peers as the leader.
+//             ignores peers that still name that leader. Otherwise this replica would keep returning to the old leader,
+//             and would be refused each time.
+//   silent    The leader has sent nothing for the whole timeout. Until that node sends a message again, this replica
+//             neither waits for the node's vote nor reports the node to peers as the leader.
 //
-// If a leader that timed out speaks again in a later epoch, it had only paused, and the timeout grows.
+// If a silent leader sends a message in a later epoch, its process was only paused. The timeout is then increased.
 //
-// Single-threaded, like everything here.
+// Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_LEADER_WATCH_H_
 #define QUORATE_RAFT_LEADER_WATCH_H_
 
@@ -39,8 +39,8 @@ namespace quorate::raft {
 //
 // This class therefore estimates the delay as TCP estimates round trips (Jacobson 1988; the phi accrual detector of
 // Hayashibara et al., 2004, is similar). The timeout is two intervals, plus the mean delay, plus four mean deviations.
-// The timeout stays within configured bounds, so that a bad estimate neither deposes a healthy leader nor keeps a dead
-// one.
+// The timeout stays within configured bounds, so that a bad estimate can't depose a healthy leader or keep a dead
+// leader in place.
 //
 // The mean covers only the last few seconds, and misses rare delays that recur. For example, a lost packet on an idle
 // connection may cost a quarter of a second every few minutes. So the timeout is also at least two intervals plus twice
@@ -52,15 +52,15 @@ namespace quorate::raft {
 //  - The estimate rises quickly and falls slowly.
 //  - A sample is capped at the current timeout. Otherwise a one-second pause would slow down detection for minutes.
 //  - A gap isn't sampled if this replica's own process was paused during the gap.
-//  - The timeout stays at the upper bound until there are eight samples, three of them from the current leader. Earlier
-//    leaders' samples count, because most delay comes from this machine and the network. Three samples reveal a slow
-//    new leader, because the estimate rises quickly.
-//  - A paused leader may be replaced, and then be heard again in a later epoch. Its whole silence then counts towards
-//    the worst delay, unless the silence reached the upper bound. Ordinary samples never show such a gap. Without this
-//    rule, machines that now and then pause for longer than the lower bound would change their leader at every pause.
+//  - The timeout stays at the upper bound until there are eight samples, three of them from the current leader. Samples
+//    from earlier leaders stay valid, because most delay comes from this machine and the network. Three samples are
+//    enough to adapt to a slow new leader, because the estimate rises quickly.
+//  - A paused leader may be replaced, and then be heard again in a later epoch. The whole pause then counts towards the
+//    worst delay, unless the pause reached the upper bound. Ordinary samples miss such a pause, because they are
+//    capped. Without this rule, every pause that is longer than the lower bound would cause an election.
 //
-// Followers needn't agree on the timeout. If a follower times out too early, the voters that still hear the leader
-// refuse its pre-vote, and it keeps following.
+// Followers needn't agree on the timeout. If a follower times out too early, its pre-vote is refused by the voters that
+// still hear the leader. The follower then keeps following that leader.
 //
 // Single-threaded. It uses no clock and no randomness.
 
@@ -119,16 +119,16 @@ class LeaderWatch {
   // The leader of the present epoch has become known.
   void Found(const LeaderInfo& leader);
   void MovedTo(std::vector<Endpoint> endpoints) { info_.endpoints = std::move(endpoints); }
-  // Stops following the leader. The evidence against it stays for this epoch.
+  // Forgets the leader's identity. gone(), deposed() and silent() keep their values.
   void Forget() { info_ = LeaderInfo(); }
 
   // ---- Whether it is alive and still leads. -----------------------------------------------------------
-  // A message came from this incarnation of `peer`.
+  // Records a message from the given incarnation (process run) of `peer`.
   void Spoke(Instant now, NodeId peer, const IncarnationId& life);
   // Records a message that only the leader can send. `connected` says whether this replica's own connection to the
-  // leader is up. If it isn't, the leader counts as gone() despite the message. The message arrived on a different
-  // connection, which the leader opened, and the leader may have died since sending it. If the leader is alive, this
-  // replica soon reconnects to it.
+  // leader is up. If that connection is down, the leader still counts as gone(). In that case the message arrived on
+  // a connection that the leader opened, and the leader may have died after sending it. If the leader is alive, this
+  // replica soon reconnects.
   void Heard(Instant now, bool connected);
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }
@@ -147,7 +147,9 @@ class LeaderWatch {
   // Call it when this replica's own process was paused. The current silence then proves nothing about the leader.
   void Interrupted() { silence_.Interrupted(); }
 
-  // ---- The number of the leader's latest read round. Fetches echo it to confirm the leadership (M-28). ----
+  // ---- Read rounds. ------------------------------------------------------------------------------------
+  // Before a linearizable read, the leader sends a new round number to its followers. A follower echoes the latest
+  // number in its fetches, which confirms that the leader still leads (M-28).
   [[nodiscard]] uint64_t read_round() const { return read_round_; }
   // Returns true if the round is new.
   bool NoteReadRound(uint64_t round);

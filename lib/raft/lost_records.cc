@@ -61,13 +61,13 @@ void LostRecords::Followed(const ReplicaLog& log, Epoch epoch, Offset high_water
 
 std::string LostRecords::Describe(const LogPosition& log_end, Epoch epoch) const {
   if (Lacks(log_end)) {
-    return absl::StrCat("its log has lost what it had from offset ", log_end.end.value(), " to ",
+    return absl::StrCat("its log has lost the records from offset ", log_end.end.value(), " to ",
                         lost_end_->end.value(), " (epoch ", lost_end_->epoch.value(),
-                        "), so it votes for nobody who has less");
+                        "), so it refuses its vote to candidates that lack them");
   }
   if (blank_ && !there_since_.has_value() && epoch > Epoch(0)) {
-    return "its log was empty, as after a lost disk, so it waits for a leader, and votes for nobody who has records "
-           "before it has caught up";
+    return "its log was empty, as after a lost disk, so it votes only for candidates with empty logs until it has "
+           "caught up with a leader";
   }
   return "";
 }

@@ -7,21 +7,24 @@
 // There are two cases. In the first, the replica's last batch is corrupt, and the replica knows where its log had ended
 // (RecoveredState::lost_end). Until the log is that long again, the replica votes for no candidate whose log ends
 // earlier. It campaigns only if all other voters grant its pre-vote. Their grants show that no voter has the batch, so
-// waiting for it is pointless. A majority isn't enough, because one of its members may have lost the same batch.
+// waiting for the batch is pointless. Grants from a majority aren't enough: a voter in that majority may have lost the
+// same batch, while a voter outside the majority still has it.
 //
-// The other case is an empty disk that was formatted with the identity of the disk that it replaces. It has no trace of
-// what the old disk acknowledged, and looks just like a member of a new cluster. So a replica that starts with an empty
-// log votes only for candidates with empty logs. This restriction ends once the replica has caught up to a high
-// watermark in its leader's epoch. It also ends if the replica is killed while it catches up: the log is no longer
-// empty, so the replica restarts as an ordinary lagging one. A founding member is exempt from the restriction. That is
-// a replica that voted for an empty candidate, and so was present before the records were written.
+// In the second case, the replica's disk was replaced, and the new disk was formatted with the old identity. The
+// replica doesn't know what it acknowledged before, and can't distinguish itself from a member of a new cluster. So a
+// replica that starts with an empty log votes only for candidates with empty logs. This restriction ends once the
+// replica has caught up to a high watermark in its leader's epoch. The restriction also ends if the replica restarts
+// while it catches up, because its log then isn't empty at the start.
+//
+// A founding member is exempt from the restriction. A founding member is a replica that has voted for a candidate with
+// an empty log. Its disk is therefore older than all records.
 //
 // Only the newest epoch's vote is stored, so a restarted replica may have forgotten that it is a founding member. A new
 // cluster of two or four voters could then wait for ever, although all its members are alive. So a restarted replica
 // with an empty log collects the log ends from the other voters' vote requests. Once it has them all, it may vote for
-// the voter with the best log, since no replica has more.
+// the voter with the most up-to-date log, since no replica has more records.
 //
-// Single-threaded, like everything here.
+// Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_
 #define QUORATE_RAFT_LOST_RECORDS_H_
 
@@ -49,13 +52,13 @@ class LostRecords {
   // Whether this replica may have lost records that the candidate lacks. Then it must not vote for that candidate.
   [[nodiscard]] bool MayHaveForgotten(const LogPosition& log_end, const LogPosition& asker) const;
 
-  // Another replica asked for a vote or a pre-vote. Call only while listens_to_askers() is true.
+  // Records the log end from another replica's vote or pre-vote request. Call only while listens_to_askers() is true.
   void Asked(const ReplicaKey& by, const LogPosition& asker, const std::vector<ReplicaKey>& other_voters);
   // Call after this replica has granted its vote in `epoch`.
   void VotedFor(const LogPosition& asker, Epoch epoch);
   // Whether the granted pre-votes show that no other voter has a longer log. If so, no replica has the lost records.
   bool OthersHaveNoMore(const VoteTally& tally, const LogPosition& log_end);
-  // The leader of `epoch` has committed up to `high_watermark`; `log` is a prefix of the leader's.
+  // The leader of `epoch` has committed up to `high_watermark`; `log` must be a prefix of the leader's log.
   void Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark);
 
   [[nodiscard]] bool listens_to_askers() const { return blank_ && ran_before_; }
@@ -67,8 +70,8 @@ class LostRecords {
  private:
   std::optional<LogPosition> lost_end_;
   bool blank_;                             // the log began empty, and hasn't caught up with a leader yet
-  std::optional<Epoch> there_since_;       // the epoch in which this replica voted for an empty candidate
-  const bool ran_before_;                  // an earlier process may have voted for an empty candidate
+  std::optional<Epoch> there_since_;       // the epoch in which this replica became a founding member
+  const bool ran_before_;                  // an earlier process ran on this disk, and may have been a founding member
   std::map<NodeId, LogPosition> others_;   // where the logs of the other voters end
   std::optional<LogPosition> best_other_;  // the maximum of `others_`; set once all other voters have reported
 };

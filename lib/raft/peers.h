@@ -1,11 +1,11 @@
-// The other replicas that this one has to reach, and the state of the connections to them.
+// Tracks the peers that this replica must reach, and the state of the connection to each peer.
 //
-// The Raft core names the peers and their addresses. Its driver, which does the I/O, connects to them and reports
+// The Raft core decides which peers to reach. The core's driver does the I/O: it connects to the peers, and reports
 // established and broken connections. The core takes a broken connection as a sign that the peer's process has died.
-// Two similar events must not count as that sign: a failed connection attempt, and a connection that this replica
-// closed because the peer's address changed.
+// Two similar events are no sign of death: a connection attempt fails, or this replica closes a connection because the
+// peer's address has changed.
 //
-// Single-threaded, like everything here.
+// Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_PEERS_H_
 #define QUORATE_RAFT_PEERS_H_
 
@@ -29,7 +29,7 @@ class Peers {
   void Recheck() { recheck_ = true; }
   [[nodiscard]] bool TakeRecheck() { return std::exchange(recheck_, false); }
 
-  // Replaces the set of peers to reach. Peers to connect or to drop are added to `changes`.
+  // Replaces the set of peers to reach. Appends to `changes` each peer that the driver must connect to or drop.
   void Want(Addresses wanted, std::vector<PeerAddress>* changes) {
     for (const auto& [id, endpoint] : wanted) {
       const auto known = addresses_.find(id);
@@ -52,8 +52,8 @@ class Peers {
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
 
   // ---- Connections. -----------------------------------------------------------------------------------
-  // `matters` decides how Disconnected later reports the loss of this connection: as Break::kStood (an established
-  // connection broke) if true, and as a failed attempt if false.
+  // Records a new connection. `matters` is true if the peer is a voter, the leader or a bootstrap server. For any other
+  // peer, Disconnected reports the loss of the connection as a failed attempt.
   void Connected(NodeId peer, bool matters) {
     unreachable_.erase(peer);
     moved_.erase(peer);
@@ -63,7 +63,7 @@ class Peers {
   enum class Break {
     kOurDoing,    // this replica closed the connection, because the peer's address changed
     kNeverStood,  // the connection could not be made
-    kStood,
+    kStood,       // an established connection broke
   };
 
   Break Disconnected(NodeId peer) {

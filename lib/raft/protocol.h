@@ -4,11 +4,11 @@
 // state, and shares a CoreState (core_state.h) with the other parts. A part calls only the role transitions (roles.h)
 // and the parts that are declared before it in Protocol.
 //
-// Logic that doesn't depend on the role lives in smaller classes, which are tested alone: VoteTally, Progress,
+// Logic that doesn't depend on the role lives in smaller classes, which have their own tests: VoteTally, Progress,
 // ReplicaLog, Outbox, Peers, LeaderWatch, LostRecords and ReadQueue. The functions that rank successors and compute
-// majorities are tested alone too.
+// majorities have their own tests too.
 //
-// The protocol's rules have ids that begin with "M-". Each rule is decided in one place; search for its id.
+// The protocol's rules have ids that begin with "M-". Each rule is implemented in one place; search for its id.
 #ifndef QUORATE_RAFT_PROTOCOL_H_
 #define QUORATE_RAFT_PROTOCOL_H_
 

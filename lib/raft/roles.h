@@ -1,11 +1,11 @@
 // File: raft/roles.h
 //
-// The transitions between roles: the only place where role and epoch change. A transition is complete in memory before
-// the event handler returns, so no code sees a new epoch with an old role (M-11). Outgoing messages that depend on the
-// new state wait in the outbox until that state is on disk (M-01).
+// Performs the transitions between roles. No other code changes the role or the epoch. A transition is complete in
+// memory before the event handler returns, so no code sees a new epoch with an old role (M-11). Outgoing messages that
+// depend on the new state wait in the outbox until that state is on disk (M-01).
 //
-// protocol.h lists the protocol's components in order. A component can affect later components only through a
-// transition. Any component may cause a transition, which then stops and starts work in many others.
+// protocol.h lists the protocol's components in order. A component never calls a later component directly. But any
+// component may cause a transition, and the transition then stops or starts work in the other components.
 #ifndef QUORATE_RAFT_ROLES_H_
 #define QUORATE_RAFT_ROLES_H_
 
@@ -34,15 +34,15 @@ class Roles {
   void BecomeResigned(const Leader& role, bool requested);
   // Moves to `epoch`, forgets the previous epoch's vote and leader, and stores the new state (M-01).
   void EnterEpoch(Epoch epoch, ReplicaKey vote, const LeaderInfo& leader);
-  // Applies the rules that all responses share. Returns true if the response is of our epoch and its content may be
-  // used.
+  // Handles the epoch and the leader that every response carries. Returns true if the response belongs to this
+  // replica's epoch, so that the caller may use the rest of the response.
   bool AcceptAnswer(const Message& message, Epoch epoch, const LeaderInfo& leader);
   // Halt and HaltWith stop this replica permanently. HaltWith also notifies the driver, which does the replica's I/O.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
-  // Halts and returns true if `voter` has the node id of this log's sole voter, but another directory id. The sole
-  // voter's disk has then been reformatted. The caller must first check that the new directory id doesn't come from a
-  // voter change.
+  // Detects that the disk of the quorum's sole voter was reformatted: `voter` has the sole voter's node id, but another
+  // directory id. In that case, halts this replica and returns true. The caller must first check that the new directory
+  // id doesn't come from a voter change.
   bool HaltIfFormattedAgain(const ReplicaKey& voter);
 
  private:

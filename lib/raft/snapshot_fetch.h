@@ -6,8 +6,8 @@
 // with the id of the available snapshot. So neither side times out while the follower writes or verifies the file, and
 // a dead leader is detected as usual.
 //
-// A download continues with the next leader. A role change keeps the partial file, and lets a write or verification
-// finish. It cancels only the request for the next chunk, because that request went to the old leader.
+// A download survives a leader change. A role change keeps the partial file, and lets a write or verification
+// finish. Only the request for the next chunk is cancelled, because that request went to the old leader.
 #ifndef QUORATE_RAFT_SNAPSHOT_FETCH_H_
 #define QUORATE_RAFT_SNAPSHOT_FETCH_H_
 
@@ -52,13 +52,13 @@ class SnapshotFetch {
   void AbandonIfCommitted();
   // Cancels the request for the next chunk. Called when this replica's Raft role changes.
   void ForgetRequest();
-  // The leader reports that its log no longer reaches back to this replica's position, and offers a snapshot.
+  // Call it when the leader offers a snapshot, because it has trimmed the records that this replica needs.
   void OnSnapshotOffered(Follower& role, LogPosition id);
   void AskForPiece();
   void On(const Message& message, const SnapshotResponse& response);
   void SnapshotChunkWritten(uint64_t id, absl::Status written);
   void SnapshotVerified(uint64_t id, absl::StatusOr<RecoveredState::VotersAt> voters);
-  // The leader is sending its log, so no snapshot is needed.
+  // Call it when the leader sends records from its log. No snapshot is needed then.
   void ForgetDownload();
   // The time at which AskForPiece must be called next.
   Instant ask_at() const { return download_.has_value() ? download_->question.ask_at : Instant::Infinite(); }

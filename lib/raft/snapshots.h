@@ -18,10 +18,10 @@ namespace quorate::raft {
 // Limits the rate at which a leader sends snapshots. It is a token bucket that counts time instead of tokens.
 //
 // Each chunk advances `paid_at_` by the time that its bytes take at the configured rate. To allow a short burst,
-// `paid_at_` may run a little ahead of the clock. Sending pauses while it is further ahead than that. This design needs
+// `paid_at_` may run a little ahead of the clock. Sending pauses while `paid_at_` is further ahead. This design needs
 // no refill timer and no fractional tokens, and gives the next send time directly.
 //
-// Without a limit a few followers that load a large snapshot could fill the leader's link, and its own records would
+// Without a limit, a few downloads of a large snapshot could saturate the leader's network link. New records would then
 // queue behind the chunks.
 class SendBudget {
  public:
@@ -58,7 +58,7 @@ class Snapshots {
   // Starts the chunk reads that are allowed now.
   void ReadSnapshots(Leader& role);
   void SnapshotChunkRead(uint64_t id, absl::StatusOr<SnapshotChunk> chunk);
-  // The log continues from this snapshot, which was recovered or came from the leader.
+  // Makes `info` this node's only snapshot. Call it for a snapshot that was found at startup or came from the leader.
   void ReplaceAll(const SnapshotInfo& info) { kept_ = {info}; }
 
  private:

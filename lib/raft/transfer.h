@@ -3,10 +3,12 @@
 // Hands leadership over on request (Raft thesis, section 3.10).
 //
 // The leader first waits until its successor has nearly caught up. It then holds back proposals until the successor has
-// the whole log on disk. Finally the leader resigns, and lists that successor first in its EndQuorumEpoch request. A
-// named successor skips the pre-vote (election.cc), so the gap in service is two syncs and two round trips. A successor
-// with an incomplete log could lose the election, or win it and drop records that the old leader had accepted. If the
-// successor stops fetching, or the deadline passes before the leader resigns, this node simply keeps leading.
+// the whole log on disk. Finally the leader resigns, and lists that successor first in its EndQuorumEpoch request. That
+// successor skips the pre-vote (election.cc), so the quorum is without a leader only for two syncs and two round trips.
+//
+// The leader waits because a successor with an incomplete log could lose the election. It could also win, and then drop
+// records that the old leader had accepted. If the successor stops fetching, or the deadline passes before the leader
+// resigns, the leader simply keeps leading.
 //
 // A successor has nearly caught up when it has the committed records, or passes the catch-up test that new voters must
 // pass (raft/running_change.h). Until then proposals are accepted as usual, so writes don't stop while a successor
@@ -34,10 +36,10 @@ namespace quorate::raft {
 // RankSuccessors orders the possible successors of a leader. It is used when the leader resigns, when a transfer is
 // requested, and when the leader starts a transfer itself.
 //
-// The operator's priority decides between equally suitable replicas. A successor's log matters only if the leader can't
-// wait for it to catch up. If the leader resigns at once, the longest logs rank first, because a replica that lacks
-// records can't win. A transfer waits until its target has the whole log, so log length doesn't affect that choice.
-// The functions below have no side effects.
+// The configured priority decides between equally suitable replicas. A successor's log matters only if the leader can't
+// wait for the successor to catch up. If the leader resigns at once, the longest logs rank first, because a replica
+// that lacks records can't win. A transfer waits until its target has the whole log, so log length doesn't affect that
+// choice. The functions below have no side effects.
 
 struct Successor {
   ReplicaKey key;
@@ -82,6 +84,7 @@ class Transfers {
   bool transferring() const;
   void StepTransfer();
   Instant TransferDeadline() const;
+  // Starts a transfer that no caller requested, because this leader prefers not to lead (candidacy.h).
   void SeekRelief(Leader& role);
   // The other voters, as candidates to succeed this replica.
   std::vector<Successor> Successors(const Leader& role, bool only_fetching) const;
