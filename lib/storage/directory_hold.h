@@ -22,7 +22,7 @@ namespace quorate::storage {
 
 class DirectoryHold {
  public:
-  // `lock` is already locked, and stays locked while it is open.
+  // `lock` is the lock file from LockDirectory. The directory stays locked while that file is open.
   DirectoryHold(std::unique_ptr<File> lock, const StoreOwner& owner, FileSystem* files, const std::string& directory,
                 Clock* clock, std::shared_ptr<LogSink> log_sink)
       : lock_(std::move(lock)), owner_(owner), ledger_(files, directory, clock, std::move(log_sink)) {}
@@ -38,15 +38,15 @@ class DirectoryHold {
 
 // ---- Directory use --------------------------------------------------------------------------------------------------
 //
-// Whether a data directory is in use, and whether its metadata log was ever written to.
+// These functions lock a data directory, and check whether its metadata log was ever written to.
 //
-// Calls block, and any thread may make them.
+// The functions block, and any thread may call them.
 
 // Locks the directory for as long as the returned file is open, and writes this process's identity into the lock file.
 // Fails with kInUse, naming the holder, if the directory is already locked.
 absl::StatusOr<std::unique_ptr<File>> LockDirectory(FileSystem* files, const std::string& directory, Clock* clock);
-// Whether any segment of the metadata log was ever written to. A directory that an interrupted format command left
-// behind has no such segment.
+// Whether any segment of the metadata log was ever written to. Returns false for a directory whose formatting was
+// interrupted.
 absl::StatusOr<bool> HoldsLog(FileSystem* files, const std::string& directory);
 
 }  // namespace quorate::storage

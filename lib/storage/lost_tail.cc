@@ -36,9 +36,9 @@ struct CrcTables {
 };
 constexpr CrcTables kCrc;
 
-// Up to this batch size, a corrupt byte is repaired however many of its bits are flipped. In a larger batch, a torn
-// write would too often look like one corrupt byte by chance. So a larger batch is repaired only if a single bit is
-// flipped.
+// In a batch up to this size, one corrupt byte is repaired, regardless of the number of flipped bits. In a larger
+// batch, a torn write would too often look like one corrupt byte by chance. So a larger batch is repaired only if a
+// single bit is flipped.
 constexpr size_t kByteRepairBytesMax = 64 << 10;
 
 // Returns true if the disk sector that contains position `at` was certainly written. The batch at [begin, end) must
@@ -136,7 +136,7 @@ absl::StatusOr<std::optional<LogPosition>> LoadLostEnd(FileSystem* files, const 
   end.epoch = Epoch(reader.Take<int32_t>());
   end.end = Offset(reader.Take<int64_t>());
   if (*text != Encode(directory_id, end)) {
-    return CorruptionError(path, "it says which records this log has lost, and can't be read");
+    return CorruptionError(path, "this file says which records the log has lost, but the file can't be read");
   }
   return std::make_optional(end);
 }

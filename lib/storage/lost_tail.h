@@ -3,16 +3,15 @@
 // Detects whether a log's invalid last batch was written completely and corrupted later.
 //
 // Recovery treats a bad frame at the very end as a torn write, and truncates it, since a torn write was never
-// acknowledged. But a batch written in the last second may have been acknowledged before anything on disk marked
-// it as durable. A write torn by a power cut lacks whole sectors, or has garbage in them. A batch with a single wrong
-// byte was written completely and corrupted later, and it may well have been acknowledged. The CRC distinguishes the
-// two cases, because it shows whether one wrong byte explains the mismatch.
+// acknowledged. But the last batch may also have been synced and acknowledged, and corrupted afterwards. The
+// disk may have no record of that sync, because a sync is recorded only by a later write. The kind of damage
+// distinguishes the two cases. A write that a power cut has torn lacks whole sectors, or has garbage in them. A batch
+// with a single wrong byte was written completely. The CRC shows whether one wrong byte explains the mismatch.
 //
 // Recovery truncates a corrupt batch too. But this replica must remember that the batch existed, because the batch may
-// have been committed. So recovery first saves the old log end in a small file. While the log ends before that
-// position, this replica neither campaigns nor votes for a candidate whose log ends earlier (R-05,
-// raft/lost_records.cc). If the batch was never acknowledged after all, the replica merely withholds its vote until the
-// other voters confirm that they lack the batch too.
+// have been committed. So recovery first saves the old log end in a small file. Until its log reaches that
+// position again, this replica doesn't campaign, and refuses its vote to candidates that lack the batch (R-05,
+// raft/lost_records.cc). These restrictions also end if all other voters confirm that they lack the batch too.
 #ifndef QUORATE_STORAGE_LOST_TAIL_H_
 #define QUORATE_STORAGE_LOST_TAIL_H_
 
