@@ -1,7 +1,7 @@
 // File: testing/sim_direct_io.h
 //
 // Direct I/O for simulated file systems. SimDirectIo calls the ordinary methods of File, so injected faults and crashes
-// affect it too. Like a real device, it refuses invalid writes, such as unaligned ones.
+// affect direct writes too. Like a real device, the class refuses invalid writes, such as unaligned ones.
 #ifndef QUORATE_TESTING_SIM_DIRECT_IO_H_
 #define QUORATE_TESTING_SIM_DIRECT_IO_H_
 

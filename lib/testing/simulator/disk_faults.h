@@ -1,11 +1,10 @@
 // File: testing/simulator/disk_faults.h
 //
-// Disk faults: disks stall, fail, fill up, corrupt data, roll back, or are replaced.
+// Injects disk faults. A disk may stall, fail, fill up, corrupt data, roll back to an earlier state, or be replaced.
 //
-// This class injects only faults that the library promises to survive. TigerBeetle calls such a limit a fault atlas.
+// This class injects only faults that the library promises to survive, like TigerBeetle's "fault atlas".
 // Data is corrupted only where recovery can distinguish the corruption from a torn write. A disk is rolled back or
-// replaced only while a majority of the voters would still hold every committed record without that disk. A fault that
-// no system could survive tests nothing.
+// replaced only while a majority of the voters would still hold every committed record without that disk.
 #ifndef QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 #define QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 

@@ -2,6 +2,7 @@
 //
 // Holds the state that all fault injectors share (nemesis.h): the cluster and one random source. FaultTarget also
 // schedules the injectors' delayed tasks, such as healing a network link. It skips these tasks once `ended` is set.
+//
 // Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_FAULT_TARGET_H_
 #define QUORATE_TESTING_SIMULATOR_FAULT_TARGET_H_

@@ -40,12 +40,12 @@ void LeaderChecks::CheckLeading(Replica* replica, const raft::Core& core) {
     replica->overdue_since.reset();
     return;
   }
-  // M-35: a removed leader may lead only until the voter set without it is committed.
+  // M-35: a leader that has removed itself from the voter set may lead only until that removal is committed.
   if (!replica->voters().Contains(replica->key) && !replica->voter_records.empty() &&
       replica->voter_records.back().first < core.high_watermark()) {
     evidence_.Fail("I-16",
-                   absl::StrCat("node ", replica->node, " leads on, though it isn't in the voter set, and that is ",
-                                "committed at ", replica->voter_records.back().first.value()));
+                   absl::StrCat("node ", replica->node, " still leads, although its removal from the voter set is ",
+                                "committed at offset ", replica->voter_records.back().first.value()));
   }
   CheckHeardMajority(replica);
 }
@@ -67,8 +67,8 @@ void LeaderChecks::CheckHeardMajority(Replica* replica) {
   } else if (!replica->overdue_since.has_value()) {
     replica->overdue_since = now;
   } else if (now - *replica->overdue_since > kGrace) {
-    evidence_.Fail("I-26", absl::StrCat("node ", replica->node, " leads epoch ", replica->leads->value(),
-                                        " on, though no majority of its voters has fetched from it for ",
+    evidence_.Fail("I-26", absl::StrCat("node ", replica->node, " still leads epoch ", replica->leads->value(),
+                                        ", although no majority of its voters has fetched from it for ",
                                         absl::FormatDuration(now - majority)));
   }
 }
@@ -121,7 +121,7 @@ void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
   if (leader->second != replica->key || (!fresh && replica->leads != epoch)) {
     return evidence_.Fail(
         "I-01", absl::StrCat("epoch ", epoch.value(), " is led by node ", replica->node, ", and was led by ",
-                             leader->second == replica->key ? "an earlier life of it"
+                             leader->second == replica->key ? "an earlier process of that node"
                                                             : absl::StrCat("node ", leader->second.id.value())));
   }
   replica->leads = epoch;
@@ -134,8 +134,8 @@ void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
   const LogEntry* last = evidence_.history.LastCommittedBefore(epoch);
   if (last != nullptr && replica->log.start() <= last->end && replica->log.ChainAt(last->end) != last->chain) {
     evidence_.Fail("I-06", absl::StrCat("node ", replica->node, " leads epoch ", epoch.value(),
-                                        " without what was committed before it, up to ", last->end.value(),
-                                        "; its log ends at ", replica->log.end().value()));
+                                        " without the records that earlier epochs committed, up to offset ",
+                                        last->end.value(), "; its log ends at ", replica->log.end().value()));
   }
   // I-16: the leader must have votes from a majority of its own voter set.
   size_t votes = 0;
@@ -173,8 +173,8 @@ void ElectionChecks::NoteVote(Replica* replica, Epoch epoch, const ReplicaKey& c
   if (fresh && evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kVotes);
 }
 
-// I-06 rests on this: votes and pre-votes go only to candidates whose logs are at least as new as the voter's own
-// (M-03, M-08).
+// Checks that a voter grants a vote or pre-vote only if the candidate's log is at least as up to date as its own log
+// (M-03, M-08). I-06 depends on this rule.
 void ElectionChecks::CheckGrant(const Replica& replica, const Message& message, const VoteResponse& vote) {
   const Replica* candidate = evidence_.Find(message.to);
   if (candidate == nullptr || vote.epoch != replica.epoch || replica.log.entries().empty()) return;
@@ -189,7 +189,7 @@ void ElectionChecks::CheckGrant(const Replica& replica, const Message& message, 
                            last.end.value(), " of epoch ", last.epoch.value()));
 }
 
-// A replica that names the leader of an epoch must be right.
+// If a message names the leader of an epoch, checks that the named node really won that epoch.
 void ElectionChecks::CheckNamedLeader(const Replica& replica, const Message& message) {
   std::visit(
       [&](const auto& body) {
@@ -199,7 +199,7 @@ void ElectionChecks::CheckNamedLeader(const Replica& replica, const Message& mes
             return;
           evidence_.Fail("I-01", absl::StrCat("node ", replica.node, " says that node ", body.leader.id.value(),
                                               " leads epoch ", body.epoch.value(), "; ",
-                                              known == evidence_.leaders.end() ? "nobody does" : "another one does"));
+                                              known == evidence_.leaders.end() ? "no node does" : "another node does"));
         }
       },
       message.body);
@@ -210,8 +210,8 @@ void ElectionChecks::Sends(int node, const Message& message) {
   if (!replica.alive) return;
   const Epoch epoch = EpochOf(message);
   if (epoch > (replica.persisted.has_value() ? replica.persisted->epoch : Epoch(0))) {
-    evidence_.Fail("I-03", absl::StrCat("node ", node, " speaks in epoch ", epoch.value(), " (", message.TypeName(),
-                                        "), which it hasn't stored"));
+    evidence_.Fail("I-03", absl::StrCat("node ", node, " sends a message in epoch ", epoch.value(), " (",
+                                        message.TypeName(), "), which it hasn't stored"));
   }
   CheckNamedLeader(replica, message);
   replica.incarnation = message.from_incarnation;
@@ -230,14 +230,14 @@ void ElectionChecks::Sends(int node, const Message& message) {
     replica.session = fetch->session;
     if (fetch->durable_end > replica.on_disk) {
       evidence_.Fail("I-12", absl::StrCat("node ", node, " acknowledges offset ", fetch->durable_end.value(),
-                                          ", its disk has its log up to ", replica.on_disk.value()));
+                                          ", but its log on disk ends at ", replica.on_disk.value()));
     }
   } else if (const auto* answer = std::get_if<FetchResponse>(&message.body)) {
     leading_.CheckFenced(replica, message);
     for (const Batch& batch : answer->batches) {
       if (evidence_.history.IsGenuine(batch)) continue;
       evidence_.Fail("I-29", absl::StrCat("node ", node, " sends a batch at offset ", batch.base_offset().value(),
-                                          " of epoch ", batch.epoch().value(), " that nobody wrote"));
+                                          " of epoch ", batch.epoch().value(), " that no leader wrote"));
     }
   }
 }
@@ -251,7 +251,7 @@ void DiskChecks::LogOpened(int node, const LogBounds& bounds, const std::vector<
   if (!chain.has_value()) chain = replica.log.ChainAt(start);
   if (!chain.has_value()) {
     return evidence_.Fail("I-11", absl::StrCat("the log of node ", node, " begins at offset ", start.value(),
-                                               ", which is no boundary of what was committed"));
+                                               ", which isn't a boundary between committed batches"));
   }
   const Offset promised = replica.durable;
   const std::optional<uint64_t> promised_chain = replica.log.ChainAt(promised);
@@ -271,7 +271,7 @@ void DiskChecks::LogOpened(int node, const LogBounds& bounds, const std::vector<
   if (replica.log.end() < promised || replica.log.ChainAt(promised) != promised_chain) {
     evidence_.Fail("I-12", absl::StrCat("node ", node, " said that its log is on disk up to offset ", promised.value(),
                                         "; after a restart it ends at ", replica.log.end().value(),
-                                        replica.log.end() < promised ? "" : " and is another one"));
+                                        replica.log.end() < promised ? "" : " and holds different records"));
   }
 }
 
@@ -281,7 +281,7 @@ void DiskChecks::Audited(int node, const std::optional<ElectionState>& vote, con
   if (replica.persisted.has_value() && (!vote.has_value() || vote->epoch < replica.persisted->epoch)) {
     evidence_.Fail("I-03",
                    absl::StrCat("node ", node, " said that it had stored epoch ", replica.persisted->epoch.value(),
-                                "; on its disk is epoch ", vote.has_value() ? vote->epoch.value() : 0));
+                                "; its disk has epoch ", vote.has_value() ? vote->epoch.value() : 0));
   }
   const Offset promised = replica.durable;
   const std::optional<uint64_t> promised_chain = replica.log.ChainAt(promised);
@@ -293,7 +293,7 @@ void DiskChecks::Audited(int node, const std::optional<ElectionState>& vote, con
   for (const Batch& batch : batches) found.Append(batch);
   if (found.ChainAt(promised) == promised_chain) return;
   evidence_.Fail("I-12", absl::StrCat("node ", node, " said that its log is on disk up to offset ", promised.value(),
-                                      "; what is synced there ends at ", found.end().value()));
+                                      "; the synced part of the log ends at ", found.end().value()));
 }
 
 void DiskChecks::ElectionStateLoaded(int node, const std::optional<ElectionState>& state) {
@@ -342,7 +342,7 @@ void CommitChecks::CheckHighWatermark(Replica* replica, const raft::Core& core) 
     }
   } else if (high > evidence_.history.committed_end()) {
     return evidence_.Fail(
-        "I-08", absl::StrCat("node ", replica->node, " takes its log for committed up to offset ", high.value(),
+        "I-08", absl::StrCat("node ", replica->node, " considers its log committed up to offset ", high.value(),
                              "; no leader committed more than ", evidence_.history.committed_end().value()));
   }
   const std::vector<LogEntry>& entries = replica->log.entries();
@@ -355,11 +355,11 @@ void CommitChecks::CheckHighWatermark(Replica* replica, const raft::Core& core) 
   if (core.role() == ReplicaRole::kLeader && evidence_.on_moment) evidence_.on_moment(replica->node, Moment::kCommits);
 }
 
-// I-08, I-09, I-16: the last committed record is of the leader's epoch, and is on the disks of a majority of the
-// current voters.
+// I-08, I-09, I-16: the last record that a leader commits must belong to the leader's epoch. The record must also be on
+// the disks of a majority of the current voters.
 void CommitChecks::CheckBacking(const Replica& replica, Offset high) {
   const LogEntry* last = replica.log.Covering(high - 1);
-  // A log that begins at the high watermark, after a snapshot, commits nothing new.
+  // After a snapshot, the log may begin at the high watermark. There is then no newly committed record to check.
   if (last == nullptr) return;
   if (evidence_.history.IsCommitted(*last)) return;
   if (last->epoch != *replica.leads) {
@@ -456,12 +456,12 @@ void MembershipChecks::CheckNewVoters(const Replica& leader, const raft::Core& c
     if (before.Contains(voter.key)) continue;
     const Replica* newcomer = evidence_.Find(voter.key);
     if (newcomer == nullptr || newcomer->durable <= core.epoch_start()) {
-      evidence_.Fail("I-14", absl::StrCat("node ", leader.node, " lets replica ", voter.key.ToString(),
-                                          " vote, which has no record of this epoch on its disk"));
+      evidence_.Fail("I-14", absl::StrCat("node ", leader.node, " adds replica ", voter.key.ToString(),
+                                          " as a voter, although the replica has no record of this epoch on its disk"));
     }
     if (evidence_.history.WasRemoved(voter.key) && !asked_.contains(voter.key)) {
-      evidence_.Fail("I-14", absl::StrCat("node ", leader.node, " lets replica ", voter.key.ToString(),
-                                          " vote again, which was removed, and nobody asked for it"));
+      evidence_.Fail("I-14", absl::StrCat("node ", leader.node, " adds the removed replica ", voter.key.ToString(),
+                                          " as a voter again, although no operator asked for that"));
     }
   }
 }
@@ -486,13 +486,13 @@ void MembershipChecks::CheckMajoritiesIntersect() {
       const size_t all = a.size() + b.size() - both;
       if (a.size() / 2 + 1 + b.size() / 2 + 1 > all) continue;
       evidence_.Fail("I-15", absl::StrCat("nodes ", able[i]->node, " and ", able[j]->node,
-                                          " could decide at the same time: ", a.size(), " voters there, ", b.size(),
-                                          " here, ", both, " in both"));
+                                          " could decide at the same time: their voter sets have ", a.size(), " and ",
+                                          b.size(), " members, and share only ", both));
     }
   }
 }
 
-// I-14: the effective voter set is the latest in the log.
+// I-14: a replica must use the latest voter set in its log.
 void MembershipChecks::CheckVotersInForce(const Replica& replica, const raft::Core& core) {
   const std::vector<Voter>& used = core.voters();
   const std::vector<Voter>& right = replica.voters().voters();
@@ -500,7 +500,7 @@ void MembershipChecks::CheckVotersInForce(const Replica& replica, const raft::Co
   for (size_t i = 0; same && i < used.size(); ++i) same = used[i].key == right[i].key;
   if (same) return;
   evidence_.Fail("I-14", absl::StrCat("node ", replica.node, " uses a set of ", used.size(),
-                                      " voters, the latest in its log has ", right.size(), " or other ones"));
+                                      " voters that differs from the latest set in its log, which has ", right.size()));
 }
 
 }  // namespace quorate::testing::simulator

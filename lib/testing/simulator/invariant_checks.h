@@ -1,6 +1,7 @@
 // File: testing/simulator/invariant_checks.h
 //
-// The checks of the invariants (docs/internals/rules.md), and the evidence that they share. The referee calls them.
+// The simulator's checks of the invariants (docs/internals/rules.md), and the state that these checks share. The
+// invariant checker (class Referee, referee.h) calls the checks.
 #ifndef QUORATE_TESTING_SIMULATOR_INVARIANT_CHECKS_H_
 #define QUORATE_TESTING_SIMULATOR_INVARIANT_CHECKS_H_
 
@@ -27,8 +28,9 @@ namespace quorate::testing::simulator {
 
 // ---- Evidence -------------------------------------------------------------------------------------------------------
 //
-// Everything that the invariant checker has seen of replicas, leaders and commits, and the first violation. All checks
-// share this state (referee.h).
+// Evidence holds the invariant checker's observations of replicas, leaders and commits. It also holds the first
+// violation. All checks share this state.
+//
 // Calls must all come from one thread.
 
 struct Violation {
@@ -37,7 +39,7 @@ struct Violation {
   Instant when;
 };
 
-// The checker's record of one replica: one disk, across all incarnations of the processes that ran on it.
+// The checker's record of one replica. A replica is identified by its disk, so the record survives process restarts.
 struct Replica {
   ReplicaKey key;
   int node = 0;
@@ -46,17 +48,17 @@ struct Replica {
   Offset on_disk;   // the log end on disk; a truncation lowers it only when the truncation completes
   Offset reset_to;  // a snapshot replaced the log up to here, so a crash may lose earlier records
   std::optional<ElectionState> persisted;
-  std::map<Epoch, ReplicaKey> votes;  // the votes that it granted and sent, by epoch
-  Epoch epoch;                        // the highest epoch that it was seen in
+  std::map<Epoch, ReplicaKey> votes;  // the votes that the replica has sent, by epoch
+  Epoch epoch;                        // the replica's highest observed epoch
   std::vector<std::pair<Offset, raft::VoterSet>> voter_records;
   raft::VoterSet initial_voters;
-  // The current incarnation.
+  // The fields below describe the replica's current process (its incarnation).
   bool alive = false;
   Epoch epoch_at_start;
   ReplicaRole role = ReplicaRole::kUnattached;
   Offset high_watermark;
   Offset applied;
-  std::optional<Epoch> leads;  // the epoch that it was seen to lead
+  std::optional<Epoch> leads;  // the last epoch in which the replica became the leader
   uint64_t truncations = 0;
   IncarnationId incarnation;         // from its latest message
   uint64_t session = 0;              // the session id of its latest fetch
@@ -172,8 +174,8 @@ class CommitChecks {
   // Whether `replica` durably holds everything that was committed, as far as the checker knows.
   [[nodiscard]] bool HoldsCommitted(const Replica& replica) const;
   // Whether a majority of the voters would still hold all committed records if the replicas in `without` were lost.
-  // Replicas may disagree on the voter set. The check uses the voter set of each remaining replica that has all
-  // committed records.
+  // Replicas may disagree on the voter set. So the check is repeated with the voter set of each remaining replica that
+  // has all committed records.
   [[nodiscard]] bool CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const;
 
  private:
@@ -192,7 +194,7 @@ class MembershipChecks {
 
   void NoteVoters(Replica* replica, const raft::Core& core, const Batch& batch);
   void CheckVotersInForce(const Replica& replica, const raft::Core& core);
-  // An operator wants this replica to vote.
+  // Records that an operator has asked to add this replica as a voter.
   void Asked(const ReplicaKey& key) { asked_.insert(key); }
 
  private:

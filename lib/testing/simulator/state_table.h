@@ -4,7 +4,8 @@
 // A simulation normally compares states only periodically, which is cheap but detects a divergence late. After a
 // failure, the simulation is repeated with this table. The table captures a state by taking a snapshot, so it misses
 // any state that snapshots omit. machine_watch.h catches such omissions: it restores a second state machine from the
-// snapshot and compares the results of the two.
+// snapshot, and compares the results of the two state machines.
+//
 // Calls must all come from one thread.
 #ifndef QUORATE_TESTING_SIMULATOR_STATE_TABLE_H_
 #define QUORATE_TESTING_SIMULATOR_STATE_TABLE_H_
@@ -22,12 +23,12 @@ namespace quorate::testing::simulator {
 
 class StateTable {
  public:
-  // Stores the state of the node named `whose` at offset `end`. `state` holds the records of a snapshot taken there.
+  // Stores a node's state at offset `end`. `whose` names the node, and `state` holds the records of its snapshot.
   // `last` is the record that was just applied, or null if the node has just loaded a snapshot. Returns false if
   // another node had a different state at that offset.
   bool Note(Offset end, const CommittedRecord* last, const std::string& whose, std::vector<std::string> state);
-  // Returns whether the caller should keep capturing states. Capturing a big state after every record is slow, so this
-  // turns false at the first difference or at a size limit.
+  // Returns whether the caller should keep capturing states. Capturing a big state after every record is slow. So the
+  // result turns false after the first difference, or once the captured states reach a size limit.
   [[nodiscard]] bool looks() const { return difference_.empty() && seen_bytes_ < kSeenBytesMax; }
   // A readable description of the first difference; empty if there was none.
   [[nodiscard]] const std::string& difference() const { return difference_; }
