@@ -55,7 +55,7 @@ std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage
   return against;
 }
 
-int16_t KnownTo(const BrokerInfo& broker) {
+int16_t MaxQuorateVersionOf(const BrokerInfo& broker) {
   for (const FeatureRange& range : broker.features) {
     if (range.name == kQuorateVersionFeature) return range.max;
   }
@@ -109,8 +109,8 @@ RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const Cont
     return response;
   }
   image.ForEachBroker([&](const BrokerInfo& broker) {
-    if (KnownTo(broker) < next) {
-      wait_for("the registered broker", broker.id, KnownTo(broker));
+    if (MaxQuorateVersionOf(broker) < next) {
+      wait_for("the registered broker", broker.id, MaxQuorateVersionOf(broker));
     } else if (next == kQuorateVersionElr && MayHaveMissedElection(image, broker.id)) {
       response.waits_for = absl::StrCat("broker ", broker.id.value(), " has replicas that aren't in sync");
     }

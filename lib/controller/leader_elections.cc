@@ -120,7 +120,7 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
 // LeaderBalance scans the partitions in several steps. These constants limit the elections and the checked partitions
 // of one step. A step stops in the middle of a topic only if it reaches kElectionsMax.
 constexpr size_t kElectionsMax = 500;
-constexpr size_t kLookedAtMax = 10'000;
+constexpr size_t kCheckedPartitionsMax = 10'000;
 
 // Returns true if the preferred replica can take over as leader. Few partitions need an election, so this check reads
 // the compact PartitionState and avoids building a PartitionInfo.
@@ -161,7 +161,7 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& dra
   size_t seen = 0;
   std::optional<std::string> next;
   image.ForEachTopicFrom(*at_, [&](const TopicInfo& topic) {
-    if (seen >= kLookedAtMax || draft.size() - before >= kElectionsMax) {
+    if (seen >= kCheckedPartitionsMax || draft.size() - before >= kElectionsMax) {
       next = std::string(topic.name);
       return false;
     }

@@ -61,7 +61,7 @@ void BrokersSection::Changes::Describe(const ImageState&, MetadataDelta* delta) 
   delta->brokers.assign(brokers.begin(), brokers.end());
 }
 
-absl::StatusOr<BrokerInfo> BrokersSection::InForce(NodeId broker, BrokerEpoch epoch) const {
+absl::StatusOr<BrokerInfo> BrokersSection::FindRegistration(NodeId broker, BrokerEpoch epoch) const {
   const auto* registered = registrations_.Find(broker);
   if (registered == nullptr) {
     return Contradiction(absl::StrCat("broker ", broker.value(), " is changed, but isn't registered"));
@@ -101,14 +101,14 @@ absl::Status BrokersSection::Apply(const RegisterBrokerRecord& record, const Ima
 }
 
 absl::Status BrokersSection::Apply(const UnregisterBrokerRecord& record, const ImageState&, Changes* changes) {
-  absl::StatusOr<BrokerInfo> broker = InForce(record.broker, record.epoch);
+  absl::StatusOr<BrokerInfo> broker = FindRegistration(record.broker, record.epoch);
   if (!broker.ok()) return broker.status();
   Erase(record.broker, changes);
   return absl::OkStatus();
 }
 
 absl::Status BrokersSection::Apply(const BrokerRegistrationChangeRecord& record, const ImageState&, Changes* changes) {
-  absl::StatusOr<BrokerInfo> broker = InForce(record.broker, record.epoch);
+  absl::StatusOr<BrokerInfo> broker = FindRegistration(record.broker, record.epoch);
   if (!broker.ok()) return broker.status();
   if (record.fenced) broker->fenced = *record.fenced;
   if (record.in_controlled_shutdown) broker->in_controlled_shutdown = *record.in_controlled_shutdown;

@@ -96,7 +96,7 @@ class BrokersSection {
 
  private:
   // Returns the broker's current registration. Fails if the broker isn't registered, or is registered in another epoch.
-  [[nodiscard]] absl::StatusOr<BrokerInfo> InForce(NodeId broker, BrokerEpoch epoch) const;
+  [[nodiscard]] absl::StatusOr<BrokerInfo> FindRegistration(NodeId broker, BrokerEpoch epoch) const;
   void Put(BrokerInfo broker, Changes* changes);
   void Erase(NodeId id, Changes* changes);
 

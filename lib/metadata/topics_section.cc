@@ -30,15 +30,15 @@ void SortUnique(std::vector<PartitionId>& partitions) {
   const auto out_of_order = [](const PartitionId& one, const PartitionId& next) { return !(one < next); };
   if (std::adjacent_find(partitions.begin(), partitions.end(), out_of_order) == partitions.end()) return;
   // Each topic's partitions are usually adjacent and already sorted. In that case, only the topics need sorting.
-  std::vector<absl::Span<const PartitionId>> rows;
+  std::vector<absl::Span<const PartitionId>> runs;
   for (size_t begin = 0, end = 0; begin < partitions.size(); begin = end) {
     while (end < partitions.size() && partitions[end].topic == partitions[begin].topic) ++end;
-    rows.emplace_back(&partitions[begin], end - begin);
+    runs.emplace_back(&partitions[begin], end - begin);
   }
-  std::sort(rows.begin(), rows.end(), [](auto a, auto b) { return a.front() < b.front(); });
+  std::sort(runs.begin(), runs.end(), [](auto a, auto b) { return a.front() < b.front(); });
   std::vector<PartitionId> sorted;
   sorted.reserve(partitions.size());
-  for (const auto row : rows) sorted.insert(sorted.end(), row.begin(), row.end());
+  for (const auto run : runs) sorted.insert(sorted.end(), run.begin(), run.end());
   if (!std::is_sorted(sorted.begin(), sorted.end())) std::sort(sorted.begin(), sorted.end());
   sorted.erase(std::unique(sorted.begin(), sorted.end()), sorted.end());
   partitions = std::move(sorted);

@@ -40,14 +40,14 @@ std::string Health::DiskText() const {
 
 void Health::WatchLeaderless(const Leadership& before) {
   if (!context_.fault.ok() || context_.stopping) return;
-  const bool news = context_.core->epoch() != before.epoch || before.leader != kNoNode;
+  const bool changed = context_.core->epoch() != before.epoch || before.leader != kNoNode;
   const auto say = [&](absl::string_view lasts) {
     const bool has_just_started = before.leader == kNoNode && lasts.empty();
     context_.Log(has_just_started ? LogLevel::kInfo : LogLevel::kWarning, "raft",
                  absl::StrCat("event=no_leader epoch=", context_.core->epoch().value(), " cause=\"", NoLeaderText(),
                               "\"", lasts));
   };
-  leaderless_.Holds(context_.Now(), say, news ? 1 : 0);
+  leaderless_.Holds(context_.Now(), say, changed ? 1 : 0);
 }
 
 // Logs a write that has waited for longer than timeouts.disk_stall.

@@ -89,7 +89,7 @@ void PeerLinks::Send(raft::Effects& effects) {
 HostVersion PeerLinks::FindLowestHostVersion() const {
   if (context_.core == nullptr || context_.core->voters().empty()) return {};
   HostVersion lowest{context_.options.host_version, context_.options.self.id, HostVersion::Source::kItself};
-  const auto look_at = [&](const std::vector<Voter>& voters) {
+  const auto consider = [&](const std::vector<Voter>& voters) {
     for (const Voter& voter : voters) {
       const NodeId id = voter.key.id;
       if (id == context_.options.self.id) continue;
@@ -101,9 +101,9 @@ HostVersion PeerLinks::FindLowestHostVersion() const {
       }
     }
   };
-  look_at(context_.core->voters());
+  consider(context_.core->voters());
   // Also check the last committed voter set. An uncommitted change may be rolled back, which brings those voters back.
-  if (const std::vector<Voter>* committed = context_.core->committed_voters()) look_at(*committed);
+  if (const std::vector<Voter>* committed = context_.core->committed_voters()) consider(*committed);
   return lowest;
 }
 
@@ -117,12 +117,12 @@ absl::Status PeerLinks::CheckReaders(int32_t host_version) const {
 
 LeastVersion PeerLinks::FindLeastVersion() const {
   LeastVersion least{context_.options.self.id, versions_.own()};
-  const auto look_at = [&](NodeId node) {
+  const auto consider = [&](NodeId node) {
     if (node == context_.options.self.id) return;
     if (const int16_t version = versions_.Of(node); version < least.version) least = {node, version};
   };
-  for (const Voter& voter : context_.core->voters()) look_at(voter.key.id);
-  for (const raft::ReplicaProgress& progress : context_.core->Progress()) look_at(progress.key.id);
+  for (const Voter& voter : context_.core->voters()) consider(voter.key.id);
+  for (const raft::ReplicaProgress& progress : context_.core->Progress()) consider(progress.key.id);
   return least;
 }
 

@@ -24,9 +24,9 @@ using security::Resource;
 // Authorizes each item of a request separately. The response must have one result per item, in the request's order.
 // `judge` returns an item's result, with an OK status if the item is allowed.
 template <typename Request, typename Item, typename Response, typename Result, typename Judge>
-Verdict EachItem(const Petition& petition, std::vector<Item> Request::*items, std::vector<Result> Response::*results,
+Verdict EachItem(const RuleInput& input, std::vector<Item> Request::*items, std::vector<Result> Response::*results,
                  Judge judge) {
-  const Request& request = *static_cast<const Request*>(petition.request);
+  const Request& request = *static_cast<const Request*>(input.request);
   std::vector<Result> judged;
   judged.reserve((request.*items).size());
   for (const Item& item : request.*items) judged.push_back(judge(item));
@@ -57,7 +57,7 @@ Verdict EachItem(const Petition& petition, std::vector<Item> Request::*items, st
   return verdict;
 }
 
-Verdict JudgeCreateTopics(const Petition& p) {
+Verdict JudgeCreateTopics(const RuleInput& p) {
   if (p.access.Allows(kCreate, Resource::Cluster())) return {};
   return EachItem(p, &CreateTopicsRequest::topics, &controller::CreateTopicsResponse::topics, [&](const auto& topic) {
     controller::CreateTopicsResponse::Topic result;
@@ -72,7 +72,7 @@ std::optional<TopicInfo> FindToDelete(const MetadataImage& image, const DeleteTo
 }
 
 // If the request names the topic by id, only a client with DESCRIBE permission gets the topic's name in the result.
-controller::DeleteTopicsResponse::Topic JudgeDeletion(const Petition& p, const DeleteTopicsRequest::Topic& topic) {
+controller::DeleteTopicsResponse::Topic JudgeDeletion(const RuleInput& p, const DeleteTopicsRequest::Topic& topic) {
   controller::DeleteTopicsResponse::Topic result{topic.name.value_or(""), topic.id.value_or(TopicId()), {}};
   if (topic.name.has_value() == topic.id.has_value()) {
     result.status = MakeKafkaError(kafka_errors::kInvalidRequest, "Exactly one of topic name and id must be given.");
@@ -94,13 +94,13 @@ controller::DeleteTopicsResponse::Topic JudgeDeletion(const Petition& p, const D
   return result;
 }
 
-Verdict JudgeDeleteTopics(const Petition& p) {
+Verdict JudgeDeleteTopics(const RuleInput& p) {
   if (p.access.Allows(kDelete, Resource::Cluster())) return {};
   return EachItem(p, &DeleteTopicsRequest::topics, &controller::DeleteTopicsResponse::topics,
                   [&](const auto& topic) { return JudgeDeletion(p, topic); });
 }
 
-Verdict JudgeCreatePartitions(const Petition& p) {
+Verdict JudgeCreatePartitions(const RuleInput& p) {
   using Response = controller::CreatePartitionsResponse;
   return EachItem(p, &CreatePartitionsRequest::topics, &Response::topics, [&](const auto& topic) {
     return Response::Topic{topic.name, p.access.Check(kAlter, Resource::Topic(topic.name))};
@@ -111,14 +111,14 @@ Resource ResourceOf(const metadata::ConfigResource& resource) {
   return resource.type == metadata::ConfigResourceType::kTopic ? Resource::Topic(resource.name) : Resource::Cluster();
 }
 
-Verdict JudgeAlterConfigs(const Petition& p) {
+Verdict JudgeAlterConfigs(const RuleInput& p) {
   using Response = controller::AlterConfigsResponse;
   return EachItem(p, &AlterConfigsRequest::resources, &Response::resources, [&](const auto& item) {
     return Response::Resource{item.resource, p.access.Check(kAlterConfigs, ResourceOf(item.resource))};
   });
 }
 
-Verdict JudgeDescribeConfigs(const Petition& p) {
+Verdict JudgeDescribeConfigs(const RuleInput& p) {
   using Response = DescribeConfigsResponse;
   return EachItem(p, &DescribeConfigsRequest::resources, &Response::resources, [&](const auto& item) {
     return Response::Resource{item.resource, p.access.Check(kDescribeConfigs, ResourceOf(item.resource)), {}};
@@ -126,15 +126,15 @@ Verdict JudgeDescribeConfigs(const Petition& p) {
 }
 
 template <AclOperation kOperation>
-Verdict OnCluster(const Petition& p) {
+Verdict OnCluster(const RuleInput& p) {
   return {p.access.Check(kOperation, Resource::Cluster())};
 }
 
-Verdict JudgeDescribeCluster(const Petition& p) { return p.on_controller_listener ? OnCluster<kAlter>(p) : Verdict(); }
+Verdict JudgeDescribeCluster(const RuleInput& p) { return p.on_controller_listener ? OnCluster<kAlter>(p) : Verdict(); }
 
 // Allows every request. The handler filters its own response. The client needs DESCRIBE to see a topic, and
 // DESCRIBE_CONFIGS to see the topic's configs.
-Verdict Filtered(const Petition& /*p*/) { return {}; }
+Verdict Filtered(const RuleInput& /*p*/) { return {}; }
 
 constexpr std::pair<absl::string_view, Rule> kRules[] = {
     {kCreateTopics, &JudgeCreateTopics},

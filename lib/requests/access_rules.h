@@ -30,14 +30,14 @@ struct Verdict {
 };
 
 // The input to a rule: the request, and the client's permissions.
-struct Petition {
+struct RuleInput {
   const security::Access& access;
   const MetadataImage& image;
   const void* request;  // null for requests such as ListTopics (ImageRow in rows.h), whose handlers filter the response
   bool on_controller_listener;
 };
 
-using Rule = Verdict (*)(const Petition& petition);
+using Rule = Verdict (*)(const RuleInput& input);
 // Returns null if the method has no rule.
 Rule FindRule(absl::string_view method);
 

@@ -22,7 +22,7 @@ constexpr absl::Duration kTimeoutDefault = absl::Seconds(30);
 
 // Shortens a caller's timeout, so that the response can reach the caller before the full timeout expires. The caller
 // then gets a definite error, such as "no leader is known", instead of a timeout.
-absl::Duration WithoutWayBack(absl::Duration timeout) {
+absl::Duration MinusResponseMargin(absl::Duration timeout) {
   return timeout - std::min(timeout / 10, absl::Milliseconds(200));
 }
 
@@ -30,7 +30,7 @@ absl::Duration WithoutWayBack(absl::Duration timeout) {
 // that wait timed out, the image is still served, but marked stale. The image isn't served if this node has halted, is
 // stopping or is overloaded, because another node is then a better choice. An empty image isn't served either, because
 // "there are no topics" would be untrue.
-absl::Status WhyNot(const absl::Status& read, const MetadataImage& image) {
+absl::Status CheckImageServable(const absl::Status& read, const MetadataImage& image) {
   if (read.ok()) return absl::OkStatus();
   if (ReasonOf(read) != Reason::kDeadlineExceeded) return read;
   if (image.provenance().end > Offset(0)) return absl::OkStatus();
@@ -40,11 +40,11 @@ absl::Status WhyNot(const absl::Status& read, const MetadataImage& image) {
 
 absl::string_view NameOfMethod(absl::string_view method) { return method.substr(method.rfind('/') + 1); }
 
-Verdict ApplyRule(absl::string_view method, const Petition& petition) {
-  if (petition.access.is_unrestricted()) return {};
-  if (absl::Status early = petition.access.readiness(); !early.ok()) return {std::move(early)};
+Verdict ApplyRule(absl::string_view method, const RuleInput& input) {
+  if (input.access.is_unrestricted()) return {};
+  if (absl::Status early = input.access.readiness(); !early.ok()) return {std::move(early)};
   const Rule rule = FindRule(method);
-  return rule == nullptr ? Verdict{security::AuthorizationError(AclResourceType::kCluster)} : rule(petition);
+  return rule == nullptr ? Verdict{security::AuthorizationError(AclResourceType::kCluster)} : rule(input);
 }
 
 absl::Status RefuseForwarded(absl::string_view why) {
@@ -370,7 +370,7 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
   };
   // A broker's request is never forwarded, because brokers find the active controller themselves.
   client.forwarded |= forwarded || row.of_brokers;
-  Dispatch(row, *std::move(request), WithoutWayBack(timeout), client, std::move(responded));
+  Dispatch(row, *std::move(request), MinusResponseMargin(timeout), client, std::move(responded));
 }
 
 // ---- Reads from this node's image --------------------------------------------------------------------------
@@ -385,7 +385,7 @@ void Service::ReadFresh(absl::Duration timeout, Done<requests::FreshImage> done)
   engine_->ReadBarrier(std::max(wait, absl::Milliseconds(1)), [this, done = std::move(done)](
                                                                   const absl::StatusOr<Offset>& read) mutable {
     parts_.executor->Post([image = Image(), read = read.status(), done = std::move(done)]() mutable {
-      if (absl::Status refusal = WhyNot(read, *image); !refusal.ok()) {
+      if (absl::Status refusal = CheckImageServable(read, *image); !refusal.ok()) {
         std::move(done)(std::move(refusal));
       } else {
         std::move(done)(requests::FreshImage{std::move(image), /*stale=*/!read.ok()});

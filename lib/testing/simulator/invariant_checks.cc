@@ -20,7 +20,7 @@ namespace quorate::testing::simulator {
 namespace {
 
 // A leader may go this many fetch timeouts without hearing from a majority. The margin allows for a slow clock.
-constexpr int64_t kPatience = 5;
+constexpr int64_t kSilentFetchTimeoutsMax = 5;
 // The extra time that a leader gets to notice that it has lost its majority, in case its process was paused.
 constexpr absl::Duration kGrace = absl::Seconds(1);
 
@@ -62,7 +62,7 @@ void LeaderChecks::CheckHeardMajority(Replica* replica) {
   if (heard.empty()) return;
   std::sort(heard.begin(), heard.end(), std::greater<>());
   const Instant majority = std::max(heard[heard.size() / 2], replica->leads_since);
-  if (now - majority <= replica->fetch_timeout * kPatience + kGrace) {
+  if (now - majority <= replica->fetch_timeout * kSilentFetchTimeoutsMax + kGrace) {
     replica->overdue_since.reset();
   } else if (!replica->overdue_since.has_value()) {
     replica->overdue_since = now;
