@@ -4,11 +4,11 @@ quorate_room(testing
           simulator/invariant_checks.cc simulator/file_storage.cc simulator/history.cc simulator/hooks.cc
           simulator/machine.cc simulator/machine_watch.cc simulator/message_digest.cc
           simulator/network.cc simulator/referee.cc simulator/scheduler.cc simulator/state_table.cc
-          simulator/store_workload.cc
+          simulator/run.cc
   COLD_SOURCES election_state_conformance.cc simulator/disk_faults.cc simulator/disk_rot.cc
           simulator/failure_report.cc simulator/judge.cc
           simulator/nemesis.cc simulator/plan_draw.cc
-          simulator/plan_text.cc simulator/quorum_faults.cc simulator/run.cc
+          simulator/plan_text.cc simulator/quorum_faults.cc
           simulator/run_simulation.cc simulator/shrink.cc snapshot_conformance.cc storage_conformance.cc
           transport_conformance.cc
   DEPENDS quorate::quorum absl::flat_hash_map)
