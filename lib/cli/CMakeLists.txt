@@ -32,7 +32,7 @@ add_library(quorate_cli STATIC
   program.cc
   admin/broker_api_versions_command.cc admin/brokers_command.cc admin/cluster_command.cc admin/configs_command.cc
   admin/configs_text.cc admin/leader_election_command.cc admin/log_dirs_command.cc admin/metadata_quorum_command.cc
-  admin/quorum_change.cc admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
+  admin/quorum_text.cc admin/topics_command.cc admin/topics_text.cc
   admin/transactions_command.cc admin/acls_command.cc admin/client_configs.cc
   admin/reassign_partitions_command.cc admin/reassignments.cc admin/replica_moves.cc admin/replica_planner.cc
   common/client_properties.cc common/connection.cc common/context.cc common/output.cc
@@ -40,9 +40,9 @@ add_library(quorate_cli STATIC
   groups/consumer_groups_command.cc groups/groups_text.cc groups/offset_reset.cc
   records/delete_records_command.cc records/get_offsets_command.cc
   server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc
-  server/systemd.cc server/variables.cc
-  storage/controller_endpoints.cc storage/initial_controllers.cc storage/release_versions.cc
-  storage/storage_command.cc storage/storage_format.cc storage/storage_info.cc
+  server/variables.cc
+  storage/controller_endpoints.cc storage/release_versions.cc
+  storage/storage_command.cc storage/storage_format.cc
   ${kafka_client_sources})
 target_include_directories(quorate_cli PUBLIC ${PROJECT_SOURCE_DIR}/lib)
 target_compile_definitions(quorate_cli PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
