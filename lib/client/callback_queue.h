@@ -23,7 +23,7 @@
 #include "absl/time/time.h"
 #include "base/mutex.h"
 #include "client/local_node.h"
-#include "quorum/host_code.h"
+#include "quorum/application_code.h"
 
 namespace quorate::client {
 

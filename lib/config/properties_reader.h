@@ -17,8 +17,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "config/fields.h"
 #include "config/keys.h"
+#include "config/option_fields.h"
 #include "config/options_check.h"
 #include "config/properties.h"
 

@@ -63,7 +63,7 @@ inline constexpr char kHttpListenerName[] = "HTTP";
 inline constexpr char kKeyStoreLocationKey[] = "ssl.keystore.location";
 inline constexpr char kTrustStoreLocationKey[] = "ssl.truststore.location";
 
-// Reads the ssl.* keys. Call it after the listeners and the single-value fields (fields.h) have been read into
+// Reads the ssl.* keys. Call it after the listeners and the single-value fields (option_fields.h) have been read into
 // `options`.
 void ReadTls(PropertiesReader& reader, NodeOptions& options);
 

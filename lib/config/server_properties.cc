@@ -1,5 +1,5 @@
-// ParseServerProperties converts Kafka's keys to NodeOptions. The table in fields.h covers the keys with plain values.
-// This file handles the keys that are structured or depend on each other.
+// ParseServerProperties converts Kafka's keys to NodeOptions. The table in option_fields.h covers the keys with plain
+// values. This file handles the keys that are structured or depend on each other.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -12,8 +12,8 @@
 #include "absl/strings/str_split.h"
 #include "base/voter_check.h"
 #include "config/endpoint_text.h"
-#include "config/fields.h"
 #include "config/listener_security.h"
+#include "config/option_fields.h"
 #include "config/options_check.h"
 #include "config/properties_reader.h"
 #include "config/security_keys.h"

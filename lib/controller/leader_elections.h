@@ -16,8 +16,8 @@
 #include "controller/bounds.h"
 #include "controller/config.h"
 #include "controller/draft.h"
-#include "controller/log_recovery.h"
 #include "controller/suspicions.h"
+#include "controller/unclean_recovery.h"
 #include "quorate/environment.h"
 
 namespace quorate::controller {

@@ -26,7 +26,7 @@
 #include "absl/functional/function_ref.h"
 #include "controller/config.h"
 #include "controller/draft.h"
-#include "controller/log_recovery.h"
+#include "controller/unclean_recovery.h"
 #include "metadata/records.h"
 #include "metadata/slot_set.h"
 #include "quorate/metadata.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "base/crc32c.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 
 namespace quorate::journal {
 namespace {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "quorate/system.h"
 
 namespace quorate::journal {

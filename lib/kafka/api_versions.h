@@ -11,7 +11,7 @@
 #include <functional>
 #include <vector>
 
-#include "kafka/handlers.h"
+#include "kafka/api_table.h"
 #include "quorate/metadata.h"
 #include "quorate/types.h"
 #include "wire/messages/api_versions.h"

@@ -24,7 +24,7 @@
 
 #include "base/metrics.h"
 #include "base/mutex.h"
-#include "kafka/handlers.h"
+#include "kafka/api_table.h"
 #include "kafka/login.h"
 #include "kafka/server.h"
 #include "net/frame_stream.h"

@@ -6,7 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/strip.h"
 #include "broker/replicas.h"
-#include "kafka/handlers.h"
+#include "kafka/api_table.h"
 #include "security/authorizer.h"
 #include "security/quotas.h"
 #include "wire/messages/fetch.h"

@@ -20,7 +20,7 @@
 
 #include "absl/strings/string_view.h"
 #include "base/buffer_slice.h"
-#include "kafka/handlers.h"
+#include "kafka/api_table.h"
 #include "quorate/environment.h"
 #include "security/sasl.h"
 

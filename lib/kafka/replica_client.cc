@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "client/client_connection.h"
-#include "kafka/handlers.h"
+#include "kafka/api_table.h"
 #include "quorate/status.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/group_offsets.h"

@@ -2,7 +2,7 @@
 //
 // Connects to a host name or an address, within a timeout. A Dial tries the name's addresses one after another,
 // starting with the address that worked most recently. Each address gets an equal share of the remaining time.
-// net/names.h caches DNS lookups, so a lookup that finishes too late for one dial still helps the next dial.
+// net/resolver.h caches DNS lookups, so a lookup that finishes too late for one dial still helps the next dial.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_DIAL_H_
@@ -16,7 +16,7 @@
 #include "absl/time/time.h"
 #include "net/connection.h"
 #include "net/io_threads.h"
-#include "net/names.h"
+#include "net/resolver.h"
 #include "quorate/types.h"
 
 namespace quorate::net {

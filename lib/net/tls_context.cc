@@ -17,9 +17,9 @@
 #include "absl/time/clock.h"
 #include "net/key_store.h"
 #include "net/monotonic.h"
-#include "net/names.h"
 #include "net/openssl.h"
 #include "net/principal_mapper.h"
+#include "net/resolver.h"
 #include "net/tls_session.h"
 #include "quorate/status.h"
 

@@ -1,6 +1,6 @@
 # node: controller and broker in one embeddable object.
 quorate_room(node
-  SOURCES data_plane.cc metadata_applier.cc publisher_hub.cc record_access.cc rpc_replicas.cc
+  SOURCES data_plane.cc metadata_applier.cc publisher_hub.cc record_access.cc rpc_replica_channel.cc
   COLD_SOURCES broker_role.cc failure_detection.cc networks.cc node.cc node_impl.cc node_ports.cc partition_import.cc
           status_board.cc stored_metadata.cc test_cluster.cc test_security.cc
           cluster_faults.cc leader_mover.cc log_dirs.cc log_reporter.cc access_control.cc

@@ -11,8 +11,8 @@
 #include "absl/strings/str_join.h"
 #include "base/utf8.h"
 #include "config/endpoint_text.h"
-#include "config/fields.h"
 #include "config/listener_security.h"
+#include "config/option_fields.h"
 #include "metadata/image_state.h"
 
 namespace quorate::node {

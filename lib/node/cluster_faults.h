@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "kafka/handlers.h"
+#include "kafka/api_table.h"
 #include "quorate/node.h"
 #include "quorate/test_cluster.h"
 

@@ -37,7 +37,7 @@
 #include "node/failure_detection.h"
 #include "node/log_dirs.h"
 #include "node/log_reporter.h"
-#include "node/rpc_replicas.h"
+#include "node/rpc_replica_channel.h"
 #include "quorate/node.h"
 #include "requests/requests.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "config/fields.h"
+#include "config/option_fields.h"
 #include "quorate/status.h"
 #include "wire/messages/log_offsets.h"
 

@@ -9,7 +9,7 @@
 #include "quorate/status.h"
 #include "wire/codec.h"
 #include "wire/messages/find_coordinator.h"
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 
 namespace quorate::node {
 namespace {

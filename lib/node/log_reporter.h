@@ -1,9 +1,9 @@
 // File: node/log_reporter.h
 //
 // Reports the state of this broker's logs to the active controller, which uses the reports to choose leaders
-// (controller/log_recovery.h). Three kinds of log are reported: logs of leaderless partitions, damaged logs of eligible
-// leader replicas (ELR), and logs in a failed directory. The state comes from the journal (the shared write-ahead log),
-// so no replica has to be opened for a report.
+// (controller/unclean_recovery.h). Three kinds of log are reported: logs of leaderless partitions, damaged logs of
+// eligible leader replicas (ELR), and logs in a failed directory. The state comes from the journal (the shared
+// write-ahead log), so no replica has to be opened for a report.
 //
 // The reporter works in rounds. One round reports all these logs, in as many consecutive requests as it takes. The
 // controller keeps reports only in memory, so the rounds repeat, with a backoff, while there is anything to report.

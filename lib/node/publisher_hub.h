@@ -32,7 +32,7 @@
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 #include "quorate/state_machine.h"
-#include "quorum/host_code.h"
+#include "quorum/application_code.h"
 #include "quorum/watchers.h"
 
 namespace quorate::node {

@@ -9,7 +9,7 @@
 
 #include <string>
 
-#include "base/lasting.h"
+#include "base/lasting_condition.h"
 #include "quorum/engine_context.h"
 #include "quorum/peer_links.h"
 

@@ -26,8 +26,8 @@
 #include "absl/strings/string_view.h"
 #include "quorate/environment.h"
 #include "quorate/quorum_node.h"
+#include "quorum/application_code.h"
 #include "quorum/engine.h"
-#include "quorum/host_code.h"
 #include "quorum/session_table.h"
 #include "quorum/watchers.h"
 

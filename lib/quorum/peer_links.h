@@ -17,7 +17,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "base/lasting.h"
+#include "base/lasting_condition.h"
 #include "quorate/host_version.h"
 #include "quorate/transport.h"
 #include "quorate/types.h"

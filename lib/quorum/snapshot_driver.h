@@ -10,7 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "base/lasting.h"
+#include "base/lasting_condition.h"
 #include "quorum/commit_feed.h"
 #include "quorum/engine_context.h"
 #include "quorum/log_driver.h"

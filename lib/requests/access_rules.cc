@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "config/fields.h"
+#include "config/option_fields.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 #include "requests/methods.h"

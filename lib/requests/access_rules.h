@@ -2,7 +2,7 @@
 //
 // Defines an ACL rule for each type of admin or controller request. The rule is the same on every wire protocol. A rule
 // checks the client's principal and address. The node that receives a request applies the rule. If the request is
-// forwarded, the controller applies the rule again. A request type (rows.h) is served only if it has a rule.
+// forwarded, the controller applies the rule again. A request type (request_table.h) is served only if it has a rule.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_ACCESS_RULES_H_
@@ -14,7 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "config/keys.h"
 #include "quorate/metadata.h"
-#include "requests/rows.h"
+#include "requests/request_table.h"
 #include "security/authorizer.h"
 
 namespace quorate::requests {
@@ -33,7 +33,8 @@ struct Verdict {
 struct RuleInput {
   const security::Access& access;
   const MetadataImage& image;
-  const void* request;  // null for requests such as ListTopics (ImageRow in rows.h), whose handlers filter the response
+  const void* request;  // null for requests such as ListTopics (ImageRow in request_table.h), whose handlers filter the
+                        // response
   bool on_controller_listener;
 };
 

@@ -1,6 +1,6 @@
 // Serves the quorum's admin requests (requests.h) for a standalone QuorumNode, which is a Raft replica without a
-// controller or broker. This file uses the same table of request types (rows.h) as a full Node does. The same admin
-// clients therefore work with both kinds of node.
+// controller or broker. This file uses the same table of request types (request_table.h) as a full Node does. The same
+// admin clients therefore work with both kinds of node.
 #include "quorate/quorum_admin.h"
 
 #include <algorithm>
@@ -13,8 +13,8 @@
 #include "quorate/kafka_errors.h"
 #include "quorate/transport_adapters.h"
 #include "requests/methods.h"
+#include "requests/request_table.h"
 #include "requests/requests.h"
-#include "requests/rows.h"
 
 namespace quorate {
 namespace {

@@ -1,9 +1,10 @@
 // File: requests/requests.h
 //
 // The interface through which a protocol handler executes a request. The handler fills the request's struct and passes
-// the struct to Call. Each request type has a row in a table (requests/rows.cc). The row names the node that handles
-// the request: this node, the active controller or the quorum's leader. The row also says what happens while there is
-// no leader, and whether the request may be retried. Kafka's protocol, gRPC and in-process calls share the rows.
+// the struct to Call. Each request type has a row in a table (requests/request_table.cc). The row names the node that
+// handles the request: this node, the active controller or the quorum's leader. The row also says what happens while
+// there is no leader, and whether the request may be retried. Kafka's protocol, gRPC and in-process calls share the
+// rows.
 //
 //   controller::CreateTopicsRequest request = …;
 //   requests->Call(std::move(request), context, [](absl::StatusOr<controller::CreateTopicsResponse> response) {

@@ -3,9 +3,9 @@
 // Every request passes through this class, whether it comes from an RPC port, a Kafka listener, this node's broker or
 // the application.
 //
-// The class looks up the request's type in a table (rows.h), and authorizes the request (access_rules.h). The Forwarder
-// then routes the request to the leader. If this node leads, the request runs locally and returns a struct. Otherwise
-// the request goes over RPC and returns encoded bytes.
+// The class looks up the request's type in a table (request_table.h), and authorizes the request (access_rules.h). The
+// Forwarder then routes the request to the leader. If this node leads, the request runs locally and returns a struct.
+// Otherwise the request goes over RPC and returns encoded bytes.
 //
 // The receiving node serves metadata reads itself. It first catches up with everything that was committed when the
 // request arrived (Raft thesis, 6.4). So a client that creates a topic through one node finds it through another.
@@ -25,8 +25,8 @@
 #include "quorate/transport.h"
 #include "quorum/engine.h"
 #include "requests/forwarder.h"
+#include "requests/request_table.h"
 #include "requests/requests.h"
-#include "requests/rows.h"
 #include "security/authorizer.h"
 #include "security/quotas.h"
 

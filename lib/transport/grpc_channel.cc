@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/threads.h"
-#include "net/names.h"
+#include "net/resolver.h"
 #include "quorate/limits.h"
 
 namespace quorate::transport {

@@ -8,7 +8,7 @@
 //   waiting --(time to try, address known)--> dialing --(hello answered)--> up --(stream ends)--> reported --> waiting
 //
 // A host name's addresses are tried in turn (AddressRounds), and a slow DNS lookup may span several attempts
-// (lib/net/names.h). The peer is unreachable only when all addresses have failed.
+// (lib/net/resolver.h). The peer is unreachable only when all addresses have failed.
 //
 // A peer's address can change. A quorum that restarts at other addresses has the old addresses in its log, and the new
 // addresses in its bootstrap servers. A link may therefore fail to reach its peer, while a second link reaches that
@@ -46,7 +46,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "net/names.h"
+#include "net/resolver.h"
 #include "transport/hub_context.h"
 #include "transport/peer_stream.h"
 

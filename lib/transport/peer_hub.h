@@ -15,7 +15,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "net/names.h"
+#include "net/resolver.h"
 #include "quorate/transport.h"
 #include "quorate/transport_adapters.h"
 #include "transport/hub_context.h"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "net/names.h"
+#include "net/resolver.h"
 #include "quorate/tls.h"
 #include "quorate/transport_adapters.h"
 #include "transport/hub_context.h"

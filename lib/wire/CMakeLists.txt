@@ -6,7 +6,7 @@ quorate_room(wire
           messages/configs.cc messages/consumer_groups.cc
           messages/find_coordinator.cc messages/group_offsets.cc messages/groups.cc
           messages/log_offsets.cc messages/metadata.cc
-          messages/quorate.cc messages/quorum.cc messages/replicas.cc messages/security.cc
+          messages/quorate.cc messages/quorum.cc messages/partition_admin.cc messages/security.cc
           messages/topics.cc messages/transactions.cc
   DEPENDS quorate::base
   PRIVATE_DEPENDS PkgConfig::LIBZ PkgConfig::LIBSNAPPY PkgConfig::LIBLZ4 PkgConfig::LIBZSTD)

@@ -1,8 +1,7 @@
-#include "base/lasting.h"
-
 #include <string>
 #include <vector>
 
+#include "base/lasting_condition.h"
 #include "support/catch.h"
 
 namespace quorate {

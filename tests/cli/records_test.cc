@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/common/partitions.h"
+#include "cli/common/partition_selection.h"
 #include "cli/harness.h"
 #include "cli/records/kafka_settings.h"
 #include "cli/records/record_text.h"

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cli/server/container_environment.h"
 #include "cli/server/heap_trimmer.h"
 #include "cli/server/summarizing_log.h"
-#include "cli/server/variables.h"
 #include "quorate/system.h"
 #include "support/catch.h"
 

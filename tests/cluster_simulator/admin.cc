@@ -8,7 +8,7 @@
 #include "wire/errors.h"
 #include "wire/messages/configs.h"
 #include "wire/messages/log_offsets.h"
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 #include "wire/messages/topics.h"
 
 namespace quorate::cluster_simulator {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster_simulator/machine.h"
-#include "node/rpc_replicas.h"
+#include "node/rpc_replica_channel.h"
 #include "wire/frame.h"
 
 namespace quorate::cluster_simulator {

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/rpc_replicas.h"
+#include "node/rpc_replica_channel.h"
 #include "quorate/status.h"
 #include "wire/big_endian.h"
 

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster_simulator/plan.h"
-#include "config/fields.h"
+#include "config/option_fields.h"
 
 namespace quorate::cluster_simulator {
 

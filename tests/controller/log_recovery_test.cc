@@ -2,8 +2,6 @@
 // (ELR). As a last resort it compares the logs that the replicas report, and elects the most complete one. In these
 // tests, a restarted broker "has proof" if it registers with its previous broker epoch. That epoch shows that the
 // broker lost no data.
-#include "controller/log_recovery.h"
-
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -12,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "controller/cluster.h"
 #include "controller/configs.h"
+#include "controller/unclean_recovery.h"
 
 namespace quorate::controller {
 namespace {

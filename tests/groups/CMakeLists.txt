@@ -7,7 +7,7 @@ quorate_test(groups
   SOURCES assignor_test.cc classic_group_test.cc consumer_group_test.cc consumer_random_test.cc consumer_records_test.cc
           consumer_world.cc damage_test.cc group_table_test.cc mixed_group_test.cc model_consumer.cc mutants_test.cc
           offsets_test.cc random_test.cc records_test.cc static_members_test.cc subscription_test.cc world_host.cc
-          world_members.cc world_referee.cc
+          world_members.cc world_checker.cc
   DEPENDS quorate_groups_simulated)
 # The tests initialize only the request fields that they need.
 target_compile_options(test_groups PRIVATE -Wno-missing-field-initializers)

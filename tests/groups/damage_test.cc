@@ -1,6 +1,6 @@
 // Replays corrupt or malformed log records into a group coordinator. The coordinator may reject or accept each record,
 // but it must keep serving requests.
-#include "groups/desk.h"
+#include "groups/coordinator_fixture.h"
 #include "groups/member.h"
 
 namespace quorate::groups {

@@ -1,5 +1,5 @@
 // Tests classic groups and KIP-848 groups together at one coordinator.
-#include "groups/desk.h"
+#include "groups/coordinator_fixture.h"
 #include "groups/member.h"
 #include "wire/errors.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "groups/desk.h"
+#include "groups/coordinator_fixture.h"
 #include "wire/errors.h"
 #include "wire/writer.h"
 

@@ -1,7 +1,7 @@
 // Checks that the random group simulations detect deliberately inserted bugs. The bugs are modeled on real bugs in
 // other implementations. These tests link a special build of the groups module, in which each bug can be switched on by
 // its id.
-#include "groups/lives.h"
+#include "groups/random_run.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
 #include "support/one_mutant.h"

@@ -1,5 +1,5 @@
 // Tests the committed offsets of simple consumers, which assign their partitions manually and never join a group.
-#include "groups/desk.h"
+#include "groups/coordinator_fixture.h"
 #include "groups/records.h"
 #include "wire/errors.h"
 

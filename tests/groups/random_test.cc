@@ -1,5 +1,5 @@
 // Runs thousands of random simulations of a classic group. world.h lists the invariants that they check.
-#include "groups/lives.h"
+#include "groups/random_run.h"
 #include "support/catch.h"
 
 namespace quorate::groups {

@@ -1,5 +1,5 @@
 // Tests static members (KIP-345), which have an instance id and keep their membership across a restart.
-#include "groups/desk.h"
+#include "groups/coordinator_fixture.h"
 #include "groups/member.h"
 #include "wire/errors.h"
 

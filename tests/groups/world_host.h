@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "groups/stage.h"
-#include "groups/world_referee.h"
+#include "groups/world_checker.h"
 
 namespace quorate::groups {
 

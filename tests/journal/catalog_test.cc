@@ -1,8 +1,8 @@
 // The catalog is the file that lists every partition's segments and offsets. This test writes a catalog while batches
 // are being appended to the journal, and then recovers from that catalog.
 #include "journal/catalog/catalog_file.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
-#include "journal/names.h"
 #include "journal/wal/frame_codec.h"
 #include "support/broken_invariant.h"
 #include "support/one_mutant.h"

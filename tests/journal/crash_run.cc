@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "quorate/status.h"
 #include "wire/batch_builder.h"
 #include "wire/record_batch.h"

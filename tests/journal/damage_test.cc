@@ -4,8 +4,8 @@
 // partition's segments and offsets.
 #include "absl/strings/match.h"
 #include "journal/catalog/catalog_file.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
-#include "journal/names.h"
 #include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {

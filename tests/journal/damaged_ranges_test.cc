@@ -10,8 +10,8 @@
 
 #include "absl/strings/match.h"
 #include "base/file_errors.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
-#include "journal/names.h"
 #include "journal/segments/bad_blocks.h"
 
 namespace quorate::journal {

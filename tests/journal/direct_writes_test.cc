@@ -10,8 +10,8 @@
 #include "absl/strings/match.h"
 #include "base/file_errors.h"
 #include "journal/catalog/extent.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
-#include "journal/names.h"
 #include "journal/segments/direct_io_appender.h"
 
 namespace quorate::journal {

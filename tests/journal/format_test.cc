@@ -6,8 +6,8 @@
 #include "base/crc32c.h"
 #include "base/little_endian.h"
 #include "journal/catalog/catalog_file.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
-#include "journal/names.h"
 #include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {

@@ -2,9 +2,9 @@
 #include <optional>
 
 #include "absl/strings/match.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
 #include "journal/import/log_copy.h"
-#include "journal/names.h"
 
 namespace quorate::journal {
 namespace {

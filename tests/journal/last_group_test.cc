@@ -7,8 +7,8 @@
 
 #include "absl/strings/match.h"
 #include "journal/catalog/change.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
-#include "journal/names.h"
 #include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {

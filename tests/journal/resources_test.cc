@@ -9,8 +9,8 @@
 
 #include "absl/strings/match.h"
 #include "base/file_errors.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
-#include "journal/names.h"
 #include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {

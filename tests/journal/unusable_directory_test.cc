@@ -7,8 +7,8 @@
 
 #include "absl/strings/match.h"
 #include "base/file_errors.h"
+#include "journal/file_names.h"
 #include "journal/fixtures.h"
-#include "journal/names.h"
 
 namespace quorate::journal {
 namespace {

@@ -8,8 +8,8 @@
 #include "wire/coordinator_key.h"
 #include "wire/errors.h"
 #include "wire/messages/find_coordinator.h"
+#include "wire/messages/partition_admin.h"
 #include "wire/messages/quorum.h"
-#include "wire/messages/replicas.h"
 #include "wire/messages/topics.h"
 
 namespace quorate::kafka {

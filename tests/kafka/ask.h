@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "kafka/handlers.h"
+#include "kafka/api_table.h"
 #include "support/catch.h"
 
 namespace quorate::kafka::testing {

@@ -1,8 +1,7 @@
-#include "kafka/handlers.h"
-
 #include <string>
 #include <utility>
 
+#include "kafka/api_table.h"
 #include "kafka/ask.h"
 #include "support/catch.h"
 #include "wire/messages/metadata.h"

@@ -1,11 +1,10 @@
-#include "net/names.h"
-
 #include <condition_variable>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <string>
 
+#include "net/resolver.h"
 #include "quorate/status.h"
 #include "support/catch.h"
 #include "support/wait.h"

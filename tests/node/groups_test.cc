@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/node_cluster.h"
-#include "node/rpc_replicas.h"
+#include "node/rpc_replica_channel.h"
 #include "support/catch.h"
 #include "wire/errors.h"
 #include "wire/frame.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "node/records_fixture.h"
-#include "node/rpc_replicas.h"
+#include "node/rpc_replica_channel.h"
 #include "requests/admin_codec.h"
 #include "requests/methods.h"
 #include "wire/batch_builder.h"

@@ -1,7 +1,7 @@
 // In-process producers and consumers run while a partition's leader dies. Each acknowledged record must be read once,
 // and in order.
 #include "node/records_fixture.h"
-#include "node/rpc_replicas.h"
+#include "node/rpc_replica_channel.h"
 #include "quorate/status.h"
 
 namespace quorate::node {

@@ -1,7 +1,5 @@
 // Tests replication over RPCs. A broker must still serve the methods of release 0.2.0. A stopped RpcReplicaChannel
 // must not use its RPC client.
-#include "node/rpc_replicas.h"
-
 #include <atomic>
 #include <future>
 #include <memory>
@@ -11,6 +9,7 @@
 
 #include "metadata/image_builder.h"
 #include "node/records_fixture.h"
+#include "node/rpc_replica_channel.h"
 #include "quorate/status.h"
 #include "support/catch.h"
 #include "support/wait.h"

@@ -1,6 +1,6 @@
 // Checks that the random simulations find deliberately inserted bugs. The bugs are modeled on real bugs in other
 // implementations. These tests link a copy of the partition module in which each bug can be switched on by name.
-#include "partition/lives.h"
+#include "partition/random_run.h"
 #include "support/broken_invariant.h"
 #include "support/catch.h"
 #include "support/one_mutant.h"

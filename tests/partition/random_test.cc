@@ -1,6 +1,6 @@
 // Runs thousands of random simulations of a partition. Leaders change, crashes lose unsynced data, and messages are
 // lost, delayed or duplicated. world.h lists the invariants that must hold.
-#include "partition/lives.h"
+#include "partition/random_run.h"
 #include "support/catch.h"
 
 namespace quorate::partition {

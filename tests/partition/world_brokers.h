@@ -9,7 +9,7 @@
 
 #include "partition/model_controller.h"
 #include "partition/stage.h"
-#include "partition/world_referee.h"
+#include "partition/world_checker.h"
 
 namespace quorate::partition {
 

@@ -1,12 +1,11 @@
 // Checks that the RPC dispatch tables (Rows and ImageRows) list exactly the methods that the protobuf files declare.
-#include "requests/rows.h"
-
 #include <set>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "quorate/v1/admin.pb.h"
 #include "quorate/v1/broker.pb.h"
+#include "requests/request_table.h"
 #include "support/catch.h"
 
 namespace quorate::requests {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "net/names.h"
+#include "net/resolver.h"
 #include "quorate/transport_adapters.h"
 #include "support/catch.h"
 #include "transport/grpc_node.h"

@@ -14,7 +14,7 @@
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
-#include "cli/common/partitions.h"
+#include "cli/common/partition_selection.h"
 #include "quorate/kafka_errors.h"
 #include "quorate/status.h"
 

@@ -20,7 +20,7 @@
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
 #include "cli/common/output.h"
-#include "cli/common/partitions.h"
+#include "cli/common/partition_selection.h"
 
 namespace quorate::cli {
 namespace {

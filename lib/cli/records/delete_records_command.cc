@@ -12,7 +12,7 @@
 #include "cli/commands.h"
 #include "cli/common/connection.h"
 #include "cli/common/output.h"
-#include "cli/common/partitions.h"
+#include "cli/common/partition_selection.h"
 #include "quorate/kafka_errors.h"
 
 namespace quorate::cli {

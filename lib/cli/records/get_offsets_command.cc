@@ -18,7 +18,7 @@
 #include "cli/common/connection.h"
 #include "cli/common/context.h"
 #include "cli/common/output.h"
-#include "cli/common/partitions.h"
+#include "cli/common/partition_selection.h"
 #include "quorate/status.h"
 
 namespace quorate::cli {

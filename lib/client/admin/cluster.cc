@@ -13,7 +13,7 @@
 #include "requests/admin_codec.h"
 #include "requests/methods.h"
 #include "wire/api.h"
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 
 namespace quorate::client {
 namespace {

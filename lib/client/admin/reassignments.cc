@@ -4,7 +4,7 @@
 
 #include "client/admin/calls.h"
 #include "client/errors.h"
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 
 namespace quorate::client {
 

@@ -11,7 +11,7 @@
 #include "requests/admin_codec.h"
 #include "requests/admin_types.h"
 #include "requests/methods.h"
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 
 namespace quorate::client {
 namespace {

@@ -12,7 +12,7 @@
 #include "journal/catalog/catalog.h"
 #include "journal/catalog/damaged_ranges.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "quorate/limits.h"
 #include "quorate/status.h"
 

@@ -7,7 +7,7 @@
 #include "base/file_errors.h"
 #include "base/little_endian.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "journal/wal/frame_codec.h"
 
 namespace quorate::journal {

@@ -10,7 +10,7 @@
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "journal/segments/log_segment.h"
 #include "quorate/status.h"
 #include "wire/compression.h"

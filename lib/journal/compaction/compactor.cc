@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/invariant.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "quorate/status.h"
 
 namespace quorate::journal {

@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "journal/segments/log_segment.h"
 #include "journal/segments/log_writer.h"
 #include "journal/segments/partition_directories.h"

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/file_errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 
 namespace quorate::journal {
 namespace {

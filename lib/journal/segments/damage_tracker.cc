@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "journal/segments/log_reader.h"
 #include "journal/segments/partition_directories.h"
 

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/mutex.h"
 #include "base/simulation.h"
+#include "journal/file_names.h"
 #include "journal/free_space.h"
-#include "journal/names.h"
 #include "quorate/status.h"
 #include "wire/record_batch.h"
 

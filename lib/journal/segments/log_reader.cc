@@ -12,7 +12,7 @@
 #include "base/little_endian.h"
 #include "journal/catalog/damaged_ranges.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "journal/segments/log_segment.h"
 #include "journal/wal/frame_codec.h"
 #include "journal/wal/tail.h"

@@ -2,7 +2,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "wire/big_endian.h"
 
 namespace quorate::journal {

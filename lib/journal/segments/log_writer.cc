@@ -8,7 +8,7 @@
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/little_endian.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "journal/segments/log_segment.h"
 #include "wire/big_endian.h"
 

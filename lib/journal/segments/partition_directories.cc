@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 
 namespace quorate::journal {
 namespace {

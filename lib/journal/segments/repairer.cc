@@ -10,7 +10,7 @@
 #include "base/invariant.h"
 #include "journal/catalog/damaged_ranges.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "journal/segments/log_segment.h"
 #include "journal/segments/log_writer.h"
 #include "journal/segments/partition_directories.h"

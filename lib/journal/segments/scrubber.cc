@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/file_errors.h"
 #include "journal/errors.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "journal/segments/log_reader.h"
 #include "journal/segments/log_segment.h"
 

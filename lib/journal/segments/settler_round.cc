@@ -9,7 +9,7 @@
 #include "base/file_errors.h"
 #include "base/invariant.h"
 #include "base/simulation.h"
-#include "journal/names.h"
+#include "journal/file_names.h"
 #include "quorate/status.h"
 
 namespace quorate::journal {

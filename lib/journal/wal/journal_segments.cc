@@ -5,8 +5,8 @@
 
 #include "base/file_errors.h"
 #include "base/invariant.h"
+#include "journal/file_names.h"
 #include "journal/free_space.h"
-#include "journal/names.h"
 
 namespace quorate::journal {
 namespace {

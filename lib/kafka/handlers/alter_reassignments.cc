@@ -5,7 +5,7 @@
 
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 
 namespace quorate::kafka {
 namespace {

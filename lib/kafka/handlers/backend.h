@@ -21,7 +21,7 @@
 #include "absl/status/status.h"
 #include "config/keys.h"
 #include "controller/requests.h"
-#include "kafka/handlers.h"
+#include "kafka/api_table.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 #include "quorate/types.h"

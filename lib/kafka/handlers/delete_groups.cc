@@ -1,4 +1,4 @@
-// DeleteGroups: deletes empty groups together with their committed offsets. groups/group_table.cc does the work.
+// DeleteGroups: deletes empty groups together with their committed offsets. groups/coordinator.cc does the work.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

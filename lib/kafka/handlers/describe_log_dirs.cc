@@ -10,7 +10,7 @@
 
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/errors.h"
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 
 namespace quorate::kafka {
 namespace {

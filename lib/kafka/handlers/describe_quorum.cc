@@ -1,5 +1,5 @@
 // DescribeQuorum: the leader of the metadata log, and the progress of each replica. This file only converts the
-// description that it gets through requests/rows.cc.
+// description that it gets through requests/request_table.cc.
 #include <string>
 #include <utility>
 #include <vector>

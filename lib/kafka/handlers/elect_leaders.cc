@@ -10,7 +10,7 @@
 #include "kafka/handlers/errors.h"
 #include "quorate/status.h"
 #include "wire/errors.h"
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 
 namespace quorate::kafka {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/coordinator/coordinators.h"
-#include "config/fields.h"
+#include "config/option_fields.h"
 #include "kafka/handlers/backend.h"
 #include "kafka/handlers/listener_view.h"
 #include "metadata/version_gate.h"

@@ -1,4 +1,4 @@
-// ListGroups: lists the groups that this broker coordinates. This file merges the lists that groups/group_table.cc
+// ListGroups: lists the groups that this broker coordinates. This file merges the lists that groups/coordinator.cc
 // builds for each partition of __consumer_offsets.
 #include <algorithm>
 #include <iterator>

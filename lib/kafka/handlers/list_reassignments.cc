@@ -8,7 +8,7 @@
 
 #include "kafka/handlers/backend.h"
 #include "metadata/image_state.h"
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 
 namespace quorate::kafka {
 namespace {

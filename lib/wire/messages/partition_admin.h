@@ -1,10 +1,10 @@
-// File: wire/messages/replicas.h
+// File: wire/messages/partition_admin.h
 //
 // The admin requests that elect leaders, reassign partitions and describe log directories.
 //
 // These types do no locking; their owner must synchronize access.
-#ifndef QUORATE_WIRE_MESSAGES_REPLICAS_H_
-#define QUORATE_WIRE_MESSAGES_REPLICAS_H_
+#ifndef QUORATE_WIRE_MESSAGES_PARTITION_ADMIN_H_
+#define QUORATE_WIRE_MESSAGES_PARTITION_ADMIN_H_
 
 #include <cstdint>
 #include <optional>
@@ -156,4 +156,4 @@ struct DescribeLogDirsResponse {
 
 }  // namespace quorate::wire
 
-#endif  // QUORATE_WIRE_MESSAGES_REPLICAS_H_
+#endif  // QUORATE_WIRE_MESSAGES_PARTITION_ADMIN_H_

@@ -1,4 +1,4 @@
-#include "cli/common/partitions.h"
+#include "cli/common/partition_selection.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,12 +1,12 @@
-// File: requests/rows.h
+// File: requests/request_table.h
 //
 // A table with one Row for each request type that nodes serve. A row gives the RPC name and the encoding of its type.
 // It also says which node handles the request, and whether the request may be retried. Service (service.h) uses these
 // rows for RPCs, Kafka's protocol and in-process calls alike. docs/internals/contributing.md says how to add a row.
 //
 // The rows are constant, so any thread may read them.
-#ifndef QUORATE_REQUESTS_ROWS_H_
-#define QUORATE_REQUESTS_ROWS_H_
+#ifndef QUORATE_REQUESTS_REQUEST_TABLE_H_
+#define QUORATE_REQUESTS_REQUEST_TABLE_H_
 
 #include <functional>
 #include <memory>
@@ -92,4 +92,4 @@ absl::Span<const ImageRow> ImageRows();
 
 }  // namespace quorate::requests
 
-#endif  // QUORATE_REQUESTS_ROWS_H_
+#endif  // QUORATE_REQUESTS_REQUEST_TABLE_H_

@@ -1,4 +1,4 @@
-// File: kafka/handlers.h
+// File: kafka/api_table.h
 //
 // Maps each Kafka API that a node serves to its handler. ApiVersions offers only the APIs in the table. A request for
 // any other API closes the connection (K-B1). Example:
@@ -20,8 +20,8 @@
 //
 // Threads: a table is filled before its server starts, and only read afterwards. Handlers must be thread-safe, because
 // several connections may call them at once.
-#ifndef QUORATE_KAFKA_HANDLERS_H_
-#define QUORATE_KAFKA_HANDLERS_H_
+#ifndef QUORATE_KAFKA_API_TABLE_H_
+#define QUORATE_KAFKA_API_TABLE_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -207,4 +207,4 @@ class ApiTable {
 
 }  // namespace quorate::kafka
 
-#endif  // QUORATE_KAFKA_HANDLERS_H_
+#endif  // QUORATE_KAFKA_API_TABLE_H_

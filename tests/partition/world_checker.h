@@ -1,6 +1,6 @@
 // Checks each step of a simulated partition against the invariants that world.h lists.
-#ifndef QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
-#define QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
+#ifndef QUORATE_TESTS_PARTITION_WORLD_CHECKER_H_
+#define QUORATE_TESTS_PARTITION_WORLD_CHECKER_H_
 
 #include <cstdint>
 #include <map>
@@ -43,4 +43,4 @@ class WorldReferee {
 
 }  // namespace quorate::partition
 
-#endif  // QUORATE_TESTS_PARTITION_WORLD_REFEREE_H_
+#endif  // QUORATE_TESTS_PARTITION_WORLD_CHECKER_H_

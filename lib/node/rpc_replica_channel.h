@@ -1,12 +1,12 @@
-// File: node/rpc_replicas.h
+// File: node/rpc_replica_channel.h
 //
 // Replicates partitions over the node's own RPCs. This is needed on networks that can't carry Kafka's protocol
 // directly: the in-process network, and networks that applications supply. Followers and leaders exchange the same
 // Kafka messages as over sockets. Each API uses one fixed version.
 //
 // Thread-safe.
-#ifndef QUORATE_NODE_RPC_REPLICAS_H_
-#define QUORATE_NODE_RPC_REPLICAS_H_
+#ifndef QUORATE_NODE_RPC_REPLICA_CHANNEL_H_
+#define QUORATE_NODE_RPC_REPLICA_CHANNEL_H_
 
 #include <functional>
 #include <memory>
@@ -18,7 +18,7 @@
 #include "base/mutex.h"
 #include "broker/replicas.h"
 #include "broker/replication/replica_channel.h"
-#include "kafka/handlers.h"
+#include "kafka/api_table.h"
 #include "quorate/environment.h"
 #include "quorate/metadata.h"
 #include "quorate/transport.h"
@@ -113,4 +113,4 @@ void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> t
 
 }  // namespace quorate::node
 
-#endif  // QUORATE_NODE_RPC_REPLICAS_H_
+#endif  // QUORATE_NODE_RPC_REPLICA_CHANNEL_H_

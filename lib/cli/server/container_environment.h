@@ -3,8 +3,8 @@
 // "___" for '-'.
 //
 // The functions keep no state and have no side effects.
-#ifndef QUORATE_CLI_SERVER_VARIABLES_H_
-#define QUORATE_CLI_SERVER_VARIABLES_H_
+#ifndef QUORATE_CLI_SERVER_CONTAINER_ENVIRONMENT_H_
+#define QUORATE_CLI_SERVER_CONTAINER_ENVIRONMENT_H_
 
 #include <map>
 #include <optional>
@@ -68,4 +68,4 @@ absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, Ran
 
 }  // namespace quorate::cli
 
-#endif  // QUORATE_CLI_SERVER_VARIABLES_H_
+#endif  // QUORATE_CLI_SERVER_CONTAINER_ENVIRONMENT_H_

@@ -1,5 +1,5 @@
-// The table of request types. Each Row (rows.h) says how one type is encoded, checked, routed and retried.
-#include "requests/rows.h"
+// The table of request types. Each Row (request_table.h) says how one type is encoded, checked, routed and retried.
+#include "requests/request_table.h"
 
 #include <algorithm>
 #include <utility>

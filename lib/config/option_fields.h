@@ -1,12 +1,12 @@
-// File: config/fields.h
+// File: config/option_fields.h
 //
 // Maps configuration keys to fields of NodeOptions, for the keys whose value is a single number, flag or string. The
 // mapping is used to read server.properties, to validate an application's options, and to serve DescribeConfigs. The
 // valid values come from the table in keys.h.
 //
 // The functions keep no state, so any thread may call them.
-#ifndef QUORATE_CONFIG_FIELDS_H_
-#define QUORATE_CONFIG_FIELDS_H_
+#ifndef QUORATE_CONFIG_OPTION_FIELDS_H_
+#define QUORATE_CONFIG_OPTION_FIELDS_H_
 
 #include <cstdint>
 #include <string>
@@ -43,4 +43,4 @@ int64_t BrokerNumber(const Values& values, absl::string_view key);
 
 }  // namespace quorate::config
 
-#endif  // QUORATE_CONFIG_FIELDS_H_
+#endif  // QUORATE_CONFIG_OPTION_FIELDS_H_

@@ -1,4 +1,6 @@
 
+#include "groups/coordinator.h"
+
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -18,7 +20,6 @@
 #include "groups/committed_offsets.h"
 #include "groups/consumer/consumer_group.h"
 #include "groups/consumer/consumer_heartbeat.h"
-#include "groups/coordinator.h"
 #include "groups/group.h"
 #include "groups/records.h"
 #include "wire/errors.h"

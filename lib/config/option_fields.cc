@@ -1,4 +1,4 @@
-#include "config/fields.h"
+#include "config/option_fields.h"
 
 #include <algorithm>
 

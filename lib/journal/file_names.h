@@ -1,4 +1,4 @@
-// File: journal/names.h
+// File: journal/file_names.h
 //
 // Builds and parses the names of all files that a journal puts into a data directory.
 //
@@ -10,8 +10,8 @@
 //   TOPIC-PARTITION.ID-stray                                 a stray partition's directory, named as in Kafka
 //
 // The functions keep no state, so any thread may call them.
-#ifndef QUORATE_JOURNAL_NAMES_H_
-#define QUORATE_JOURNAL_NAMES_H_
+#ifndef QUORATE_JOURNAL_FILE_NAMES_H_
+#define QUORATE_JOURNAL_FILE_NAMES_H_
 
 #include <cstdint>
 #include <optional>
@@ -53,4 +53,4 @@ std::optional<Offset> ParseOffsetFileName(absl::string_view name, absl::string_v
 
 }  // namespace quorate::journal
 
-#endif  // QUORATE_JOURNAL_NAMES_H_
+#endif  // QUORATE_JOURNAL_FILE_NAMES_H_

@@ -1,4 +1,4 @@
-#include "net/names.h"
+#include "net/resolver.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>

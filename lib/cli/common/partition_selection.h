@@ -1,4 +1,4 @@
-// File: cli/common/partitions.h
+// File: cli/common/partition_selection.h
 //
 // Parses the partitions that a command selects: `--topic-partitions mail:0,log.*:2-5,other`, `--partitions 0,3`, or the
 // JSON files of Kafka's tools. Some commands also need an offset for each partition in the JSON file:
@@ -6,8 +6,8 @@
 //   {"partitions": [{"topic": "mail", "partition": 0, "offset": 7}], "version": 1}
 //
 // The functions keep no state and have no side effects.
-#ifndef QUORATE_CLI_COMMON_PARTITIONS_H_
-#define QUORATE_CLI_COMMON_PARTITIONS_H_
+#ifndef QUORATE_CLI_COMMON_PARTITION_SELECTION_H_
+#define QUORATE_CLI_COMMON_PARTITION_SELECTION_H_
 
 #include <cstdint>
 #include <nlohmann/json_fwd.hpp>
@@ -49,4 +49,4 @@ absl::StatusOr<std::vector<PartitionRange>> ParsePartitions(const std::string& t
 
 }  // namespace quorate::cli
 
-#endif  // QUORATE_CLI_COMMON_PARTITIONS_H_
+#endif  // QUORATE_CLI_COMMON_PARTITION_SELECTION_H_

@@ -1,4 +1,4 @@
-#include "groups/world_referee.h"
+#include "groups/world_checker.h"
 
 #include <algorithm>
 #include <memory>

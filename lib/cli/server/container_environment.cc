@@ -1,4 +1,4 @@
-#include "cli/server/variables.h"
+#include "cli/server/container_environment.h"
 
 #include <unistd.h>
 

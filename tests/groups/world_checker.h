@@ -1,6 +1,6 @@
 // Checks the responses and the log of a simulated classic group against the invariants that world.h lists.
-#ifndef QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
-#define QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
+#ifndef QUORATE_TESTS_GROUPS_WORLD_CHECKER_H_
+#define QUORATE_TESTS_GROUPS_WORLD_CHECKER_H_
 
 #include <cstdint>
 #include <map>
@@ -38,4 +38,4 @@ class WorldReferee {
 
 }  // namespace quorate::groups
 
-#endif  // QUORATE_TESTS_GROUPS_WORLD_REFEREE_H_
+#endif  // QUORATE_TESTS_GROUPS_WORLD_CHECKER_H_

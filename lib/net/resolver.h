@@ -1,4 +1,4 @@
-// File: net/names.h
+// File: net/resolver.h
 //
 // Resolves host names to addresses. If a name server doesn't respond, the system's resolver blocks for longer than any
 // connection attempt waits. If each attempt started its own lookup and cancelled it on timeout, the name would never be
@@ -9,8 +9,8 @@
 // once. These threads are never joined, not even at the end of the process.
 //
 // Thread-safe.
-#ifndef QUORATE_NET_NAMES_H_
-#define QUORATE_NET_NAMES_H_
+#ifndef QUORATE_NET_RESOLVER_H_
+#define QUORATE_NET_RESOLVER_H_
 
 #include <functional>
 #include <memory>
@@ -57,4 +57,4 @@ class Names {
 
 }  // namespace quorate::net
 
-#endif  // QUORATE_NET_NAMES_H_
+#endif  // QUORATE_NET_RESOLVER_H_

@@ -1,4 +1,4 @@
-#include "node/rpc_replicas.h"
+#include "node/rpc_replica_channel.h"
 
 #include <algorithm>
 #include <utility>

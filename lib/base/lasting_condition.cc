@@ -1,4 +1,4 @@
-#include "base/lasting.h"
+#include "base/lasting_condition.h"
 
 #include <utility>
 

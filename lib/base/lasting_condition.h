@@ -1,4 +1,4 @@
-// File: base/lasting.h
+// File: base/lasting_condition.h
 //
 // Rate-limits the log lines about a persistent condition. One line is logged when the condition begins, one per minute
 // while it lasts, and one when it ends. The later lines include the duration and a count. Without the limit, a repeated
@@ -15,8 +15,8 @@
 // has logged a line since the previous Ends().
 //
 // The caller supplies the time and writes the line. Calls must come from one thread at a time.
-#ifndef QUORATE_BASE_LASTING_H_
-#define QUORATE_BASE_LASTING_H_
+#ifndef QUORATE_BASE_LASTING_CONDITION_H_
+#define QUORATE_BASE_LASTING_CONDITION_H_
 
 #include <cstdint>
 #include <optional>
@@ -52,4 +52,4 @@ class LastingCondition {
 
 }  // namespace quorate
 
-#endif  // QUORATE_BASE_LASTING_H_
+#endif  // QUORATE_BASE_LASTING_CONDITION_H_

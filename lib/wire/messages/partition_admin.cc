@@ -1,4 +1,4 @@
-#include "wire/messages/replicas.h"
+#include "wire/messages/partition_admin.h"
 
 #include "wire/describe.h"
 

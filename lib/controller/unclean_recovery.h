@@ -1,4 +1,4 @@
-// File: controller/log_recovery.h
+// File: controller/unclean_recovery.h
 //
 // Elects a leader for a partition whose ISR is empty and that has no eligible leader replicas (ELR, KIP-966). The
 // election waits until every assigned replica has reported its log under its current broker epoch. The logs are
@@ -12,8 +12,8 @@
 // gets them again.
 //
 // Not thread-safe; owned by the controller.
-#ifndef QUORATE_CONTROLLER_LOG_RECOVERY_H_
-#define QUORATE_CONTROLLER_LOG_RECOVERY_H_
+#ifndef QUORATE_CONTROLLER_UNCLEAN_RECOVERY_H_
+#define QUORATE_CONTROLLER_UNCLEAN_RECOVERY_H_
 
 #include <cstdint>
 #include <utility>
@@ -69,4 +69,4 @@ absl::StatusOr<ReportLogsResponse> ReportLogs(const ReportLogsRequest& request, 
 
 }  // namespace quorate::controller
 
-#endif  // QUORATE_CONTROLLER_LOG_RECOVERY_H_
+#endif  // QUORATE_CONTROLLER_UNCLEAN_RECOVERY_H_

@@ -1,4 +1,4 @@
-#include "controller/log_recovery.h"
+#include "controller/unclean_recovery.h"
 
 #include <algorithm>
 #include <cstddef>

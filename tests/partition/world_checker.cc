@@ -1,4 +1,4 @@
-#include "partition/world_referee.h"
+#include "partition/world_checker.h"
 
 #include <algorithm>
 #include <set>

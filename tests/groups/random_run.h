@@ -1,7 +1,7 @@
 // LiveOnce() runs one random simulation of a classic group. Members join, crash, leave and stall, and appends to the
 // coordinator's log fail. Then the faults stop, and the group must converge.
-#ifndef QUORATE_TESTS_GROUPS_LIVES_H_
-#define QUORATE_TESTS_GROUPS_LIVES_H_
+#ifndef QUORATE_TESTS_GROUPS_RANDOM_RUN_H_
+#define QUORATE_TESTS_GROUPS_RANDOM_RUN_H_
 
 #include <string>
 #include <vector>
@@ -87,4 +87,4 @@ inline Life LiveOnce(uint64_t seed) {
 
 }  // namespace quorate::groups
 
-#endif  // QUORATE_TESTS_GROUPS_LIVES_H_
+#endif  // QUORATE_TESTS_GROUPS_RANDOM_RUN_H_

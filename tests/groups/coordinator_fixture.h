@@ -1,7 +1,7 @@
 // Desk is a test fixture that runs one group coordinator in virtual time. Its log commits every append immediately.
 // Begin() sends a request and returns a token, which the test passes to Answer() to get the response.
-#ifndef QUORATE_TESTS_GROUPS_DESK_H_
-#define QUORATE_TESTS_GROUPS_DESK_H_
+#ifndef QUORATE_TESTS_GROUPS_COORDINATOR_FIXTURE_H_
+#define QUORATE_TESTS_GROUPS_COORDINATOR_FIXTURE_H_
 
 #include <map>
 #include <memory>
@@ -120,4 +120,4 @@ class Desk {
 
 }  // namespace quorate::groups
 
-#endif  // QUORATE_TESTS_GROUPS_DESK_H_
+#endif  // QUORATE_TESTS_GROUPS_COORDINATOR_FIXTURE_H_

@@ -1,7 +1,7 @@
 // Simulates one partition with a random seed. Clients first write while faults occur. Then the faults stop, and the
 // replicas must converge.
-#ifndef QUORATE_TESTS_PARTITION_LIVES_H_
-#define QUORATE_TESTS_PARTITION_LIVES_H_
+#ifndef QUORATE_TESTS_PARTITION_RANDOM_RUN_H_
+#define QUORATE_TESTS_PARTITION_RANDOM_RUN_H_
 
 #include <string>
 #include <vector>
@@ -91,4 +91,4 @@ inline Life LiveOnce(uint64_t seed) {
 
 }  // namespace quorate::partition
 
-#endif  // QUORATE_TESTS_PARTITION_LIVES_H_
+#endif  // QUORATE_TESTS_PARTITION_RANDOM_RUN_H_

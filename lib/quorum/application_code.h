@@ -1,4 +1,4 @@
-// File: quorum/host_code.h
+// File: quorum/application_code.h
 //
 // Runs the application's code, and tracks which of its functions run on which thread. An exception from that code
 // becomes a status (F-H01). The node's Shutdown method waits for all application code to return. So a Shutdown call
@@ -6,8 +6,8 @@
 // the code that is still running.
 //
 // Thread-safe.
-#ifndef QUORATE_QUORUM_HOST_CODE_H_
-#define QUORATE_QUORUM_HOST_CODE_H_
+#ifndef QUORATE_QUORUM_APPLICATION_CODE_H_
+#define QUORATE_QUORUM_APPLICATION_CODE_H_
 
 #include <algorithm>
 #include <condition_variable>
@@ -89,4 +89,4 @@ class HostCode {
 
 }  // namespace quorate::quorum
 
-#endif  // QUORATE_QUORUM_HOST_CODE_H_
+#endif  // QUORATE_QUORUM_APPLICATION_CODE_H_

@@ -1,4 +1,4 @@
-#include "journal/names.h"
+#include "journal/file_names.h"
 
 #include <algorithm>
 
