@@ -11,8 +11,8 @@ namespace {
 
 std::string heard;
 
-// In tests, a broken invariant normally ends the program. While a Listening exists, the message goes to `heard`
-// instead.
+// In tests, a broken invariant normally ends the program. While a Listening object exists, the message goes to
+// `heard` instead.
 struct Listening {
   Listening() {
     heard.clear();

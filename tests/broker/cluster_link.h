@@ -16,7 +16,7 @@
 
 namespace quorate::broker {
 
-// A request in flight between two brokers. It ends when the response arrives or the connection breaks.
+// A request in flight between two brokers. The call ends when the response arrives or the connection breaks.
 struct OpenCall {
   int from = 0;
   int to = 0;

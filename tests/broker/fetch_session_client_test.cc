@@ -98,13 +98,13 @@ TEST_CASE("A fetch response is matched to the position in its request") {
   CHECK(session.PositionIn({kOrders, 0}, parked) == At(5));
   CHECK(session.PositionIn({kOrders, 7}, parked) == std::nullopt);
 
-  // The parked request stays valid if only the follower's log start offset changes.
+  // The request that waits at the leader stays valid if only the follower's log start offset changes.
   FetchSessionClient::Position raised = At(5);
   raised.start = Offset(2);
   session.Set({kOrders, 0}, raised, Offset(4));
   CHECK(session.PositionIn({kOrders, 0}, parked) == raised);
 
-  // A new leader epoch invalidates the parked request.
+  // A new leader epoch invalidates the waiting request.
   session.Set({kOrders, 0}, At(5, 4), Offset(4));
   CHECK(session.PositionIn({kOrders, 0}, parked) == std::nullopt);
   const uint64_t newer = session.Next(kLimits).number;

@@ -46,7 +46,7 @@ class Table {
       broker.machine.RunFor(absl::Seconds(1));
     }
   }
-  // Writes 40 records of 400 bytes with one flush, and crashes before their high watermark is stored.
+  // Writes 40 records of 400 bytes with one flush. Then crashes the broker before it stores the new high watermark.
   void FillAndCrash() {
     const Sent sent{.values = {std::string(400, 'x')}, .timestamp = NowMs(), .key = absl::string_view("key")};
     for (int i = 0; i < 40; ++i) broker.Send(kTopicName, sent.Build());
@@ -135,7 +135,7 @@ TEST_CASE("segment.bytes applies after a restart, even if no request opens the p
   const bool is_compacted = table.settings().compact = GENERATE(false, true);
   table.broker.CreateTopic(kTopicName);
   for (int i = 0; i < 40; ++i) REQUIRE(table.Put(absl::StrCat("key", i), std::string(400, 'x')) == 0);
-  if (is_compacted) table.Wait(absl::Seconds(12));  // otherwise the records are still in the journal at the crash
+  if (is_compacted) table.Wait(absl::Seconds(12));  // moves the records into segments before the crash
   table.broker.Crash();
   table.broker.Start();
   table.Wait(absl::Minutes(11));
@@ -274,7 +274,7 @@ TEST_CASE("a topic is compacted even if no client has used it since the broker s
   CHECK(table.Bytes() < before / 3);
 }
 
-// A leader whose log has `end` committed records with the same key. It responds at once, with one batch.
+// A fake leader with `end` committed records, all with the same key. It responds to each fetch at once, with one batch.
 class LeaderOfOneKey final : public ReplicaChannel {
  public:
   explicit LeaderOfOneKey(int64_t end) : end_(end) {}

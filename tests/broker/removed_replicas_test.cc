@@ -1,5 +1,5 @@
-// Tests what happens to a broker's log when a reassignment removes the broker from a partition, or adds it again. Also
-// tests the arithmetic of the replication throttle.
+// Tests what happens to a broker's log when a reassignment removes the broker from a partition, or adds the broker
+// back. Also tests the arithmetic of the replication throttle.
 #include "broker/lifecycle/strays.h"
 #include "broker/replicas_cluster.h"
 #include "broker/replication/throttle.h"

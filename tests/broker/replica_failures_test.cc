@@ -251,7 +251,9 @@ TEST_CASE("a follower whose writes wait for space costs each leader about one ti
 TEST_CASE("a follower that can't append to some partitions costs no timeout, although it keeps up with others") {
   constexpr uint64_t kReserve = 8u << 20;
   constexpr int kPartitions = 30;
-  constexpr int kRoomy = 3;  // these partitions, one for each leader, stand for a second directory that has space
+  // The first kRoomy partitions may use the disk's reserved space, as if they were in a second directory that isn't
+  // full. Each broker leads one of them.
+  constexpr int kRoomy = 3;
   constexpr absl::Duration kTimeout = absl::Milliseconds(400);
   ReplicasCluster cluster({.partitions = kPartitions,
                            .producers = kPartitions,

@@ -1,5 +1,5 @@
 // Tests the failover that followers trigger when their leader refuses connections. The cluster simulator doesn't cover
-// this failover, because its brokers don't report refused connections to the controller.
+// this failover, because the simulated brokers don't report refused connections to the controller.
 #include "broker/replicas_cluster.h"
 #include "support/catch.h"
 

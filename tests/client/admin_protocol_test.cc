@@ -26,7 +26,7 @@ namespace {
 
 class ScriptedBroker {
  public:
-  // Registers `respond` as the handler of this request type. It takes a request and returns the response.
+  // Registers `respond` as the handler of this request type. `respond` takes a request and returns the response.
   template <typename Request, typename Response, typename Respond>
   void Serve(Respond respond) {
     table_.Serve<Request, Response>({.listeners = kafka::kAllListeners},
@@ -54,8 +54,9 @@ class ScriptedBroker {
     return *AdminClient::Create({.servers = {{"", "127.0.0.1", port_->port()}}, .timeout = timeout});
   }
 
-  std::atomic<int32_t> leader_epoch = -1;  // of the only partition in Metadata; -1: there is none
-  // If set, Metadata lists a broker 2, and a partition that broker 1 leads.
+  // Unless this is -1, the Metadata response lists a partition with this leader epoch.
+  std::atomic<int32_t> leader_epoch = -1;
+  // Unless this is 0, the Metadata response lists a broker 2 on this port, and a partition that broker 1 leads.
   std::atomic<int32_t> second_port = 0;
 
  private:

@@ -1,4 +1,5 @@
-# Unchanged Kafka clients against real processes. cmake/setup.sh installs them; a test whose client is missing says so.
+# Runs unmodified Kafka clients against real quorate processes. cmake/setup.sh installs the clients. If a client is
+# missing, its tests are skipped with a notice.
 if(NOT TARGET quorate)
   return()
 endif()

@@ -1,4 +1,4 @@
-// A partition's files have Kafka's format: Kafka's tools read quorate's files, and quorate imports Kafka's.
+// A partition's files have Kafka's format: Kafka's tools read quorate's files, and quorate imports Kafka's files.
 #include <fcntl.h>
 #include <unistd.h>
 

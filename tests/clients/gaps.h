@@ -15,7 +15,7 @@ class Gaps {
  public:
   // Records a fault that is about to be injected.
   void Note(std::string what);
-  // Records how long the cluster took to recover fully from the fault that was last passed to Note.
+  // Records how long the cluster took to recover fully from the most recently recorded fault.
   void NoteWhole(absl::Duration after);
 
   // Returns one line for each kind of fault. The line gives the number of faults, the median gap and the longest gap.

@@ -144,7 +144,7 @@ TEST_CASE("The console tools report a failed write or read, and exit with an err
   const CommandOutput name = shell.Run("console-producer --topic 'a b'", "x\n");
   CHECK(name.exit_code == 1);
   CHECK_THAT(name.text, Contains("can't write to topic 'a b'"));
-  // A port that nobody listens on any more.
+  // A port on which no process listens.
   const int port = FreePorts(1).front();
   const CommandOutput nobody = RunCommand({Program(), "console-producer", "--topic", "mail", "--max-block-ms", "3000",
                                            "--bootstrap-server", "localhost:" + std::to_string(port)});
@@ -161,7 +161,7 @@ TEST_CASE("console-consumer measures --timeout-ms from its last record", "[clust
                                     shell.path("read"));
   std::string expected;
   // Each record restarts the consumer's timeout. The latest restart is at or after `reset_after`, so the consumer must
-  // run until `reset_after` + kTimeout. If a busy machine delays the test past that time, it ends without a verdict.
+  // run until `reset_after` + kTimeout. If a busy machine delays the test past that time, the test returns early.
   for (absl::Time reset_after = began; reset_after < began + 2 * kTimeout;) {
     const absl::Time sent = absl::Now();
     shell.Text("console-producer --topic mail", "x\n");

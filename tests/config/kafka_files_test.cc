@@ -80,7 +80,7 @@ TEST_CASE("A typo is still reported in a file written for Kafka") {
   };
   CHECK(ParseKafkaFile("vendor.properties", "num.partitons=3\n").Lines("did you mean 'num.partitions'?") == 1);
   CHECK(absl::StrContains(problem("quorate.no.such.key=3\n"), "is not known to this version"));
-  // Kafka's numeric and boolean keys are validated, even those that have no effect in quorate.
+  // Kafka's numeric and boolean keys are validated, even if they have no effect in quorate.
   CHECK(absl::StrContains(problem("num.io.threads=eight\n"),
                           "f:23: num.io.threads=eight: must be a whole number from 1 to 2147483647"));
   CHECK(absl::StrContains(problem("num.io.threads=0\n"), "must be a whole number from 1 to 2147483647"));

@@ -1,4 +1,4 @@
-# The documentation agrees with the code: its links, its C++ snippets and its tables. It also stays short.
+# Checks that the documentation stays short, and that its links, C++ snippets and tables agree with the code.
 function(docs_test name)
   add_test(NAME docs_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_${name}.py ${ARGN})
   set_tests_properties(docs_${name} PROPERTIES LABELS tidy)

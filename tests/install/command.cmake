@@ -1,4 +1,5 @@
-# run(COMMAND…): shows it with what it prints, which is `output` afterwards. Ends the script if it fails.
+# run(COMMAND…) runs a command, and prints the command with its output. It stores the output in the variable `output`.
+# A failed command ends the script.
 function(run)
   execute_process(COMMAND ${ARGN} OUTPUT_VARIABLE output ERROR_VARIABLE output RESULT_VARIABLE result)
   list(JOIN ARGN " " command)

@@ -1,4 +1,6 @@
-# Runs one stranger's PROGRAM, with ARGUMENTS, NO_ARGUMENTS or a directory of its own, and looks at what it is linked with.
+# Runs PROGRAM, an application that was built against the installed quorate. PROGRAM gets ARGUMENTS if they are set, and
+# no argument if NO_ARGUMENTS is set. Otherwise it gets the path of a new data directory. The script fails if PROGRAM
+# links a library that matches the regex MUST_NOT_NEED.
 include(${CMAKE_CURRENT_LIST_DIR}/command.cmake)
 
 if(MUST_NOT_NEED)

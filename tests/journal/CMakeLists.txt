@@ -1,4 +1,4 @@
-# The room with seeded bugs in it: the crash runs have to find them.
+# A copy of the journal module with deliberate bugs. mutants_test.cc checks that the crash tests find those bugs.
 quorate_simulated(quorate_journal_simulated ROOMS journal DEPENDS quorate::base quorate::system quorate::wire)
 
 quorate_test(journal

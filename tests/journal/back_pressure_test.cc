@@ -109,8 +109,8 @@ TEST_CASE("A full journal frees space without waiting for another append", "[jou
   }
 }
 
-// Many partitions with one batch each. The constructor runs until a few seconds after the batches' age has made them
-// due for settling. Creating a partition's directory takes a millisecond.
+// Many partitions with one batch each. The constructor waits until the batches are old enough for the settler to copy
+// them, and then a few seconds more. Creating a partition's directory takes a millisecond.
 struct QuietPartitions {
   static constexpr size_t kCount = 600;
 

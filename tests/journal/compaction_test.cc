@@ -103,7 +103,7 @@ TEST_CASE("The background scrubber reports no damage when compaction replaces th
   Compacted log;
   int reports = 0;
   log.machine.options.on_damage = [&](PartitionKey /*key*/) { ++reports; };
-  log.machine.options.scrub_bytes_per_second = 40'000;  // the scrubber needs seconds for each segment
+  log.machine.options.scrub_bytes_per_second = 40'000;  // the background check takes seconds per segment
   log.machine.Stop();
   REQUIRE(log.machine.Start() == absl::OkStatus());
   log.machine.journal->SetSegmentLimits(Key(0), {.segment_bytes = 20'000, .index_interval_bytes = 500});

@@ -125,7 +125,7 @@ void CrashRun::LiveWithCorruption() {
   if (const absl::Status started = Start(); !started.ok()) return Fail(std::string(started.message()));
   Check();
   Live();
-  // During this wait the journal writes one more entry. That entry proves that the earlier writes were durable.
+  // During this wait the journal writes one more entry. The new entry proves that the earlier writes were durable.
   // Recovery therefore treats a flipped bit in those writes as corruption, not as a torn write.
   executor_.RunFor(absl::Seconds(3));
   const size_t proven = answered_;

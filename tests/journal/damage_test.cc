@@ -71,7 +71,7 @@ TEST_CASE("A corrupt batch in the journal is detected at startup", "[journal]") 
   REQUIRE(machine.Start() == absl::OkStatus());
   CheckOnlyThird(&machine, log, place);
   CHECK(machine.Open(Key(1)).value().damage.empty());
-  // the broker epoch is kept, so the undamaged partition still counts as complete
+  // The journal keeps the stored broker epoch, so the undamaged partition still counts as complete.
   CHECK(machine.journal->LastBrokerEpoch() == 7);
   // The journal copies the corrupt batch unchanged into a segment, and reads of it still fail.
   machine.Settle();

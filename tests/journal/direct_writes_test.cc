@@ -119,7 +119,7 @@ TEST_CASE("A partition with a backlog in the journal catches up over several gro
   for (int i = 0; i < 3; ++i) CHECK_FALSE(log.Append(20'000));
   if (GENERATE(false, true)) {
     CHECK(log.Append(20'000));
-  } else {  // the producer stops, so the regular write-back moves the backlog
+  } else {  // the producer stops, so a background task copies the journal's batches into the segment
     log.machine.RunFor(absl::Seconds(15));
   }
   CHECK(log.machine.files.Contents(BusyLog::PathOf(0)) == log.From(0));
@@ -372,7 +372,8 @@ TEST_CASE("A failed write with direct I/O is never acknowledged", "[journal]") {
   CHECK(log.HasAllFrom(0));
 }
 
-// A partition that isn't busy, so its batches pass through the journal. The settler then copies them to the segment.
+// A partition that isn't busy, so its batches pass through the journal. A background task, the settler, then copies
+// them to the segment.
 struct JournaledLog : DirectIoLog {
   JournaledLog() { machine.options.direct_bytes = 0; }
 

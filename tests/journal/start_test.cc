@@ -35,7 +35,8 @@ TEST_CASE("Startup opens no partition's files, even after a crash", "[journal]")
   CHECK(machine.ReadAll(Key(77), 0).value() == MakeBatch(0, 1, 1, 100));
 }
 
-// A journal that has crashed with unsettled batches, and waits for segment limits after its restart.
+// A journal that crashed before it had copied its batches into segments. After the restart, the journal waits for the
+// partition's segment limits before it copies the batches.
 struct RecoveredBatches {
   static constexpr size_t kValueBytes = 24'000;
 
@@ -43,7 +44,7 @@ struct RecoveredBatches {
     machine.options.waits_for_segment_limits = true;
     REQUIRE(machine.Start() == absl::OkStatus());
     REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
-    // The settler can't create the partition's directory, so the batches stay in the journal.
+    // Creating the partition's directory fails, so the batches stay in the journal.
     machine.files.SetHook([](const testing::FileCallInfo& call) {
       return absl::StrContains(call.path, "/orders-") ? ErrnoError("call", call.path, ENOMEM) : absl::OkStatus();
     });

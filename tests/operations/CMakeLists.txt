@@ -1,9 +1,9 @@
-# An operator's work on three real nodes. faults.py needs root and minutes, so it runs by hand
-# (docs/internals/testing.md).
+# Tests an operator's tasks on three real nodes. ctest doesn't run faults.py, because that script needs root and takes
+# minutes. docs/internals/testing.md says how to run it.
 if(NOT TARGET quorate)
   return()
 endif()
-# Debian's confluent_kafka belongs to Debian's Python, whichever comes first in the PATH.
+# Use Debian's own Python instead of the first one in PATH, because Debian installs confluent_kafka only for its own.
 set(python /usr/bin/python3)
 execute_process(COMMAND ${python} -c "import confluent_kafka, yaml" RESULT_VARIABLE lacks_client OUTPUT_QUIET ERROR_QUIET)
 add_test(NAME operations_keepsake COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/keepsake.py check $<TARGET_FILE:quorate>)

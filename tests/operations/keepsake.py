@@ -68,7 +68,10 @@ def read_offsets(nodes: Nodes, topic: str, partition: int) -> list[int]:
 
 
 def delete_oldest_records(nodes: Nodes) -> None:
-    """Deletes records while writing to orders-0. A 0.2 follower learns the log start offset only with new records."""
+    """Deletes the oldest records of orders-0, and writes more meanwhile.
+
+    The writes are needed because a follower of release 0.2 learns the log start offset only along with new records.
+    """
     request = nodes.folder / "delete.json"
     partitions = [{"topic": "orders", "partition": 0, "offset": DELETED}]
     request.write_text(json.dumps({"version": 1, "partitions": partitions}))

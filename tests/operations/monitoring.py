@@ -263,7 +263,7 @@ def survey(nodes: Nodes) -> None:
             f"a broker that hangs hides the others from the first view: {first}")
 
     nodes.tool("health", "--wait", 60)
-    for _ in range(2):  # the follower learns the high watermark in the second round
+    for _ in range(2):  # the second write carries the first write's high watermark to the follower
         produce(nodes, "restored", 3)
     nodes.stop(3, 4)
     shutil.rmtree(nodes.data(4))

@@ -21,7 +21,7 @@ class ClusterDisks {
  public:
   ClusterDisks(ClusterNodes& nodes, CoreDriver& driver) : nodes_(nodes), driver_(driver) {}
 
-  // While set, log completions of this node wait.
+  // While `hold` is true, the node's log writes don't complete.
   void HoldDisk(int id, bool hold);
   void HoldStores(int id, bool hold);
   // Fills the node's disk before the node starts. This is for tests that don't begin with an empty log.
@@ -31,7 +31,7 @@ class ClusterDisks {
   void OnTask(DrivenCore& driven, const DiskTask& task, std::function<void()> done);
   void OnCrash(ClusterNode& n);
   void MaybeTakeSnapshot(ClusterNode& n);
-  // Takes a snapshot of what this node knows to be committed.
+  // Takes a snapshot of the node's log, up to the node's high watermark.
   void TakeSnapshot(int id);
   bool SnapshotFails() {
     return nodes_.random().Below(1000) < static_cast<uint64_t>(nodes_.options().snapshot_fault_permille);

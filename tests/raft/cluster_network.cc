@@ -72,7 +72,7 @@ void ClusterNetwork::Connect(int from, int to) {
 void ClusterNetwork::OnSend(DrivenCore& n, const Message& message) {
   int to = message.to.id.value();
   if (!message.IsResponse()) {
-    // A request is sent to an address, where another node may live by now. Such a node drops the request (F-N10).
+    // A request is sent to an address, which a different node may have taken over. That node drops the request (F-N10).
     const auto peer = n.peers.find(message.to.id);
     to = peer == n.peers.end() ? 0 : NodeAt(peer->second);
     if (message.to.id >= NodeId(0) && message.to.id != NodeId(to)) return;

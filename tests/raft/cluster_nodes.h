@@ -29,12 +29,12 @@ struct ClusterOptions {
   absl::Duration disk_max = absl::Milliseconds(1);
   int drop_permille = 0;
   int duplicate_permille = 0;
-  bool announce_crashes = true;  // peers notice the broken connection
+  bool announce_crashes = true;  // whether peers notice when a crash breaks their connection
   size_t tail_cache_bytes = 1u << 20;
   uint32_t fetch_credit_bytes = 1u << 20;
-  // A node takes a snapshot when so many records were committed since its last; 0: never.
+  // A node takes a snapshot each time that this many more records are committed. With 0, it never does.
   int snapshot_every = 0;
-  size_t snapshot_piece = 1u << 20;  // bytes that a disk reads at once
+  size_t snapshot_piece = 1u << 20;  // the number of snapshot bytes that a disk reads at once
   uint64_t snapshot_bytes_per_second = 0;
   int snapshot_fault_permille = 0;  // the chance that a snapshot's write or verification fails
   QuorumTimeouts timeouts = {};

@@ -115,7 +115,7 @@ void CoreDriver::PerformStore(DrivenCore& node, const StoreElectionState& store)
 }
 
 void CoreDriver::PerformRead(DrivenCore& node, const ReadLog& read) {
-  // The read completes later. As on a real disk, it then sees any truncations and appends that came in between.
+  // The read completes later. As on a real disk, the read sees any truncations and appends that happen meanwhile.
   OnTask(node, &read, [&node, read] {
     if (Runs(node)) node.core->LogRead(node.now, read.id, BatchesFrom(node.disk, read));
   });

@@ -31,7 +31,7 @@ struct CoreDisk {
   Offset synced;
   std::optional<ElectionState> election;
   std::vector<SnapshotFile> snapshots;  // sorted by end offset, oldest first
-  std::optional<SnapshotFile> partial;  // being received; `bytes` so far
+  std::optional<SnapshotFile> partial;  // an incoming snapshot, with the bytes received so far
   // The log as it was before a reset. Until the disk has completed the reset, a crash may bring this log back.
   struct FormerLog {
     LogPosition start;

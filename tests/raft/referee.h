@@ -1,16 +1,24 @@
 // The invariant checker for the tests of the Raft core. It sees every event on every node, so it can check invariants
 // that no single node could. docs/internals/rules.md defines these invariants:
 //
-//   I-01 one leader in an epoch            I-10 high watermarks don't fall, nor pass the log's end
-//   I-02 one vote in an epoch              I-11 log and snapshot fit together
-//   I-03 epochs don't fall                 I-12 only what is on disk is acknowledged
-//   I-04 leaders only append               I-13 nothing below a high watermark is cut
-//   I-05 same offset and epoch, same bytes I-14 voter sets change one by one
-//   I-06 a new leader has all commits      I-15 two majorities that can decide share a voter
-//   I-07 one record for a committed offset I-20 reads cover what was committed before
-//   I-08 a commit is on the disks of a majority
-//   I-09 ... and its last record is of the leader's epoch
-//   M-01 votes are on disk when spoken     I-24 one answer for each question
+//   I-01 An epoch has at most one leader.
+//   I-02 A replica votes at most once in an epoch.
+//   I-03 Epochs never fall.
+//   I-04 A leader never truncates its log.
+//   I-05 Batches with the same offset and epoch have the same bytes.
+//   I-06 A new leader has every committed record.
+//   I-07 A committed offset has the same record on every node.
+//   I-08 A committed record is on the disks of a majority.
+//   I-09 A leader commits only through a record of its own epoch.
+//   I-10 A high watermark never falls, and never passes the log's end.
+//   I-11 The snapshot ends between the log's start and the high watermark.
+//   I-12 Only durable data is acknowledged.
+//   I-13 No record below the high watermark is truncated.
+//   I-14 A voter set changes by one voter at a time.
+//   I-15 Any two majorities that could decide concurrently share a voter.
+//   I-20 A read sees every record that was committed before the read began.
+//   I-24 Each request gets exactly one response.
+//   M-01 A vote is on disk before any message reveals it.
 //
 // The simulator has a separate checker (lib/testing/simulator). That checker sees whole nodes and their files, and
 // keeps hashes instead of whole logs.

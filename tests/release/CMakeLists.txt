@@ -1,4 +1,4 @@
-# What the last release left behind goes on working: its data, its hosts' programs, its nodes.
+# Tests compatibility with release 0.1: its data directories, the applications written for it, and its running nodes.
 quorate_test(release
   SOURCES data_test.cc host_test.cc protocol_test.cc ../node/node_cluster.cc
   DEPENDS quorate::node quorate::testing protobuf::libprotobuf)
@@ -14,7 +14,7 @@ add_custom_command(OUTPUT schemas.pb
   DEPENDS ${schemas})
 target_sources(test_release PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/schemas.pb)
 
-# Does nothing without the last release's program (rolling_update.sh).
+# rolling_update.sh runs this test with the old release's program. Otherwise the current program stands in for it.
 if(TARGET quorate)
   quorate_test(release_rolling PROGRAM cluster SOURCES kafka_clients.cc rolling_update_test.cc LABELS cluster TIMEOUT 900)
 endif()

@@ -1,5 +1,5 @@
 // Checks a rolling update with Kafka's clients. While any node may still run the previous release, the clients must get
-// an error message. After the update, they must be served.
+// an error message. After the update, the cluster must serve them.
 #ifndef QUORATE_TESTS_RELEASE_KAFKA_CLIENTS_H_
 #define QUORATE_TESTS_RELEASE_KAFKA_CLIENTS_H_
 

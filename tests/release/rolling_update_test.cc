@@ -74,7 +74,7 @@ class Load {
   std::string trouble_;
   std::atomic<int> count_{0};
   std::atomic<bool> stop_{false};
-  std::thread thread_;  // must be the last member, because the thread uses the others
+  std::thread thread_;  // must be the last member, because the thread uses the other members
 };
 
 bool Says(const Cluster& cluster, int id, absl::string_view text) {

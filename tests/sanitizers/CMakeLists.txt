@@ -1,5 +1,5 @@
-# The short suite that CI runs under the sanitizers (run.sh). Its builds aren't optimised, so it leaves out the long random
-# runs, and the thread sanitizer gets only programs that start threads.
+# The short suite that CI runs under the sanitizers (run.sh). The sanitizer builds aren't optimised, so the suite leaves
+# out the long random tests. The thread sanitizer runs only programs that start threads.
 add_custom_target(short_suite)
 
 # short_test(NAME PROGRAM [ONLY STEM…] [EXCEPT STEM…] [WITHOUT_CASE PATTERN]): STEM names the file STEM_test.cc.
@@ -19,7 +19,7 @@ function(short_test name program)
   add_dependencies(short_suite ${program})
 endfunction()
 
-# Sets `result` to the stems of a folder's tests, for folders that share their program with another.
+# Sets `result` to the stems of a folder's tests. The stems select those tests when several folders share one program.
 function(stems_of folder result)
   file(GLOB files RELATIVE ${PROJECT_SOURCE_DIR}/tests/${folder} ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.cc)
   list(TRANSFORM files REPLACE "_test\\.cc$" "")
@@ -45,7 +45,7 @@ else()
   short_test(partition test_partition EXCEPT mutants random)
   short_test(groups test_groups EXCEPT assignor consumer_random damage mutants random)
   short_test(broker test_broker)
-  # Three nodes of a TestCluster must respond within 100 ms, which they can't here on a busy machine.
+  # The excluded case needs three nodes to respond within 100 ms. On a busy machine, a sanitizer build is too slow.
   short_test(node test_node WITHOUT_CASE "Of three nodes one may go*"
     ONLY ${threaded_node_stems} broker_probes broker_watch consumer failing_disk groups log_dirs log_recovery node power_cut
          producer)

@@ -14,7 +14,7 @@ for preset in "$@"; do
     source "$(dirname "${BASH_SOURCE[0]}")/../../cmake/setup.sh"
     setup_packages build sanitizers
     setup_build short_suite
-    # The sanitizers of clang 14 can't start if the kernel randomises more than 28 address bits. So turn that off.
+    # Turn address randomisation off. The sanitizers of clang 14 can't start if more than 28 address bits are random.
     launcher=()
     if setarch --addr-no-randomize true 2>/dev/null; then launcher=(setarch --addr-no-randomize); fi
     setup_say "Testing ($preset)"

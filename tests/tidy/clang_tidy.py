@@ -36,7 +36,7 @@ def units_of(build: Path) -> list[Unit]:
     units: list[Unit] = []
     for entry in json.loads((build / "compile_commands.json").read_text()):
         file = Path(entry["file"])
-        if "_simulated.dir" in entry["command"]:  # second builds of the same sources
+        if "_simulated.dir" in entry["command"]:  # these targets compile the same sources a second time
             continue
         names = re.findall(r'#include "(.*)"', file.read_text()) if file.parent.name == "Unity" else [file]
         paths = [Path(name).resolve() for name in names]
@@ -61,7 +61,7 @@ def llvm_headers() -> Path:
 
 
 def build_plugin(build: Path) -> Path | None:
-    """Returns None if clang-tidy's headers aren't installed."""
+    """Builds the plugin and returns its path. Returns None if clang-tidy's headers aren't installed."""
     include = llvm_headers()
     if not (include / "clang-tidy").is_dir() or not (include / "llvm").is_dir():
         return None

@@ -14,7 +14,7 @@
 namespace quorate::tidy {
 namespace {
 
-// Folders whose files aren't compiled together: each holds several programs, or CMakeLists.txt excludes it.
+// The folders that have no unity build. Each either holds several programs, or is excluded in CMakeLists.txt.
 const std::set<std::string> kApart = {"tests/fuzz", "tests/install"};
 
 // Extracts the parameter types: "const std::string& name, int count = 1)…" gives "const std::string&,int".

@@ -26,7 +26,8 @@ std::string TextOf(const fs::path& path) {
   return text.str();
 }
 
-// Files that another release or the simulator wrote are recordings, so their ids don't count.
+// Returns true if the ids in this file don't count as uses. That applies to the list of rules itself, to the files of
+// release 0.1, and to the simulator's recorded runs.
 bool IsQuoted(const std::string& path) {
   return path == "docs/internals/rules.md" || path.rfind("tests/release/0.1/", 0) == 0 ||
          path.rfind("tests/simulator/seeds/", 0) == 0;

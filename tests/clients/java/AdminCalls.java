@@ -1,9 +1,9 @@
-// Reads and changes topics' configurations and adds a partition to each, with Kafka's admin client:
+// Uses Kafka's admin client to change the configuration of each topic, and to add a partition to each topic:
 //
 //   java -cp 'libs/*' AdminCalls.java HOST:PORT,… TOPIC…
 //
-// Each call may go to another broker, and a broker hears of a change within moments, not at once: as with Kafka,
-// what was changed is asked for until it is there.
+// Each call may go to a different broker. As in Kafka, a broker learns of a change only after a short delay. So the
+// program polls until each change is visible.
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

@@ -1,5 +1,5 @@
-// Two Java consumers share a topic as one group: each gets half of the partitions, together they read each record once
-// and in order, and whoever comes after them goes on from what they committed.
+// Two Java consumers share a topic as one group. Each must get half of the partitions, and together they must read each
+// record once and in order. A later member of the group must resume at their committed offsets.
 //
 //   java -cp 'libs/*' GroupClient.java HOST:PORT,… TOPIC GROUP classic|consumer
 import java.time.Duration;
@@ -25,7 +25,7 @@ public class GroupClient {
     private static final Map<Integer, List<String>> read = new ConcurrentHashMap<>();
     private static final AtomicInteger count = new AtomicInteger();
 
-    /** A member in a thread of its own. */
+    /** A group member that runs on its own thread. */
     private static class Member extends Thread {
         private final KafkaConsumer<String, String> consumer;
         private final String topic;
@@ -103,7 +103,7 @@ public class GroupClient {
         try (var next = new KafkaConsumer<>(group, new StringDeserializer(), new StringDeserializer())) {
             next.subscribe(List.of(args[1]));
             await("whoever comes next has partitions", () -> {
-                if (!next.poll(Duration.ofMillis(100)).isEmpty()) System.exit(2);  // it was committed as read
+                if (!next.poll(Duration.ofMillis(100)).isEmpty()) System.exit(2);  // no record should be left
                 return next.assignment().size() == all;
             });
             for (TopicPartition partition : next.assignment()) {

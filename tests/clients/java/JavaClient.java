@@ -21,7 +21,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public class JavaClient {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    /** Sends `count` records; the values of each partition, in the order of their offsets. */
+    /** Sends `count` records. Returns a map from each partition to its values, in offset order. */
     static Map<Integer, List<String>> write(Properties common, String topic, int count) throws Exception {
         Map<Integer, List<String>> written = new HashMap<>();
         try (var producer = new KafkaProducer<>(common, new StringSerializer(), new StringSerializer())) {

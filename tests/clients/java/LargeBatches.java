@@ -1,4 +1,4 @@
-// Writes an uncompressed batch of about 800 KB to each topic, and reads it back as the broker has compressed it:
+// Writes an uncompressed batch of about 800 KB to each topic. Reads the batch back after the broker has compressed it:
 //
 //   java -cp 'libs/*' LargeBatches.java HOST:PORT,… TOPIC…
 import java.time.Duration;

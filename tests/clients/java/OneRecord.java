@@ -1,4 +1,4 @@
-// Writes one record to a partition that a certain broker leads, and says where it is, or why the broker refused it:
+// Writes one record to a partition that BROKER leads. Prints the record's offset, or the broker's error message:
 //
 //   java -cp 'libs/*' OneRecord.java HOST:PORT,… TOPIC BROKER
 import java.util.Properties;
@@ -12,7 +12,7 @@ public class OneRecord {
     public static void main(String[] args) throws Exception {
         Properties options = new Properties();
         options.put("bootstrap.servers", args[0]);
-        // An idempotent producer asks for an id first, and wouldn't come to send its record.
+        // An idempotent producer needs a producer id first. If that request failed, the record would never be sent.
         options.put("enable.idempotence", "false");
         options.put("acks", "all");
         int broker = Integer.parseInt(args[2]);

@@ -1,5 +1,5 @@
-// Commits, aborts and fences with the Java client, which uses transaction.version 2, as a member of a group on the
-// consumer protocol. Then it asks the admin client about the transaction:
+// Commits and aborts transactions, and fences a producer. Then inspects the transaction with the admin client. The Java
+// client uses transaction.version 2, and its group uses the consumer protocol (KIP-848).
 //
 //   java -cp 'libs/*' TransactionClient.java HOST:PORT,… TOPIC
 import java.time.Duration;

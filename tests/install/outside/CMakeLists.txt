@@ -1,5 +1,5 @@
-# An application outside the checkout, built by tests/install/ways.sh. It has no build type, version or standard, and
-# fails to configure if quorate gives it one or changes any other of CMake's variables.
+# An application outside the checkout, built by tests/install/ways.sh. It sets no build type, version or C++ standard.
+# The configure step fails if quorate sets any of those, or changes another global CMake setting.
 cmake_minimum_required(VERSION 3.25)
 project(outside LANGUAGES CXX)
 

@@ -1,5 +1,5 @@
-# The strangers' projects in one build, so that the compiler and the packages are looked for once. Each still calls
-# find_package itself, and sees only the targets that its own call brought.
+# Builds several applications that use the installed quorate. They share one build, so that CMake detects the compiler
+# and the packages only once. Each application still calls find_package, and sees only the targets from its own call.
 cmake_minimum_required(VERSION 3.25)
 project(strangers LANGUAGES CXX)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

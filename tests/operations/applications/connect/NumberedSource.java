@@ -1,5 +1,6 @@
-// A source connector that writes as many numbered records to the topic "connect" as the file `count.file` says. It knows
-// where to go on only from the source offsets, which Connect commits in the records' transaction.
+// A source connector that writes numbered records to the topic "connect". The setting `count.file` names a file that
+// holds the number of records to write. After a restart, the connector resumes from its source offsets alone. Connect
+// commits those offsets in the same transaction as the records.
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

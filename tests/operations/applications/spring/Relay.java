@@ -1,4 +1,4 @@
-// Copies the topic "input" to "spring" in the transactions of a listener container, and rolls some of them back:
+// Copies the topic "input" to the topic "spring" with a transactional listener container. Rolls some transactions back:
 //
 //   java -cp 'libs/*:.' relay.Relay HOST:PORT,…
 package relay;
@@ -43,7 +43,8 @@ public class Relay {
         }
     }
 
-    // By default, Spring skips a record after ten rollbacks, and the rest of a poll after it has been fenced.
+    // By default, Spring skips a record after ten rollbacks. If the producer is fenced, Spring also skips the remaining
+    // records of that poll.
     @Bean
     ContainerCustomizer<Object, Object, ConcurrentMessageListenerContainer<Object, Object>> skipNothing() {
         return container -> {

@@ -17,7 +17,7 @@ public class Counter {
         options.put("state.dir", args[1]);
         options.put("processing.guarantee", "exactly_once_v2");
         options.put("replication.factor", "3");
-        options.put("statestore.cache.max.bytes", "0");  // a cache would leave counts out
+        options.put("statestore.cache.max.bytes", "0");  // a cache would skip intermediate counts
         options.put("session.timeout.ms", "6000");
         options.put("heartbeat.interval.ms", "1000");
         StreamsBuilder builder = new StreamsBuilder();
