@@ -31,8 +31,8 @@ class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
     idle_.reserve(idle_bytes_max / kPooledBytesMin);  // so that Keep never has to allocate
   }
 
-  // Returns a buffer whose capacity is at least `bytes`, and at most an eighth more. The excess is limited because the
-  // callers don't count unused capacity against their memory limits.
+  // Returns a buffer whose capacity is at least `bytes`, and at most an eighth more. The spare capacity must stay
+  // small, because the callers' memory limits count only the bytes in use.
   std::shared_ptr<Buffer> Take(size_t bytes) {
     const bool is_pooled = bytes >= kPooledBytesMin && bytes <= idle_bytes_max_;
     if (!is_pooled) {

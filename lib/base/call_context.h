@@ -1,7 +1,7 @@
 // File: base/call_context.h
 //
-// Describes a request to its handler, whichever protocol carried the request.
-// These types only hold data, and do no locking.
+// The information that a handler receives along with each request. It is the same for all protocols. These types only
+// hold data, and do no locking.
 #ifndef QUORATE_BASE_CALL_CONTEXT_H_
 #define QUORATE_BASE_CALL_CONTEXT_H_
 
@@ -15,9 +15,9 @@
 
 namespace quorate {
 
-// Selects the topics that a client may use. Some requests don't name their topics. Instead they request all topics, use
-// a fetch session, or give a regular expression. The handlers of those requests apply this filter to the topics that
-// they find. Thread-safe.
+// Selects the topics that a client may use. Some requests don't name their topics. Examples are a request for all
+// topics, a fetch within a fetch session, and a subscription by regular expression. The handlers of those requests
+// apply this filter to the topics that they find. Thread-safe.
 struct TopicFilter {
   std::function<bool(absl::string_view topic)> allows = {};
   uint64_t version = 0;  // changes whenever the ACLs change

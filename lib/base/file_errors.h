@@ -1,7 +1,7 @@
 // File: base/file_errors.h
 //
-// Classifies file system errors by their errno. The errno is stored in the error's message (quorate/file_system.h), so
-// the errno is preserved when a caller wraps that message in a new error.
+// Classifies file system errors by their errno. The errno is stored as text in the error's message
+// (quorate/file_system.h). It therefore survives when a caller copies the message into a new error.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_FILE_ERRORS_H_

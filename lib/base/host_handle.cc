@@ -33,8 +33,8 @@ class Leftovers {
 
   void Run(Task destroy) {
     const std::lock_guard<std::mutex> lock(mutex_);
-    // A raw pointer holds the task, so the task leaks if the thread can't be started. Destroying its captures on this
-    // thread could deadlock.
+    // If the thread can't be started, leak the task on purpose; that is why this is a raw pointer. Destroying the
+    // task's captures on the current thread could deadlock.
     auto* const task = new Task(std::move(destroy));
     try {
       StartThread("quorate-end", [this, task] {

@@ -1,10 +1,10 @@
 // File: base/host_handle.h
 //
-// HostHandle owns an object that runs the application's callbacks, and destroys that object safely. The object's
-// destructor waits for running callbacks, so it would deadlock if the application released the handle inside a
-// callback. There is a second danger. An application's call may trigger a callback on another thread, and that callback
-// may release the handle before the call has returned. The handle therefore counts the calls in flight, and waits for
-// them before it destroys the object.
+// HostHandle owns an object that runs the application's callbacks, and destroys that object safely. There are two
+// dangers. First, the application may release the handle inside a callback. That would deadlock, because the object's
+// destructor waits for running callbacks. Second, a callback on another thread may release the handle while the
+// application is still inside one of the object's methods. The handle therefore counts the method calls in flight, and
+// waits for them before it destroys the object.
 //
 //   HostHandle<Engine> engine(std::make_unique<Engine>(…));
 //   engine->Run();   // counted until it returns

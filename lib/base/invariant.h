@@ -1,8 +1,8 @@
 // File: base/invariant.h
 //
 // QUORATE_INVARIANT states a condition that must hold no matter what users, networks and disks do. A broken invariant
-// is a bug in quorate. It stops only the affected node and not the process, because the process belongs to the
-// application that embeds quorate.
+// is a bug in quorate. A broken invariant halts only the affected node. The process keeps running, because it belongs
+// to the application that embeds quorate.
 //
 //   QUORATE_INVARIANT(durable_end <= log_end, "durable_end=", durable_end.value(), " log_end=", log_end.value());
 //   if (!QUORATE_INVARIANT(found != calls.end(), "id=", id)) return;   // if continuing would be undefined behavior
@@ -14,9 +14,9 @@
 // Invariants are always checked, so a condition must cost no more than a few instructions. A condition that walks a
 // whole list needs QUORATE_COSTLY_INVARIANT, which is skipped if NDEBUG is defined.
 //
-// The macro doesn't stop the node itself. The code that drives a state machine puts an InvariantScope around each
-// event. If an invariant broke, that code halts the node without sending the event's output. Tasks that run on a
-// Strand (base/strand.h) are already inside a scope.
+// The macro doesn't stop the node itself. Instead, an event loop creates an InvariantScope before it handles an event,
+// and checks the scope afterwards. If an invariant broke, the loop halts the node without sending the event's output.
+// Tasks that run on a Strand (base/strand.h) are already inside a scope.
 //
 //   InvariantScope invariants;
 //   partition.Step(event);

@@ -1,8 +1,8 @@
 // File: base/metrics.h
 //
 // Counters and histograms that are cheap enough for hot paths, and a builder that converts them to the types of
-// quorate/metrics.h. A module keeps its counters and histograms as members. The module names them only when the metrics
-// are collected:
+// quorate/metrics.h. A module keeps its counters and histograms as members. Their metric names are supplied only when
+// the metrics are collected:
 //
 //   EventCounter aborts_;
 //   aborts_.Add();

@@ -10,8 +10,8 @@
 //   const MutexLock lock(mutex_);
 //   while (writes_.empty()) not_empty_.Wait(mutex_);
 //
-// The analysis assumes that a lambda holds no lock. For that reason, write a wait as a loop instead of passing a
-// predicate. If a lambda runs under its caller's lock, call AssertHeld inside the lambda.
+// The analysis assumes that a lambda holds no lock. For that reason, CondVar::Wait takes no predicate lambda; call it
+// in a loop, as shown above. If a lambda runs under its caller's lock, call AssertHeld inside the lambda.
 //
 // Thread-safe.
 #ifndef QUORATE_BASE_MUTEX_H_
@@ -95,7 +95,7 @@ class CondVar {
     condition_.wait(lock);
     lock.release();
   }
-  // Returns false if the timeout has passed. It uses the machine's monotonic clock.
+  // Returns false if the timeout has passed. The timeout is measured on the machine's monotonic clock.
   bool WaitFor(Mutex& mutex, absl::Duration timeout) QUORATE_REQUIRES(mutex) {
     // Cap the timeout, because an infinite timeout would overflow when the standard library computes the deadline.
     constexpr absl::Duration kLongest = absl::Hours(24 * 365 * 100);

@@ -68,8 +68,8 @@ int EnableDirectIo(int file) {
     errno = EOPNOTSUPP;
     return -1;
   }
-  // ext2 and ext3 report the same file system type as ext4. ext2 and ext3 lack fallocate, so a trial call rules them
-  // out.
+  // IsOnExt4OrXfs also accepts ext2 and ext3, because they report the same file system type as ext4. A trial call to
+  // fallocate detects these two, because they don't support that call.
   if (::fallocate(file, FALLOC_FL_KEEP_SIZE, 0, 1) != 0) return -1;
   const int flags = ::fcntl(file, F_GETFL);
   return flags < 0 ? -1 : ::fcntl(file, F_SETFL, flags | O_DIRECT);
@@ -146,9 +146,9 @@ std::optional<Wakeup> OpenWakeup() {
 
 bool HasSendFile() { return true; }
 
-// sendfile can raise SIGPIPE, because it has no MSG_NOSIGNAL flag. The calling thread may belong to the application,
-// and may have SIGPIPE unblocked. This function therefore blocks SIGPIPE around sendfile, and consumes the signal if
-// sendfile raised it. A SIGPIPE that was already pending belongs to the application, and is left pending.
+// sendfile can raise SIGPIPE, because it has no MSG_NOSIGNAL flag. The calling thread may be an application thread that
+// doesn't block SIGPIPE. This function therefore blocks SIGPIPE around sendfile, and consumes the signal if sendfile
+// raised it. A SIGPIPE that was already pending belongs to the application, and is left pending.
 ssize_t SendFile(int socket, int file, off_t position, size_t length) {
   sigset_t pipe;
   sigset_t before;

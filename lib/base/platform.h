@@ -18,12 +18,13 @@ namespace quorate::platform {
 
 // Calls sync_file_range. The fallback fails with ENOSYS. That is harmless, because the next sync writes the data.
 int StartWriteOut(int file, uint64_t offset, uint64_t length);
-// Calls syncfs, but only on file systems and kernels where syncfs flushes the device and reports write errors.
-// Elsewhere the function fails with ENOSYS, and the caller must sync each file.
+// Calls syncfs, but only on file systems and kernels where syncfs is reliable: it must flush the device's cache and
+// report write errors. Elsewhere the function fails with ENOSYS, and the caller must sync each file.
 int SyncFileSystem(int directory);
 
-// Sets O_DIRECT. Fails with EOPNOTSUPP unless the file is on ext4 or XFS and the kernel is Linux 5.8 or newer. On other
-// file systems, a write may need new space even after fallocate. Fallback: ENOSYS.
+// Sets O_DIRECT. Fails with EOPNOTSUPP unless the file is on ext4 or XFS and the kernel is Linux 5.8 or newer. Other
+// file systems are excluded because they can run out of space even when writing to a preallocated range. Fallback:
+// ENOSYS.
 int EnableDirectIo(int file);
 int DisableDirectIo(int file);
 // fallocate. Fallback: ENOSYS.
@@ -49,7 +50,7 @@ void WriteAndSync(AioContext context, AioWrite* writes, size_t count);
 // getrandom. Fallback: getentropy.
 uint64_t Entropy();
 
-// An eventfd that wakes the thread that polls the `read` descriptor. Fallback: a pipe.
+// An eventfd. One thread polls the `read` descriptor, and other threads wake it by calling Wake. Fallback: a pipe.
 struct Wakeup {
   int read = -1;
   int write = -1;

@@ -37,9 +37,9 @@ void ResponseBudget::Charge::MoveTo(std::shared_ptr<ResponseBudget> budget) {
   Set(bytes);
 }
 
-// Grants are computed from only three quarters of the budget. The last quarter is a reserve for two kinds of excess.
-// First, every response gets at least kResponseGrantMin. Second, a response's first batch is sent even if it exceeds
-// the grant.
+// Grants are computed from only three quarters of the budget. The last quarter is a reserve, because a response can be
+// larger than its computed share in two ways. First, every response may have at least kResponseGrantMin bytes. Second,
+// a response always includes its first batch, however large that batch is.
 uint64_t ResponseBudget::Grant(uint64_t held) const {
   const uint64_t grantable = bytes_max_ / 4 * 3;
   const uint64_t others = used() - held;

@@ -1,7 +1,8 @@
 // File: base/response_budget.h
 //
-// Limits the memory and the open files that responses hold. A response counts against this budget from the time when
-// its records are read until its last byte is written to the socket. The budget reacts to rising usage in three steps:
+// Limits how much memory, and how many open files, unsent responses may use. A response counts against this budget from
+// the time when its records are read until its last byte is written to the socket. The budget reacts to rising usage in
+// three steps:
 //
 // 1. A response is granted a part of the free budget, so responses shrink as the budget fills.
 // 2. Above half of the limit, a fetch responds as soon as it has any records, and stalled connections are closed.
@@ -36,8 +37,8 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
     virtual void Evict() = 0;
   };
 
-  // Counts a number of bytes against a budget, until Set changes the number or this object is destroyed. Calls must
-  // come from one thread at a time.
+  // One response's share of a budget. Set changes the number of bytes that are counted, and the destructor releases
+  // them. Calls must come from one thread at a time.
   class Charge {
    public:
     // Counts nothing if `budget` is null.

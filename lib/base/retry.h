@@ -1,11 +1,12 @@
 // File: base/retry.h
 //
-// Decides which errors allow a retry. All code that retries calls uses this rule, and so does IsRetriable.
+// Decides which errors allow a retry. Every retry loop in quorate uses the functions in this file, and so does
+// IsRetriable.
 //
 // A retry must be safe, which means that the call is idempotent or the error says "not applied". A retry must also have
 // a chance to succeed. The functions below map each error to a RetryCondition, and each caller lists the conditions
-// under which it retries. For example, a caller that can look for the leader lists kOtherNode. A dry run doesn't wait
-// for other operations, so it doesn't list kPendingOperation.
+// under which it retries. For example, a caller lists kOtherNode if it is able to send the call to another node. A
+// caller omits kPendingOperation if it doesn't want to wait for other operations to finish.
 //
 //   if (MayTryAgain(error, call.idempotent, {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) …
 //
@@ -101,16 +102,16 @@ constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
     case kafka_errors::kRequestTimedOut:
       return RetryCondition::kLongerTimeout;
     case kafka_errors::kUnknownTopicOrPartition:
-    case kafka_errors::kUnsupportedVersion:  // the broker's release stores no records; it may be upgraded soon
+    case kafka_errors::kUnsupportedVersion:  // the broker is too old to store records, but may be upgraded
       return RetryCondition::kFreshMetadata;
     default:
       return RetryCondition::kNone;
   }
 }
 
-// Whether the caller failed to connect to the node. The reason kUnreachable alone doesn't prove a connection failure,
-// because a leader also returns kUnreachable when it can't reach a new voter. The leader's error carries a Kafka error
-// code, and a connection failure doesn't.
+// Whether the caller failed to connect to the node. Reason::kUnreachable alone doesn't prove that, because a leader
+// also responds with kUnreachable when it can't reach a new voter. The two cases differ in one way: only the leader's
+// response carries a Kafka error code.
 inline bool WasNotReached(const absl::Status& error) {
   return ReasonOf(error) == Reason::kUnreachable && KafkaErrorOf(error) == 0;
 }

@@ -4,21 +4,22 @@
 //
 // If the strand is idle, the thread that submits a task runs the task itself. That thread is called the runner. If the
 // strand is busy, the submitting thread queues the task for the current runner, and returns. Neither case wakes a
-// sleeping thread. A wake-up costs about 40 µs, a sixth of an fsync. For example, the transport thread that reads a
-// message also handles it and writes the response. A mutex around the state would avoid the wake-up too, but would
-// block all other submitting threads.
+// sleeping thread, which would cost about 40 µs, a sixth of an fsync. For example, the transport thread that reads a
+// message also handles the message and writes the response. Guarding the tasks' shared state with a mutex would avoid
+// the wake-up too, but other threads would then block on that mutex.
 //
 // The runner works in rounds. A round runs the tasks that were queued when it began, and then calls the `flush` hook,
 // still inside the strand. The hook combines the output of those tasks into one write or one message, so the output is
 // batched under load.
 //
-// The runner must not be kept busy for ever by other threads' tasks. After kRoundsMax rounds, it therefore hands the
-// strand to the fallback executor `relief`. A thread that is waiting in RunAndWait may take the strand over first. That
-// thread can't rely on the fallback executor, which may be busy, or may run on that very thread.
+// The runner must not be kept busy for ever by other threads' tasks. After kRoundsMax rounds, the runner therefore
+// hands the strand to the fallback executor `relief`. If another thread is waiting in RunAndWait, that thread may
+// become the runner instead. This prevents a deadlock: the fallback executor may be busy, or the waiting thread may be
+// the fallback executor's own thread.
 //
-// The object that owns the strand may be released while the strand still runs its last task. To keep that owner alive,
-// the fallback executor holds the reference from the `owner` callback while it runs the strand. A caller of Run must
-// hold its own reference to the owner until Run returns.
+// The object that owns the strand must stay alive until the strand's last task has finished. The `owner` callback
+// returns a reference to that object. The fallback executor holds this reference while it runs the strand. A caller of
+// Run must hold its own reference to the owner until Run returns.
 //
 // Thread-safe. Tasks must not block.
 #ifndef QUORATE_BASE_STRAND_H_

@@ -1,9 +1,10 @@
 // File: base/threads.h
 //
-// All threads of this library must be started through this file. Signals belong to the application, so the library's
-// threads block them. The kernel therefore delivers each signal to an application thread, even if the application sets
-// up its signal handling after the library's threads have started. Signals for a thread's own faults, such as SIGSEGV
-// and SIGILL, stay unblocked, so that the application's crash handlers run on the stack of the faulting thread.
+// All threads of this library must be started through this file. The library's threads block signals, because handling
+// signals is the application's job. The kernel therefore delivers each signal to an application thread, even if the
+// application sets up its signal handling after the library's threads have started. The exceptions are the signals that
+// a crashing thread raises itself, such as SIGSEGV and SIGILL. They stay unblocked, so that the application's crash
+// handler runs on the crashing thread.
 //
 //   thread_ = StartThread("quorate-dial", [this] { Run(); });
 //

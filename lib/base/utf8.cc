@@ -7,7 +7,8 @@
 namespace quorate {
 namespace {
 
-// The smallest code point that needs N bytes, indexed by N. A smaller code point in N bytes is invalid UTF-8.
+// Element N is the smallest code point whose encoding needs N bytes. Encoding a smaller code point in N bytes is
+// invalid UTF-8 (an "overlong" encoding).
 constexpr uint32_t kFirstOfLength[] = {0, 0, 0x80, 0x800, 0x10000};
 constexpr uint32_t kCodesEnd = 0x110000;
 

@@ -7,10 +7,10 @@
 // addresses look right on the machine where they were typed: "0.0.0.0" and "localhost" connect every caller to its own
 // machine. These addresses work only as long as all voters run on one machine.
 //
-// The Find functions return a finding, or an empty string if nothing is wrong. A finding is the second half of an error
-// message. The caller puts the input's name in front ("voter 3 " + finding). Values from disk or from peers don't need
-// these checks, because they were validated when they first entered the cluster. Those values are checked only against
-// limits.h.
+// The Find functions return a description of the problem (a "finding"), or an empty string if nothing is wrong. The
+// caller turns a finding into an error message by putting the input's name in front: "voter 3 " + "has a negative id".
+// Values from disk or from peers don't need these checks, because they were validated when they first entered the
+// cluster. Those values are checked only against limits.h.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_BASE_VOTER_CHECK_H_
@@ -38,13 +38,12 @@ std::string FindAddressFault(const Endpoint& endpoint);
 std::string FindVoterFault(const Voter& voter);
 // Checks a voter set: its size, duplicate ids, and each voter. Returns all findings.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
-// Checks for a voter set that mixes remote addresses with loopback or wildcard addresses. Reports a voter with a
-// loopback or wildcard address, which remote nodes may be unable to reach. An example finding is "has voter 1 at
-// localhost, …". `reader` is the node that uses the set, and its own entry isn't reported. Pass kNoNode to check all
-// entries. A finding warrants only a warning, because an address that looks remote may be another name of the same
-// machine.
+// Reports a voter that has a loopback or wildcard address while another voter has a remote address. The remote voter
+// may be unable to reach the reported voter. An example finding is "has voter 1 at localhost, …". `reader` is the node
+// that uses the voter set; that node is never reported. Pass kNoNode to check all voters. Treat a finding only as a
+// warning, because the address that looks remote may be another name of the same machine.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
-// Like FindLocalAddress, but finds only wildcard addresses. Such a finding warrants an error.
+// Like FindLocalAddress, but finds only wildcard addresses. Treat a finding of this function as an error.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 
 // ---- Same address ---------------------------------------------------------------------------------------------------

@@ -41,7 +41,8 @@ std::optional<uint64_t> ParseCatalogName(absl::string_view name);
 
 std::string PartitionDirectoryName(absl::string_view topic, int32_t partition);
 std::string RemovedDirectoryName(absl::string_view topic, const PartitionKey& key);
-// A partition can become a stray more than once. `copy` counts from 0, and keeps the directory names distinct.
+// A stray is a partition that is still on disk, but isn't assigned to this broker any more. The same partition can
+// become a stray several times. `copy` (0, 1, 2, …) gives each of its directories a different name.
 std::string StrayDirectoryName(absl::string_view topic, const PartitionKey& key, int copy);
 std::optional<PartitionKey> ParseStrayDirectoryName(absl::string_view name);
 // "00000000000000000042.log"

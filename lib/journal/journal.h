@@ -73,7 +73,8 @@ struct PartitionAppend {
   // have gaps).
   std::vector<BufferSlice> batches;
   Offset high_watermark;  // the caller's current high watermark; the stored copy may lag behind it
-  // If set, the append is refused unless this is the log end offset. This prevents a gap after a refused append.
+  // The log end offset that the caller expects. If it is set and doesn't match, the append is refused. So if one append
+  // is refused, the appends that follow it are refused too, and leave no gap in the log.
   Offset previous_end = kNoOffset;
 };
 
@@ -205,11 +206,11 @@ struct JournalOptions {
   uint64_t direct_bytes = 0;
   bool direct_io = false;  // quorate.data.direct.io: direct writes may bypass the page cache
   absl::Duration settle_age = absl::Seconds(10);
-  // If true, batches stay in the journal until OnSegmentLimitsSet is called, so that the batches of the previous run
-  // don't settle under default limits. Batches still settle earlier for a shutdown, a repair, a full disk or an append
-  // to a full journal.
+  // If true, no batch is copied to a segment until OnSegmentLimitsSet is called. Otherwise, the batches recovered at
+  // startup would be copied before their topic's segment.bytes and segment.ms are known. The journal stops waiting if
+  // it shuts down, repairs a segment, or runs out of disk or journal space.
   bool waits_for_segment_limits = false;
-  // quorate.data.journal.retention.ms: a journal file is replaced when it has held a batch for this long.
+  // quorate.data.journal.retention.ms: a journal file is replaced once its oldest batch has been in it for this long.
   absl::Duration journal_retention = absl::InfiniteDuration();
   // The journal deletes its spare files after this long without an append.
   absl::Duration shrink_after = absl::InfiniteDuration();
@@ -256,8 +257,8 @@ class Journal {
   // Returns the offsets that can't be read (see PartitionState::damaged). By the time a Read reports damage, the range
   // is already in this list. The list is empty for an unknown partition.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
-  // Returns the broker epoch that was stored when the journal was opened. Returns nullopt if this directory may have
-  // lost acknowledged data; known damaged ranges don't count as such a loss.
+  // Returns the broker epoch that the journal found on disk when it was opened. Returns nullopt if this directory may
+  // have lost acknowledged data without knowing which offsets. Damage that DamagedRanges lists doesn't cause nullopt.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
   // ---- Changes. Each is on disk once it completes with OK. ----
@@ -307,11 +308,11 @@ class Journal {
   // checked. Offsets of `range` that no batch covers become a gap. Records outside the damage stay. `done` gets the
   // offset at which the caller should continue, and may run out of call order. After kOverloaded, try again in a
   // moment.
-  // Repaired offsets leave DamagedRanges one segment at a time, once all of `range` within that segment is repaired.
-  // If the caller stops in the middle of a segment, the repaired offsets leave the list soon after the last call.
+  // DamagedRanges isn't updated after each call, but once per segment, when all damage of the range in that segment is
+  // repaired. If the caller stops in the middle of a segment, DamagedRanges is updated soon after the last call.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
-  // Atomically makes a copy of another broker's segments the partition's log. The partition must never have had a
-  // record.
+  // Atomically installs `log`, a copy of another broker's segments, as the partition's log. The partition must never
+  // have had a record.
   virtual void Import(PartitionKey key, const CopiedLog& log, Done done) = 0;
 
   // ---- Reading. A read returns whole batches: at least one, and then as many as fit into `max_bytes`. The first batch
@@ -341,7 +342,8 @@ class Journal {
   // Call it before assigning offsets to new batches. Returns OK, kDiskFull, or the error that took the directory
   // offline.
   [[nodiscard]] virtual absl::Status CheckAppend() const = 0;
-  // Returns how long calls have been queued without the writer making progress. Waiting for disk space doesn't count.
+  // Returns how long the writer has been stuck: the time for which it has made no progress although calls are queued.
+  // Waiting for disk space doesn't count.
   [[nodiscard]] virtual absl::Duration WriteAge() const = 0;
 
   // Lets appends to this partition continue on a full disk, until the reserve is nearly used up. This isn't persisted.

@@ -58,8 +58,8 @@ bool ApplyPlacementLine(absl::string_view line, Placement* placement) {
 
 }  // namespace
 
-// An incomplete last line makes the whole file count as damaged. A torn write can't be told apart from a durable line
-// that was corrupted later.
+// If the last line is incomplete, the whole file counts as damaged. The line can't just be ignored as a torn write,
+// because it may have been complete and durable, and corrupted later.
 std::optional<Placement> ReadPlacement(FileSystem* files, const std::string& directory) {
   const absl::StatusOr<std::unique_ptr<File>> file = files->Open(JoinPath(directory, kPlacementName), OpenMode::kRead);
   const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->Size() : file.status();

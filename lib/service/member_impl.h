@@ -1,7 +1,7 @@
 // File: service/member_impl.h
 //
-// The code that QuorumMember::Open and QuorumMember::OpenTcp share. The caller supplies the functions that create the
-// listener and the transport, so this code doesn't depend on gRPC.
+// The implementation behind both QuorumMember::Open and QuorumMember::OpenTcp. The caller supplies the functions that
+// create the listener and the transport, so this code doesn't depend on gRPC.
 #ifndef QUORATE_SERVICE_MEMBER_IMPL_H_
 #define QUORATE_SERVICE_MEMBER_IMPL_H_
 

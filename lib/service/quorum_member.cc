@@ -36,8 +36,8 @@ class QuorumMemberImpl final : public QuorumMember {
 
   absl::Status Shutdown(absl::Duration deadline) override {
     const absl::Status stopped = node_ == nullptr ? absl::OkStatus() : node_->Shutdown(deadline);
-    // The node refuses a Shutdown call from inside its own callbacks. It then keeps running, and still needs its
-    // listener.
+    // The node refuses a Shutdown call from inside its own callbacks. The node keeps running in that case, so don't
+    // stop its listener.
     if (ReasonOf(stopped) == Reason::kRefused) return stopped;
     if (listener_ != nullptr) listener_->Stop(absl::ZeroDuration());
     return stopped;

@@ -1,6 +1,6 @@
 // File: storage/directory_hold.h
 //
-// The lock on a data directory, shared by the DataDirectory and all stores that the DataDirectory has made. The lock is
+// The lock on a data directory, shared by the DataDirectory object and all stores that it has created. The lock is
 // released when the last of these objects is destroyed, so the application may destroy them in any order. No other
 // process can open the directory while a store can still write.
 //

@@ -36,14 +36,14 @@ struct CrcTables {
 };
 constexpr CrcTables kCrc;
 
-// In a batch up to this size, one corrupt byte is repaired, regardless of the number of flipped bits. In a larger
-// batch, a torn write would too often look like one corrupt byte by chance. So a larger batch is repaired only if a
-// single bit is flipped.
+// RepairOneByte repairs any single corrupt byte in a batch of up to this size. In a larger batch, it repairs only a
+// single flipped bit. The larger a batch is, the more likely it is that a torn write happens to have the same CRC as
+// one corrupt byte.
 constexpr size_t kByteRepairBytesMax = 64 << 10;
 
-// Returns true if the disk sector that contains position `at` was certainly written. The batch at [begin, end) must
-// overlap the sector by at least kFewBytes, and those bytes must not all be zero. With a smaller overlap, an unwritten
-// sector could look like one corrupt byte.
+// Returns true if the disk sector that contains position `at` was certainly written. The function examines the bytes of
+// the batch at [begin, end) that lie in that sector. There must be at least kFewBytes of them, and they must not all be
+// zero. With fewer bytes, an unwritten sector could look like one corrupt byte.
 bool IsSectorWritten(absl::string_view file, uint64_t begin, uint64_t end, uint64_t at) {
   constexpr uint64_t kSectorBytes = 512;
   constexpr uint64_t kFewBytes = 8;

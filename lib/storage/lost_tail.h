@@ -5,13 +5,15 @@
 // Recovery treats a bad frame at the very end as a torn write, and truncates it, since a torn write was never
 // acknowledged. But the last batch may also have been synced and acknowledged, and corrupted afterwards. The
 // disk may have no record of that sync, because a sync is recorded only by a later write. The kind of damage
-// distinguishes the two cases. A write that a power cut has torn lacks whole sectors, or has garbage in them. A batch
-// with a single wrong byte was written completely. The CRC shows whether one wrong byte explains the mismatch.
+// distinguishes a torn write from later corruption. After a power cut, whole sectors are missing or contain garbage. If
+// only a single byte is wrong, the batch must have been written completely. The batch's CRC shows whether exactly one
+// byte is wrong.
 //
 // Recovery truncates a corrupt batch too. But this replica must remember that the batch existed, because the batch may
-// have been committed. So recovery first saves the old log end in a small file. Until its log reaches that
-// position again, this replica doesn't campaign, and refuses its vote to candidates that lack the batch (R-05,
-// raft/lost_records.cc). These restrictions also end if all other voters confirm that they lack the batch too.
+// have been committed. So recovery first saves the old log end in a small file. Two restrictions then apply: this
+// replica doesn't campaign, and it doesn't vote for a candidate whose log lacks the batch (R-05, raft/lost_records.cc).
+// The restrictions end when this replica's log reaches the saved end again, or when all other voters confirm that they
+// lack the batch too.
 #ifndef QUORATE_STORAGE_LOST_TAIL_H_
 #define QUORATE_STORAGE_LOST_TAIL_H_
 
@@ -36,7 +38,7 @@ std::optional<LogPosition> FindLostBatch(const Bytes& contents, const FrameCodec
 // can't be read.
 absl::StatusOr<std::optional<LogPosition>> LoadLostEnd(FileSystem* files, const std::string& directory,
                                                        DirectoryId directory_id);
-// Durable when it returns OK.
+// Saves `end` in a file. The file is durable when this function returns OK.
 absl::Status RememberLostEnd(FileSystem* files, const std::string& directory, DirectoryId directory_id,
                              LogPosition end);
 absl::Status ForgetLostEnd(FileSystem* files, const std::string& directory);

@@ -23,9 +23,9 @@ const PartitionLog* Catalog::Find(const PartitionKey& key) const {
 
 PartitionLog* Catalog::FindFor(const FrameHeader& frame) {
   PartitionLog* log = Find(frame.key);
-  // Skip a frame (a journal entry) that the catalog already reflects.
-  // Also skip a frame of an unknown partition. The partition is unknown because the catalog already
-  // reflects the later frame that removes the partition.
+  // Return null if the caller must skip the frame (a journal entry). That happens during replay, in two cases. Either
+  // the partition's state already includes this frame, or the catalog lacks the partition because a later frame removed
+  // it.
   const bool known = log != nullptr && frame.position < log->as_of;
   return known ? nullptr : log;
 }
@@ -39,7 +39,8 @@ void Catalog::ApplyBatches(const FrameHeader& frame, const BatchesSummary& batch
   Queue(frame.key, log, frame.position);
 }
 
-// An extent is a journal entry that points to batches that were written straight to their partition's segment.
+// Some batches bypass the journal, and are written straight to their partition's segment. An extent is the journal
+// entry that says where those batches are.
 void Catalog::ApplyExtent(const FrameHeader& frame, const Extent& extent) {
   ++appends;
   PartitionLog* log = FindFor(frame);
@@ -57,8 +58,9 @@ void Catalog::ReplayExtent(const FrameHeader& frame, const Extent& extent) {
   if (log == nullptr) return;
   log->sweep = true;  // a crash may have left batches without an extent
   if (!extent.is_first) return;
-  // Drop the pending removals of older partitions with the same directory name. Those removals finished before direct
-  // writes began. Running them again would delete this partition's records.
+  // A deleted topic may have used the same directory name as this partition. That topic's directory was deleted before
+  // this partition's first extent was written, but `removals` may still list it. Drop such entries, because repeating
+  // the removal would delete this partition's records.
   std::erase_if(removals, [&](const Removal& removal) {
     return removal.key.partition == frame.key.partition && removal.topic == log->topic;
   });
@@ -116,9 +118,9 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
       break;
   }
   if (log->generation != generation) log->generation = ++generations_;
-  // The settler may have switched the partition to direct writes while this frame was waiting to be written. In that
-  // case, the files that this change makes obsolete still exist. Clearing settled_before stops the direct writes, and
-  // makes the settler delete those files.
+  // While this frame was waiting to be written, the partition may have switched to direct writes, which bypass the
+  // journal. Its directory then still holds the files that this change makes obsolete. Clearing settled_before stops
+  // the direct writes, and makes the settler delete those files.
   const bool cuts = change.type == Change::Type::kTruncate || change.type == Change::Type::kReset ||
                     change.type == Change::Type::kImport;
   if (cuts && log->direct) log->settled_before = false;
@@ -207,8 +209,8 @@ void Catalog::QueueAll() {
 
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
   if (std::exchange(log->queued, true)) return;
-  // A partition with no data in the journal is queued at the current position. The partition may append batches while
-  // it is queued, and that position keeps the journal from discarding them.
+  // If the partition has no data in the journal, queue it at the journal's current end. The journal keeps everything
+  // from a queued position on, so batches that the partition appends while it is queued are safe.
   if (position == UINT64_MAX) position = applied;
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });

@@ -41,8 +41,8 @@ struct Watermark {
 
 class Catalog {
  public:
-  // A partition whose batches have yet to be copied from the journal to its segments. A background writer, the settler,
-  // does the copying. The partition needs the journal from `position` on.
+  // A partition with batches that are still only in the journal. A background writer, the settler, will copy them to
+  // the partition's segments. Until then, the journal must keep everything from `position` on.
   struct Unsettled {
     PartitionKey key;
     uint64_t position = 0;
@@ -77,7 +77,8 @@ class Catalog {
   uint64_t applied = 0;          // all frames below this journal position have been applied
   uint64_t appends = 0;          // number of batch frames and extent frames applied since startup
   uint64_t unsettled_bytes = 0;  // size of the batches that are in the journal but in no segment yet
-  // The total size of the segments that fell below their log start offset. The settler resets this count.
+  // The total size of the segments that were dropped because their log's start offset moved past them. The settler
+  // resets this count when it begins to delete their files.
   uint64_t expired_bytes = 0;
 
  private:
@@ -88,8 +89,8 @@ class Catalog {
   uint64_t generations_ = 0;  // the last value given to a PartitionLog::generation
 };
 
-// The catalog behind a lock. The journal's writer, the settler and the readers share it, so the function passed to
-// With() must not wait for the disk.
+// The catalog behind a lock. The function passed to With() must not wait for the disk, because the journal's writer,
+// the settler and all readers need the same lock.
 class SharedCatalog {
  public:
   template <typename F>

@@ -148,7 +148,9 @@ constexpr size_t kHeaderSumAt = CatalogHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kBlockHeadBytes = 8;           // u32 length, u32 CRC-32C
 constexpr size_t kBlockTargetBytes = 1u << 20;  // a block ends once its entries reach this size
 constexpr size_t kBlockBytesMax = 1u << 28;
-constexpr int kEntriesPerSlice = 256;  // small, because TakeSlice holds up the journal's writer while it runs
+// TakeSlice encodes this many partitions per call. The number is small, because TakeSlice runs under the catalog's
+// lock, which the journal's writer needs too.
+constexpr int kEntriesPerSlice = 256;
 
 std::string EncodeHeader(const CatalogHeader& header, DirectoryId id) {
   std::string out;

@@ -37,9 +37,10 @@ struct WrittenCatalog {
   uint64_t replay_from = 0;
   uint64_t needs_from = 0;  // the catalog needs all of the journal from here on
   uint64_t bytes = 0;
-  // If a partition's directory is unusable, its data must stay in the journal. `pinned` lists the positions of that
-  // data, sorted. The journal segments with these positions are kept even if they lie below `needs_from`. The file's
-  // header stores only the minimum of `needs_from` and these positions.
+  // The sorted journal positions of batches and snapshots that can't be moved out of the journal, because their
+  // partition's directory is unusable. The journal segments that contain these positions are kept, even if they lie
+  // below `needs_from`. The file doesn't store this list. Instead, the header's `needs_from` is lowered to the first
+  // pinned position.
   std::vector<uint64_t> pinned = {};
 };
 

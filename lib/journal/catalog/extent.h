@@ -26,8 +26,9 @@ struct Extent {
   // True if the batches were durable before the frame was written. If false, all of the batches are at the end of the
   // last segment.
   bool is_synced = false;
-  // True if the partition's preceding batches went through the journal. Those batches have been copied to the segments,
-  // but no earlier frame says so. This extent's `segments` therefore lists the whole log.
+  // True for the first extent after a partition switches from the journal to direct writes. During the switch, the
+  // partition's older batches were copied from the journal to the segments. No other frame records that copy, so in
+  // this extent `segments` lists all of the partition's segments.
   bool is_first = false;
   uint32_t checksum = 0;  // see ExtendExtentChecksum
   BatchesSummary batches;
@@ -49,8 +50,8 @@ class ExtentVerifier {
   explicit ExtentVerifier(FileSystem* files) : files_(files) {}
 
   // Checks that the segment in `directory` holds the extent's batches, and fails with kCorruption if not. Requires
-  // extent.IsInOneSegment(). If `rewrites` is set, intact batches are written again, because a failed sync may have
-  // left them in the page cache but not on the disk (F-D09).
+  // extent.IsInOneSegment(). If `rewrites` is set, Verify also writes the intact batches to the file again. After a
+  // failed sync, the batches may be readable from the page cache although they aren't on the disk (F-D09).
   absl::Status Verify(const std::string& directory, const Extent& extent, bool rewrites);
   // Makes the rewritten batches durable.
   absl::Status Sync();

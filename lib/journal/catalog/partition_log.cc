@@ -111,8 +111,8 @@ void PartitionLog::AdvanceLogStart(Offset offset) {
   const auto first_run = std::find_if(runs.begin(), runs.end(), [&](const Run& run) { return run.last >= start; });
   if (first_run != runs.begin()) {
     runs.erase(runs.begin(), first_run);
-    // Before a crash, the dropped runs may have been copied to a segment that this catalog doesn't list. A sweep
-    // deletes such unlisted files.
+    // The dropped runs may also exist in a segment file, if a crash interrupted their copying from the journal. Request
+    // a sweep, which deletes every file that `segments` doesn't list.
     sweep = true;
     ++generation;
   }
@@ -141,8 +141,8 @@ void PartitionLog::Truncate(const Change& change) {
     segments.back().bytes = change.segment_bytes;
     roll = truncate_later = true;
   }
-  // Request a sweep of unlisted files even if only runs are dropped. Before a crash, those runs may have been copied to
-  // a segment that this catalog doesn't list.
+  // Request a sweep, which deletes the files that `segments` doesn't list. A sweep is needed even if only runs are
+  // dropped, because an interrupted copy may have left their batches in such a file.
   sweep = true;
   ClearDamage({new_end, end});
   std::erase_if(runs, [&](const Run& run) { return run.first >= new_end; });
@@ -209,8 +209,8 @@ bool PartitionLog::MarkDamaged(OffsetRange range, absl::string_view description)
 bool PartitionLog::ClearDamage(OffsetRange range) {
   if (!RemoveRange(range, &damaged)) return false;
   if (damaged.empty()) damage.clear();
-  // Compaction skips all segments up to the end of the damage, so they may still have duplicate keys. Mark them as
-  // dirty.
+  // While the damage existed, compaction skipped the damaged segments and all earlier segments. They may still have
+  // duplicate keys, so mark the whole log as not yet compacted.
   cleaned_to = std::min(cleaned_to, start);
   pass = 0;
   return true;

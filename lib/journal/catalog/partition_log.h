@@ -30,7 +30,7 @@ struct Run {
   uint64_t position = 0;  // journal position of the first byte
   uint64_t bytes = 0;
   Offset first;
-  Offset last;                    // a truncation lowers `last`, but leaves `bytes` unchanged
+  Offset last;                    // last offset; a truncation lowers it, but leaves `bytes` unchanged
   int64_t newest_ms = INT64_MAX;  // upper bound on the batches' timestamps, or INT64_MAX if unknown; not persisted
   friend bool operator==(const Run& a, const Run& b) {
     return a.position == b.position && a.bytes == b.bytes && a.first == b.first && a.last == b.last;
@@ -73,16 +73,26 @@ struct PartitionLog {
   bool epochs_fell = false;
 
   // ---- In memory only ----
-  uint64_t generation = 0;      // changes when segments or runs are removed; reads and copies in flight check it
-  bool settled_before = false;  // batches have settled since startup, so the last segment has no crash leftovers
-  bool roll = false;            // the next batch that settles starts a new segment
-  bool truncate_later = false;  // a segment file is too long, but a reader may still use its excess bytes
-  bool truncating = false;      // no batch may settle: a truncation in flight relies on the batches' positions
-  bool queued = false;          // the partition is in the settler's queue
-  bool unusable = false;        // the settler's last attempt to use the directory failed (UnusableDirectories)
-  uint64_t pass = 0;            // identifies the running compaction or repair; a truncation resets it to 0
-  bool wants_direct = false;    // the DirectWriter waits for the settler to hand over the active segment
-  bool direct = false;          // the DirectWriter, not the settler, owns `runs`, the active segment and new segments
+  // Changes whenever segments or runs are removed. A read or a copy in flight compares it, to notice that its data may
+  // be gone.
+  uint64_t generation = 0;
+  // Set once the settler has checked the directory, and has removed any bytes that a crash left behind. Clearing the
+  // flag makes the settler check again.
+  bool settled_before = false;
+  bool roll = false;  // the next batch that settles starts a new segment
+  // A segment file still holds truncated batches. The file isn't shortened yet, because a reader may still be using
+  // those bytes.
+  bool truncate_later = false;
+  // Set while a truncation is being written. No batch may settle meanwhile, because the truncation was computed from
+  // the batches' current positions.
+  bool truncating = false;
+  bool queued = false;        // the partition is in the settler's queue
+  bool unusable = false;      // the settler's last attempt to use the directory failed (UnusableDirectories)
+  uint64_t pass = 0;          // identifies the running compaction or repair; a truncation resets it to 0
+  bool wants_direct = false;  // the DirectWriter waits for the settler to hand over the active segment
+  // Set while appends bypass the journal. The DirectWriter then copies `runs` and writes the active segment, in place
+  // of the settler.
+  bool direct = false;
 
   // ---- Changes ----
   void Append(const BatchesSummary& batches, uint64_t position, Offset watermark);

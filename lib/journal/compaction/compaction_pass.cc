@@ -176,8 +176,9 @@ void CompactionPass::EndPhase() {
     while (next_segment_ < job_.log.size() && EndOf(next_segment_) <= job_.cleaned_to) ++next_segment_;
     return;
   }
-  // Copy only if the phase kKeys covered some offsets. That phase starts at `cleaned_to` or at the first segment,
-  // whichever is later. Damage or retention can leave the first segment above `cleaned_to`.
+  // Skip the copy phase if no keys were collected. Keys are collected from `cleaned_to` up to `keys_end_`. If damage or
+  // retention has left the first segment above `cleaned_to`, they are collected from that segment's base offset
+  // instead.
   phase_ = keys_end_ > std::max(job_.cleaned_to, job_.log.front().base) ? Phase::kCopy : Phase::kDone;
 }
 
@@ -242,9 +243,10 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
   CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
-  // A partial pass must not drop tombstones or markers, because the segments that it skips may hold older values.
-  // Setting `now_ms` to 0 keeps every delete horizon in the future. New horizons are computed as `now_ms +
-  // delete_retention_ms`. To keep them right, add the real time to `delete_retention_ms`.
+  // A partial pass skips the oldest segments, which may hold older values of a key. So it must not drop tombstones or
+  // transaction markers. Passing 0 as the current time achieves that, because no delete horizon has expired at time 0.
+  // But a new horizon is computed as current time + retention, and must still be correct. So the real time is added to
+  // the retention instead.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
   // The first segment after a damaged range must not become empty, because its base offset marks where the damage ends.

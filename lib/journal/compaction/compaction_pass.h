@@ -38,8 +38,8 @@ namespace quorate::journal {
 // ---- Batch cleaner --------------------------------------------------------------------------------------------------
 //
 // Compacts one batch (K-L41 to K-L45). Offsets never change: a batch keeps its base offset and its last offset, however
-// many records it loses (K-L43). A batch that loses no record is copied unchanged, unless Kafka's Java client can't
-// read its compression.
+// many records it loses (K-L43). A batch is copied unchanged unless it loses a record, needs a delete horizon, or is
+// compressed in a form that Kafka's Java client can't read.
 //
 // The functions keep no state, so any thread may call them.
 
@@ -82,8 +82,9 @@ class CompactionSurvey {
   // Returns the first offset of the oldest transaction that has no marker in the surveyed range, or `end` if there is
   // none.
   [[nodiscard]] Offset FirstUnknown(Offset end) const;
-  // Returns true if the producer has written since `since_ms` and `batch` holds the producer's state (K-L44). The state
-  // is in the producer's last data batch. A producer without data batches has its state in its last marker.
+  // Returns true if `batch` must be kept to preserve its producer's epoch and sequence number (K-L44). This applies to
+  // the last data batch of each producer that has written since `since_ms`. For a producer without data batches, it
+  // applies to the last transaction marker.
   [[nodiscard]] bool IsLastOfProducer(const wire::BatchHeader& batch, int64_t since_ms) const;
 
  private:

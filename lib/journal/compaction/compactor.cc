@@ -11,8 +11,9 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kRetry = absl::Seconds(1);
-// A pass that ran out of space is repeated when clearly more space is free. The pass is also repeated after this time,
-// because newer records may have made its output smaller.
+// A compaction pass that ran out of disk space is retried once the free space has grown noticeably. Even without more
+// space, the pass is retried after this time. By then, new records may have made more of the old records obsolete, so
+// the output may fit.
 constexpr absl::Duration kPostponeTime = absl::Minutes(2);
 
 bool IsLastSegmentClosed(const PartitionLog& log) {
@@ -85,8 +86,8 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     const size_t active = is_disk_full && IsLastSegmentClosed(*log) ? 0 : 1;
     for (size_t i = 0; i + active < log->segments.size() && log->SegmentEnd(i) <= end; ++i) {
       const LogSegment& segment = log->segments[i];
-      // Skip every segment that begins below the end of the last damaged range. Such a segment may hold the only copy
-      // of its records.
+      // Don't compact a damaged segment, or any segment before it. Such a segment may hold the only copy of its
+      // records.
       if (!log->damaged.empty() && segment.base < log->damaged.back().end) {
         found.job.is_partial = true;
         continue;
@@ -187,7 +188,7 @@ bool Compactor::IsCurrent() const {
 
 void Compactor::WriteChange() {
   hooks_.write(key_, pass_->change(), [this](const absl::Status& status) {
-    catalog_->With([&](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
+    catalog_->With([&](const Catalog& /*catalog*/) {  // under this lock, DiskJournal::Close can't stop the executor
       if (!stopping_) executor_->Post([this, status] { OnWritten(status); });
     });
   });

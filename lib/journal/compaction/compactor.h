@@ -2,12 +2,13 @@
 //
 // Chooses a partition, runs a compaction pass, and replaces the old segments with the pass's output (K-L40, K-L47).
 // Passes run one at a time, the dirtiest log first. A pass runs in small steps, because it shares a thread with the
-// settler. The settler copies batches from the journal (the shared write-ahead log) to the segments. Recovery may start
-// from either of the two catalog files (checkpoints) on disk. A pass touches only segments that both catalog files
-// list, so that recovery never replays a compacted batch from the journal.
+// settler. The settler copies batches from the journal (the shared write-ahead log) to the segments. The two newest
+// checkpoints of all partitions, called catalog files, are kept on disk. Recovery may start from either file, and
+// replays the journal from there. A pass therefore compacts only segments that both files list. Otherwise the replay
+// could bring back records that the pass has removed.
 //
-// On a full disk, appends are refused, so the active segment would never roll. A pass then compacts that segment too,
-// and ignores the minimum dirty ratio.
+// When the disk is full, a pass also compacts the active segment, and ignores min.cleanable.dirty.ratio. The active
+// segment would otherwise never be compacted: a full disk refuses appends, so the segment never rolls.
 //
 // A pass discards its unfinished output if the pass fails, or if the partition is truncated during the pass.
 //
@@ -72,7 +73,7 @@ class Compactor {
   // same way.
   struct Postponed {
     absl::Status cause;
-    uint64_t room = 0;  // the space that wasn't enough
+    uint64_t room = 0;  // the free bytes that the failed pass had available
     Instant until;
   };
 

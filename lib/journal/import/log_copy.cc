@@ -95,9 +95,9 @@ bool LogScanner::IsAtZeroTail() {
   return true;
 }
 
-// Imported producer ids are shifted above any id that a cluster hands out. The source log may already hold shifted ids
-// from an earlier import, beside unshifted ids. Adding the shift keeps those ids distinct, whereas setting a flag bit
-// would not.
+// This value is added to each imported producer id, so that the id is above any id that a cluster hands out. Setting
+// bit 48 instead of adding wouldn't work for a log that is imported a second time. Such a log can contain both id 5 and
+// id 2^48 + 5, and the two ids must stay distinct.
 constexpr int64_t kImportedIdShift = int64_t{1} << 48;
 
 void ShiftProducerId(const wire::Batch& batch, char* copy) {
@@ -205,8 +205,9 @@ absl::StatusOr<Offset> ReadCheckpointOf(FileSystem* files, absl::string_view dir
   return Offset(0);
 }
 
-// Tries the source's path as it is given, because Kafka's directory may be a symbolic link to another disk. Then tries
-// the resolved path, because the given path may be "." or a link to Kafka's directory.
+// The checkpoint file is in the parent of the partition's directory, and symbolic links make that parent ambiguous.
+// First try the path as the user gave it; this works if Kafka's partition directory is a link to another disk. Then try
+// the resolved path; this works if the user gave "." or a link to Kafka's partition directory.
 absl::StatusOr<Offset> Copier::ReadCheckpoint(absl::string_view name) const {
   absl::StatusOr<Offset> given = ReadCheckpointOf(job_.files, job_.from, name);
   if (!given.ok() || *given > Offset(0)) return given;
@@ -227,8 +228,8 @@ absl::Status Copier::FindStart() {
 }
 
 // Returns true if zeros at the end of `source` are harmless. A crash can leave preallocated zeros in the active
-// segment. The zeros count as damage if the batches end before the next segment's base offset. For the last segment,
-// the batches must reach Kafka's checkpointed high watermark instead.
+// segment. The zeros are harmless if no records are missing. So the batches must end at the next segment's base offset.
+// In the last segment, they must reach the high watermark in Kafka's checkpoint file.
 bool Copier::MayEndInZeros(const LogSegment& source) const {
   if (&source != &sources_.back()) return (&source + 1)->base == end_;
   const absl::StatusOr<Offset> committed = ReadCheckpoint(kWatermarksName);

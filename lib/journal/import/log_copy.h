@@ -4,9 +4,10 @@
 // segments, with new indexes. It is written to a directory that belongs to no partition yet. After a crash the copy
 // starts over.
 //
-// The source's leader epochs belong to another cluster, and mean nothing here. In the copy, all batches have epoch 0,
-// so that this cluster's leaders never write a lower epoch. The producer ids belong to the other cluster too. The copy
-// adds 2^48 to them, so that no producer of this cluster is mistaken for the writer of an imported batch.
+// The source's leader epochs belong to another cluster, and mean nothing here. The copy therefore sets every batch's
+// epoch to 0, so that the epochs never decrease when this cluster's leaders append. The producer ids belong to the
+// other cluster too. The copy adds 2^48 to each id, so that imported ids can't collide with the ids of this cluster's
+// producers.
 //
 //   absl::StatusOr<CopiedLog> copy = CopyLog(job);
 //   if (copy.ok()) journal->Import(key, *copy, done);
@@ -60,9 +61,9 @@ absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 
 // PlaceCopy moves a copied log into the directory of the partition that imports it. At first, the segments have
-// temporary names and aren't part of the partition's log. They become its log when the caller writes one Change to the
-// journal. A crash before that write leaves an empty partition. The next sweep (a cleanup of files that belong to no
-// log) then deletes the segments.
+// temporary names and aren't part of the partition's log. They become the partition's log when the caller writes the
+// returned Change to the journal (the shared write-ahead log). A crash before that write leaves an empty partition. The
+// next sweep (a cleanup of files that belong to no log) then deletes the segments.
 //
 // Calls block. They run on the thread `quorate-settle`, which also does the sweeps.
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";

@@ -34,8 +34,8 @@ class BadBlocks {
                     std::string* out);
 
  private:
-  // The byte range and the time of a file's first failed read. `since` applies to all failing blocks of the file, so
-  // that the kLostAfter wait happens only once per file.
+  // The byte range and the time of a file's first failed read. A failing block counts as lost only when kLostAfter has
+  // passed since that time. All blocks of the file share this one waiting period.
   struct Suspect {
     uint64_t position = 0;
     uint64_t length = 0;

@@ -27,7 +27,8 @@ class DamageTracker {
       : options_(options), catalog_(catalog), save_(std::move(save)), bad_blocks_(options) {}
 
   // `generation` is the PartitionLog::generation that the caller saw before it examined the bytes. If the generation
-  // has changed since, Mark and Clear do nothing, because those bytes may have left the log.
+  // has changed since then, Mark and Clear do nothing. The examined bytes may have been truncated, compacted or deleted
+  // in the meantime.
   void Mark(const PartitionKey& key, uint64_t generation, OffsetRange range, absl::string_view description);
   void Clear(const PartitionKey& key, uint64_t generation, OffsetRange range);
   // Marks the offsets of missing segment files as damaged. Does blocking I/O.

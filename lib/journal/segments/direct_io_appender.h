@@ -38,8 +38,8 @@ class DirectIoQueue {
   DirectIoQueue(FileSystem* files, std::string directory, std::unique_ptr<DirectIo> io)
       : files_(files), directory_(std::move(directory)), io_(std::move(io)) {}
 
-  // Makes all queued writes durable. After one failure every later call fails too. The failed writes may belong to any
-  // file, so the owner of each file must get to see the error.
+  // Makes all queued writes durable. After one failure, every later call fails too. One flush covers several files, and
+  // this rule makes sure that the writer of each file sees the error.
   absl::Status Flush();
 
   [[nodiscard]] bool has_failed() const { return !failure_.ok(); }

@@ -21,8 +21,10 @@ constexpr uint64_t kQuietLoad = 4;
 constexpr absl::Duration kQuietTimeMax = absl::Seconds(5);
 constexpr absl::Duration kStreamBackoff = absl::Seconds(10);
 
-// A stream is one partition's direct-write state. A new stream first catches up by copying older batches from the
-// journal. In each group commit, it may copy kCatchUpBytes plus kCatchUpSpeed times the size of its new batches.
+// A busy partition's batches are written directly to its segments, bypassing the journal (the shared write-ahead log).
+// The state of one such partition is called a stream. A new stream must first catch up, by copying the partition's
+// older batches from the journal. The copying per group commit is limited to about kCatchUpBytes + kCatchUpSpeed *
+// (bytes of new batches).
 constexpr uint64_t kCatchUpBytes = 1u << 20;
 constexpr uint64_t kCatchUpSpeed = 4;
 constexpr uint64_t kRunCostMin = 4096;
@@ -36,8 +38,8 @@ absl::Status Declined(absl::string_view why) { return MakeError(Reason::kOverloa
 // Syncs run in parallel, because a sync mostly waits for the device, and one cache flush can complete several syncs.
 constexpr size_t kSyncThreads = 3;
 
-// Syncs files on several threads. Each thread, including the caller's, takes unsynced files until none is left. If a
-// helper thread starts late, the caller thus syncs the files itself instead of waiting.
+// Syncs files on several threads. Each thread, including the calling thread, keeps taking the next unsynced file until
+// no file is left. So the calling thread never waits for a helper thread to start.
 class ParallelSync {
  public:
   explicit ParallelSync(std::vector<File*> files) : files_(std::move(files)) {}
@@ -90,8 +92,9 @@ void DirectWriter::Count(absl::Span<const Append> appends) {
     Load& load = loads_[append.key];
     load.bytes += append.summary->bytes;
     if (std::exchange(load.last_group, groups_) != groups_) ++load.groups;
-    // Direct writes cost the partition a sync of its own. That is worthwhile only if the partition averages
-    // direct_bytes per group commit. With FlushMode::kNone, only the bytes per window matter.
+    // Direct writes cost the partition a sync of its own. That sync is worthwhile only if the partition appends at
+    // least direct_bytes per group commit on average. FlushMode::kNone doesn't sync each commit, so in that mode only
+    // the bytes per window matter.
     const bool is_busy = load.bytes / std::max(kBusyLoad, syncs ? load.groups : 0) >= options_.direct_bytes;
     if (is_busy && !Has(append.key)) Request(append.key, options_.clock->Now());
   }
@@ -142,8 +145,9 @@ bool DirectWriter::StaysBusy(Stream* stream, Instant now) const {
   const Load load = found == loads_.end() ? Load() : found->second;
   if (options_.flush == FlushMode::kJournal && 2 * load.bytes < load.groups * options_.direct_bytes) return false;
   if (load.bytes / kQuietLoad >= options_.direct_bytes) stream->busy_at = now;
-  // Stop an idle stream early if it hasn't caught up, or its old batches would stay in the journal. The stream copies
-  // them only during appends, and the settler doesn't copy them while the stream exists.
+  // If a stream becomes idle while it is still catching up, stop it after only one window. Otherwise the partition's
+  // old batches would be stuck in the journal. The stream copies them only when new batches arrive, and the settler
+  // doesn't copy them while the stream exists.
   if (stream->state != State::kDirect) return now - stream->busy_at <= kWindow;
   // Check that the file still exists, because writes and syncs succeed even on a removed file.
   const std::string path =
@@ -209,8 +213,9 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
   if (absl::Status status = ChooseIo(stream); !status.ok()) return FallBack(stream, std::move(status));
   if (absl::Status status = WriteBatches(stream); !status.ok()) return FallBack(stream, std::move(status));
   const bool has_extents = stream->appends.front()->extent.has_value();
-  // Sync now if the stream has just caught up or has started a segment. The sync can't wait, because recovery can
-  // verify neither the batches that were copied from the journal nor a new segment's directory entry.
+  // Sync now if the stream has just caught up or has started a segment. This sync must precede the write of the extent.
+  // After a crash, recovery checks only the extent's own batches. It can't check the batches that were copied from the
+  // journal, or a new segment's directory entry.
   const bool syncs_now = (is_behind && has_extents) || writer.segments().size() > stream->named_segments;
   if (syncs_now) {
     // Create the indexes now, even if empty: a reader that finds no index doesn't check for it again.
@@ -386,8 +391,9 @@ absl::Status DirectWriter::Stop(Stream* stream) {
   if (std::exchange(stream->needs_sync, false)) {
     if (absl::Status status = writer->SyncFiles(); !status.ok()) return status;
   }
-  // StopDirectIo flushes the queued writes and truncates the segment's preallocated space. Sync reports a failed flush
-  // later, and the settler repeats a failed truncation.
+  // StopDirectIo flushes the queued writes and truncates the segment's preallocated space. Its error needn't be
+  // returned here. If the flush failed, the next Sync() returns that error. If the truncation failed, the settler
+  // truncates the file later.
   if (writer != nullptr && !writer->StopDirectIo().ok()) stream->has_failed = true;
   // Only index entries are still unwritten. An index is only a hint, so an error is harmless.
   if (state == State::kDirect && !stream->has_failed) writer->Finish().IgnoreError();

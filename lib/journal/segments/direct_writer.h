@@ -9,17 +9,19 @@
 //    The settler gets the segment back only when all of the stream's extents have been applied to the catalog.
 // 2. Batches reach a segment in offset order. So a new stream first catches up: with each group commit, it copies some
 //    of the partition's batches that are still in the journal (its *runs*). New batches go to the journal meanwhile.
-//    The stream's first extent covers all runs, so the journal can release them at once.
+//    The stream's first extent covers all of these runs, so from then on the journal needn't keep them.
 // 3. Written bytes belong to the log only once a durable extent covers them. The settler later removes uncovered bytes.
-// 4. The batches, and a new segment's directory entry, are synced before their extent is written. With FlushMode::kNone
-//    the batches are synced only just before each sync of the journal, so recovery verifies the last extents.
-// 5. The stream stops before any change that may remove the active segment or the runs that it is copying.
+// 4. The batches, and a new segment's directory entry, are synced before their extent is written. FlushMode::kNone is
+//    an exception: it syncs the batches later, just before the journal's next sync. Recovery therefore checks that the
+//    batches of the newest extents exist.
+// 5. Some changes, such as a truncation, may remove the active segment or the runs. The stream stops before such a
+//    change is written.
 // 6. If a write fails for lack of space, descriptors or permissions, its batches go to the journal instead. The settler
 //    later deals with the cause. Any other failed write, and every failed sync, takes the directory offline.
 //
-// With FlushMode::kJournal, a stream that writes directly also bypasses the page cache (direct_io_appender.h). But
-// while a reader is too far behind to be served from memory, the stream writes through the page cache. That reader then
-// doesn't wait for the disk.
+// With FlushMode::kJournal, a stream that writes directly also bypasses the page cache (direct_io_appender.h). The
+// exception is a partition with a lagging consumer, which reads from the segment files. That partition's stream writes
+// through the page cache, so that the consumer doesn't have to wait for the disk.
 //
 // Only the thread `quorate-journal` may call this class. It uses the `quorate-sync` threads to sync several segments in
 // parallel.
@@ -125,8 +127,8 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // The next three methods never sync the batches of earlier extents. An error in these methods therefore can't affect
-  // earlier batches, and the new batches can still go to the journal.
+  // An error from the next three methods is recoverable: the new batches can still go to the journal. Earlier batches
+  // are unaffected by such an error, because these methods never sync them.
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);

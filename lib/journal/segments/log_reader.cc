@@ -81,13 +81,14 @@ constexpr int kAttempts = 16;              // a read is retried if its batches m
 constexpr size_t kResumePointsMax = 1024;  // limit on the size of one segment's `resume_at` map
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // the most that is read into memory at once, unless one batch is larger
-// A read can return a file range for sendfile instead of copied bytes. Sending a range costs one system call, plus one
-// for each batch header that the broker inspects. Copying is cheaper if the range is smaller than kSendFileBytesMin, or
-// if its average batch is smaller than kSendFileBatchBytesMin.
+// A read can return a file range for sendfile instead of copied bytes. That isn't always cheaper: the broker needs one
+// system call to send the range, and another for each batch header that it inspects. Copying is cheaper if the range is
+// smaller than kSendFileBytesMin, or if its average batch is smaller than kSendFileBatchBytesMin.
 constexpr size_t kSendFileBytesMin = 64u << 10;
 constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
-constexpr uint64_t kNearPartsOfTail = 8;  // readers are far behind if their lag exceeds tail_bytes divided by this
+// A read counts as near the log end if its lag is at most tail_bytes / kNearPartsOfTail bytes.
+constexpr uint64_t kNearPartsOfTail = 8;
 
 bool IsTransientError(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
 
@@ -348,7 +349,8 @@ LogReader::MaybeSlices LogReader::ReadSegment(size_t lane, const PartitionKey& k
     if (*opened == nullptr) return std::nullopt;
     log = *std::move(opened);
     open_.Add({key, base, lane}, log);
-    // If the file became obsolete just before Add, another thread's CloseObsoleteFiles has missed it.
+    // The segment may have been deleted just before Add. The deleting thread then couldn't close the file, because the
+    // file wasn't in `open_` yet. So close it here.
     if (!StillThere(key, source)) CloseObsoleteFiles();
   }
   return ReadPart(key, source, log.get(), from, max_bytes);
@@ -547,8 +549,9 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
   if (!log.has_value()) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
   PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
                        {},         log->damage,         log->damaged};
-  // If a producer snapshot is lost, fall back to an older snapshot. After a transient read error, fail the call
-  // instead. The newer snapshot may hold the only state of a producer whose records were deleted.
+  // If a producer snapshot is lost, fall back to an older snapshot. But if the read error is transient, fail the call,
+  // so that the caller can retry. Falling back can lose information: once a producer's records are deleted, the newer
+  // snapshot may be the only record of that producer's state.
   for (size_t i = log->snapshots.size(); i-- > 0 && state.snapshot_offset == kNoOffset;) {
     absl::StatusOr<std::string> snapshot = ReadSnapshot(key, log->topic, log->snapshots[i]);
     if (IsTransientError(snapshot.status())) return snapshot.status();

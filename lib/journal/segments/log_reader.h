@@ -4,8 +4,8 @@
 // A damaged batch is never served, and is marked in the catalog (the manifest of all partitions).
 //
 // Reads are divided among queues called lanes, each with its own thread. The near lane serves reads near the end of a
-// log. Those reads are urgent, because they serve followers, caught-up consumers, and partitions that are being opened.
-// Readers that are far behind share the far lanes.
+// log. Those reads are urgent, because they come from followers and caught-up consumers, or are needed to open a
+// partition. Readers that are far behind share the far lanes.
 //
 // All methods but LaneOf block. Read must run on its lane's thread; the other methods may be called from any thread.
 #ifndef QUORATE_JOURNAL_SEGMENTS_LOG_READER_H_
@@ -76,8 +76,9 @@ class OpenFiles {
   std::map<Name, std::list<Entry>::iterator> entries_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Closes the files of BufferSlices in the background. A slice may be the last user of a deleted segment. Closing that
-// file frees its blocks, which would stall the network thread that drops the slice.
+// A BufferSlice can refer to a range of a segment file, and keeps that file open. This class closes such files in the
+// background. If the segment was deleted meanwhile, closing the file frees its disk blocks, which is slow. That work
+// must not stall the network thread that releases the slice.
 //
 // Thread-safe. Slices keep this object alive.
 class SliceFiles : public std::enable_shared_from_this<SliceFiles> {
@@ -150,7 +151,8 @@ class LogReader {
   // kCorruption if `from` is known to be damaged.
   [[nodiscard]] absl::Status CheckReadable(const PartitionKey& key, Offset from) const;
 
-  // Holds nullopt if the batches have moved meanwhile or damage was marked; the caller must then try again.
+  // A value of nullopt means that the caller must retry the read. Either the batches have moved, for example from the
+  // journal to a segment, or the read has just found damage and marked it.
   using MaybeSlices = absl::StatusOr<std::optional<std::vector<BufferSlice>>>;
   MaybeSlices ReadRuns(const PartitionKey& key, const Source& source, Offset from, size_t max_bytes) const;
   MaybeSlices ReadSegment(size_t lane, const PartitionKey& key, const Source& source, Offset from, size_t max_bytes);

@@ -31,9 +31,9 @@ struct LogSegment {
 
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry; UINT64_MAX: unknown
-  // How many catalog files had been written when the segment was closed; UINT64_MAX while the segment is active. Only
-  // the two newest catalog files are kept. So both files list the complete segment once the count has reached
-  // complete_at + 2.
+  // The catalog is saved to a new file from time to time, and the two newest files are kept. This field is the number
+  // of files that had been saved when the segment was closed, or UINT64_MAX while the segment is active. After two more
+  // saves, both files on disk list the complete segment.
   uint64_t complete_at = UINT64_MAX;
 };
 
@@ -46,8 +46,9 @@ absl::StatusOr<std::unique_ptr<File>> OpenSegmentFile(FileSystem* files, const s
                                                       const LogSegment& log, absl::string_view suffix,
                                                       std::string* path);
 
-// Each segment has Kafka's .index and .timeindex files, whose entries are big endian. An index is only a hint. The
-// reader checks the batch that an entry names, and scans the segment from its beginning if the two don't match.
+// Each segment has Kafka's .index and .timeindex files, whose entries are big endian. An index is only a hint. A reader
+// compares an entry with the batch at the entry's position. If their offsets don't match, the reader scans the segment
+// from its beginning.
 inline constexpr size_t kIndexEntryBytes = 8;          // i32 offset relative to the base, i32 position
 inline constexpr size_t kTimeIndexEntryBytes = 12;     // i64 timestamp, i32 relative offset
 inline constexpr uint64_t kIndexBytesMax = 10u << 20;  // segment.index.bytes

@@ -16,7 +16,8 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kWriteBytes = 1u << 20;
-constexpr size_t kWrittenFilesMax = 16;  // a roll syncs and closes the written files once this many are open
+// If this many written files are open when a segment rolls, the writer syncs and closes them.
+constexpr size_t kWrittenFilesMax = 16;
 
 }  // namespace
 
@@ -137,8 +138,9 @@ absl::Status LogWriter::BeginSegment(Offset base) {
     if (absl::Status status = StopDirectIo(); !status.ok()) return status;
     if (absl::Status status = FlushIndexes(); !status.ok()) return status;
   } else if (!log_.empty() && !lost_last_segment_ && log_.back().max_timestamp_offset < base) {
-    // An earlier writer filled the segment that is being closed, so add its last time index entry here. Ignore a
-    // failure: the old segment may be damaged, and only the roll lets appends continue.
+    // The segment that is being closed was written by an earlier LogWriter, and still lacks its last time index entry.
+    // Add that entry here, and ignore a failure. The old segment may be damaged, and in that case appends can continue
+    // only if the new segment gets created.
     const size_t open_files = written_.size();
     AddTimeEntry();
     if (!FlushIndexes().ok()) written_.resize(open_files);
@@ -197,8 +199,8 @@ absl::Status LogWriter::WriteParts(uint64_t position) {
   if (uses_direct_io()) return direct_io_->Append(parts_);
   if (absl::Status status = file_->WriteAt(position, parts_); !status.ok()) return status;
   if (!options_.starts_write_out) return absl::OkStatus();
-  // Wait until the previous chunk has gone from the page cache to the disk. That way, at most two chunks compete for
-  // the disk with the journal's syncs.
+  // Wait until the previous chunk has gone from the page cache to the disk. This keeps at most two chunks in flight, so
+  // that they don't slow down the syncs of the journal (the shared write-ahead log).
   if (position > written_out_) {
     if (absl::Status status = file_->StartWriteOut(written_out_, position - written_out_); !status.ok()) return status;
   }
@@ -274,7 +276,7 @@ absl::Status LogWriter::MakeIndexes() {
 void LogWriter::RemoveAll() {
   written_.clear();
   file_ = nullptr;
-  // If a removal fails, a later sweep of the directory deletes the file, because the catalog doesn't list it.
+  // If a removal fails, the file is deleted later, when the directory is cleared of files that belong to no segment.
   for (; !log_.empty(); log_.pop_back()) {
     for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
       options_.files->Remove(PathOf(suffix)).IgnoreError();

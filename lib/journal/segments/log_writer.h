@@ -33,8 +33,9 @@ class LogWriter {
     bool roll = false;             // the first batch rolls a new segment
     uint64_t pass = 0;             // the compaction's number, or 0; a compaction's segments get temporary names
     bool starts_write_out = true;  // whether this writer, rather than its caller, calls File::StartWriteOut
-    // This optional callback runs before each write of batches and receives the write's size. It returns a queue to
-    // switch the segment to direct I/O, or null to stay with the page cache. The caller must call StopDirectIo.
+    // Optional. The writer calls this function before it writes batches, and passes the size of the write. The function
+    // returns a queue to switch the segment to direct I/O, or null to keep using the page cache. If you set this
+    // option, call StopDirectIo when you have finished writing.
     std::function<DirectIoQueue*(uint64_t bytes)> choose_direct_io = nullptr;
   };
   // `log` lists the partition's segments. The writer appends to the last of them.
@@ -69,8 +70,8 @@ class LogWriter {
   void SetLimits(const SegmentLimits& limits, int64_t now_ms);
 
   // Appends to the active segment with direct I/O, until StopDirectIo or the next roll. The segment must be open and
-  // synced. `queue` must outlive this writer, and the caller makes the appends durable with the queue's Flush instead
-  // of a sync.
+  // synced. `queue` must outlive this writer. To make these appends durable, call the queue's Flush instead of syncing
+  // the file.
   absl::Status StartDirectIo(DirectIoQueue* queue);
   absl::Status StopDirectIo();
   [[nodiscard]] bool uses_direct_io() const { return direct_io_ != nullptr; }
@@ -101,7 +102,7 @@ class LogWriter {
   File* file_ = nullptr;  // the last segment, once it is open
   std::unique_ptr<DirectIoAppender> direct_io_;
 
-  std::deque<std::string> buffers_;  // own the bytes of parts_
+  std::deque<std::string> buffers_;  // the memory that parts_ points into
   std::vector<absl::string_view> parts_;
   uint64_t buffered_ = 0;     // bytes in parts_, not yet written to the last segment
   uint64_t written_out_ = 0;  // the file position up to which writeback to the disk has been started

@@ -89,8 +89,8 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
 }
 
 // Moves aside a directory that this journal didn't create. The directory may hold the last copy of some partition, so
-// only the operator may delete it. SweepStrays leaves it alone, because the new name has the topic id in base64 and not
-// in hexadecimal.
+// only the operator may delete it. The new name ends in "-stray", but SweepStrays won't delete the directory.
+// SweepStrays recognizes only names with a hexadecimal topic id, and this name has the id in base64.
 absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
   constexpr size_t kNameBytesMax = 255;
   for (int copy = 0;; ++copy) {
@@ -171,8 +171,8 @@ absl::Status PartitionDirectories::TruncateSegment(const std::string& directory,
   const absl::StatusOr<uint64_t> size = (*log)->Size();
   if (!size.ok()) return size.status();
   if (*size <= segment.bytes) return absl::OkStatus();
-  // Truncate the indexes first. If a crash follows, the log file still has its excess bytes, so the next Sweep
-  // truncates the indexes again.
+  // Truncate the indexes first. The log file's excess bytes are the only sign that this work is unfinished. So they
+  // must go last, or a crash could leave the indexes untruncated for good.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
     const absl::StatusOr<std::unique_ptr<File>> index =
         files_->Open(JoinPath(directory, OffsetFileName(segment.base, suffix)), OpenMode::kReadWrite);

@@ -27,11 +27,12 @@ class PartitionDirectories {
 
   [[nodiscard]] std::string PathOf(const PartitionKey& key, absl::string_view topic) const;
   // If the directory at this partition's path belongs to another topic, returns that topic's id; otherwise zero. Also
-  // returns zero if the directory's topic id looks corrupt: unparsable, or one character away from the id in `key`.
+  // returns zero if the id in the directory looks corrupt. An id looks corrupt if it can't be parsed, or if it differs
+  // from the id in `key` by only one character.
   [[nodiscard]] absl::StatusOr<Uuid> ForeignTopic(const PartitionKey& key, absl::string_view topic) const;
   // Ensures that the partition's directory exists. If another topic's directory is at that path, that directory gets
-  // the suffix "-stray". Set `has_files` if the catalog lists segments for the partition. Make then keeps a directory
-  // whose topic id looks corrupt (see ForeignTopic).
+  // the suffix "-stray". Set `has_files` if the catalog lists segments for the partition. With `has_files`, a directory
+  // whose topic id looks corrupt (see ForeignTopic) counts as this partition's own.
   absl::Status Make(const PartitionKey& key, absl::string_view topic, bool has_files) const;
   // Replaces the partition's directory with the directory `prepared`, which has the same parent. The replacement is
   // durable.

@@ -64,8 +64,9 @@ class Repairer::Rewrite {
     return writer_.BeginSegment(bounds_.segment.base);
   }
 
-  // Copies about kRepairStepBytes of the old segment's batches. It copies the part before the repaired range if
-  // `is_before`, and otherwise the part after that range. Returns true when the part is completely copied.
+  // Copies about kRepairStepBytes of the old segment's batches. If `is_before` is true, it copies from the part before
+  // the repaired range. Otherwise it copies from the part after that range. Returns true when the part is completely
+  // copied.
   absl::StatusOr<bool> Copy(bool is_before) {
     const OffsetRange wanted = is_before ? OffsetRange{bounds_.segment.base, repaired_.begin}
                                          : OffsetRange{std::max(repaired_.end, written_end_), bounds_.end};
@@ -250,9 +251,9 @@ absl::Status Repairer::Begin(const Call& call) {
   if (is_in_journal) parts_.settler->SettleSoon();
   if (!status.ok()) return status;
 
-  // The two newest versions of the catalog (the manifest of all segments) are kept as files. The new segment may
-  // replace the old one only when both files list the old segment. Otherwise recovery could replay the old segment's
-  // batches from the journal.
+  // The catalog (the manifest of all segments) is saved to a file from time to time, and the two newest files are kept.
+  // Recovery may start from either file. If that file didn't list the old segment, recovery would replay the old
+  // segment's batches from the write-ahead log. So the swap must wait until both files list the old segment.
   const uint64_t catalogs = parts_.settler->catalogs_written();
   catalogs_needed_ = (is_last ? catalogs : std::min(catalogs, bounds.segment.complete_at)) + 2;
 
@@ -278,7 +279,8 @@ absl::Status Repairer::Begin(const Call& call) {
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
-  // Step() completes the failed call. Leave phase kBefore, or Finish() would complete that call a second time.
+  // Step() reports this failure to the caller. In phase kBefore, Finish() would report the failure too, so switch to
+  // another phase first.
   phase_ = Phase::kPatch;
   Finish(status);
   return status;
@@ -347,7 +349,7 @@ absl::Status Repairer::Commit() {
   phase_ = Phase::kCommitting;
   parts_.write(key_, *std::move(change), [this](const absl::Status& status) {
     parts_.catalog->With(
-        [&](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
+        [&](const Catalog& /*catalog*/) {  // under this lock, DiskJournal::Close can't stop the executor
           if (!stopping_) parts_.executor->Post([this, status] { Finish(status); });
         });
   });

@@ -5,9 +5,10 @@
 // segments, as after a compaction. The log doesn't change before that entry is written, so a failed repair has no
 // effect.
 //
-// A long range arrives in several calls. The repairer finishes the new segment when the calls reach the end of the
-// damage or of the old segment, or when no further call arrives in time. One segment is repaired at a time, in small
-// steps that alternate with the work of the Settler, which copies batches from the journal into segments.
+// A long range arrives in several calls. The repairer finishes the new segment when a call reaches the end of the
+// damage, or the end of the old segment. It also finishes the segment if the next call doesn't arrive in time. The
+// repairer works on one segment at a time, in small steps. Between the steps, the Settler gets to copy batches from the
+// journal (the shared write-ahead log) into segments.
 //
 // Repair may be called from any thread. The work runs on `executor`, which the repairer shares with the settler.
 #ifndef QUORATE_JOURNAL_SEGMENTS_REPAIRER_H_
@@ -78,8 +79,9 @@ class Repairer {
   Phase phase_ = Phase::kBefore;
   PartitionKey key_;
   uint64_t number_ = 0;  // the value of PartitionLog::pass that identifies this repair
-  // The swap waits until Settler::catalogs_written() reaches this value. By then, both catalog files on disk list the
-  // old segment, so recovery can't replay that segment's batches from the journal.
+  // The segments are swapped only when Settler::catalogs_written() has reached this value. By then, both catalog files
+  // (checkpoints) on disk list the old segment. Recovery therefore can't replay the old segment's batches from the
+  // journal.
   uint64_t catalogs_needed_ = 0;
   Instant continue_by_;
   Journal::OffsetDone last_done_;  // callback of the call that completed the range

@@ -228,9 +228,9 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       break;
     }
   }
-  // Clear the damage marks in `intact`. In a partition's first segment, `intact` may begin below the segment's base
-  // offset. If the first batch is corrupt, those lower offsets are marked too, and must stay marked. So clear nothing
-  // unless `intact` reaches past the base offset.
+  // `intact` is the range that this scan has found undamaged, so clear its damage marks. There is one exception. In a
+  // partition's first segment, `intact` may consist only of offsets below the segment's base offset, which have no
+  // batches. If the segment's first batch is corrupt, those offsets belong to its damaged range, and must stay marked.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
   if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;

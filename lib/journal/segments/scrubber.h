@@ -84,7 +84,7 @@ class Scrubber {
     std::unique_ptr<File> log;
     std::unique_ptr<File> index;
     std::unique_ptr<SegmentScanner> scanner;
-    std::unique_ptr<IndexAudit> audit;  // null if the indexes can't be checked because the scan skips batches
+    std::unique_ptr<IndexAudit> audit;  // null if the scan skips any batch; checking the indexes needs them all
   };
 
   void Schedule();

@@ -16,8 +16,9 @@ constexpr size_t kBatchMagicAt = 16;
 // A batch longer than this is read only if another header follows it, or if it ends the segment. Otherwise a corrupt
 // length could make the scanner allocate memory for a whole segment.
 constexpr uint64_t kBelievedBatchBytes = 8u << 20;
-// After damage, the scanner follows a chain of batch headers by their length fields. A chain that spans this many bytes
-// is accepted as real batches. A record's value may look like a series of batches, but is rarely that long.
+// To find the next batch after damage, the scanner looks for a chain of batch headers, where each length field leads to
+// the next header. A record's value can contain such a chain too, but rarely a long one. So a chain that spans this
+// many bytes is accepted as real batches.
 constexpr uint64_t kConvincingChainBytes = 8u << 20;
 
 // Doesn't overflow, even for a corrupt header.
@@ -119,8 +120,9 @@ absl::StatusOr<SegmentScanner::Item> SegmentScanner::Verify(uint64_t position, O
   const absl::StatusOr<absl::string_view> bytes = BytesAt(position, size + wire::kBatchHeaderBytes, read_ahead_);
   if (!bytes.ok()) return bytes.status();
   if (bytes->size() < size) return item;
-  // A batch that directly follows its predecessor has a trustworthy offset. A batch that follows a gap in the offsets
-  // is accepted only if it ends before the next batch begins.
+  // The CRC doesn't cover the base offset, so check that offset here. It can be trusted if it continues the previous
+  // batch's offsets without a gap. After a gap, the batch's last offset must also be below the next batch's base
+  // offset.
   Offset limit = bounds_.end;
   if (header.base_offset != begin.value() && bytes->size() == size + wire::kBatchHeaderBytes) {
     limit = std::min(limit, Offset(wire::ReadBatchHeader(bytes->data() + size).base_offset));

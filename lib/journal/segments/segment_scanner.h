@@ -3,8 +3,8 @@
 // Reads a partition's segment batch by batch, verifies each batch, and finds the next intact batch after damage.
 //
 // A batch's CRC doesn't cover its offset, length and leader epoch. So the scanner checks that offsets are in order and
-// that epochs match the catalog. Compaction leaves gaps between offsets. If corruption moves a batch's offset within
-// such a gap, the offsets are still in order, and the scanner notices nothing.
+// that epochs match the catalog. Compaction leaves gaps between offsets. The scanner therefore misses a corrupt base
+// offset if the wrong value still lies in the gap between the neighbouring batches.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SEGMENT_SCANNER_H_
@@ -94,8 +94,9 @@ class SegmentScanner {
   absl::StatusOr<Item> Verify(uint64_t position, Offset begin);
 
   absl::Status SkipDamage();
-  // Moves to `position` if an intact batch is there and its base offset can be trusted. A base offset is trusted if
-  // it is at least `trusted_from`, or if the index or the next batch confirms it.
+  // Moves to `position` if an intact batch is there and its base offset can be trusted. The base offset is trusted in
+  // three cases: it is at least `trusted_from`, it matches an index entry, or the next batch continues its offsets
+  // without a gap.
   absl::StatusOr<bool> TryResume(uint64_t position, std::optional<Offset> trusted_from);
   // Follows the batch lengths from `position`. Returns the first position without a valid header, or nullopt if the
   // chain of headers is unbroken.

@@ -158,7 +158,8 @@ constexpr double kBytesPerSecondMin = 32e6;
 constexpr double kFasterThanInput = 1.5;
 // MeasureRate keeps a moving average. Each call multiplies the earlier measurements by this weight.
 constexpr double kRateMemory = 0.95;
-// A new catalog is due when the journal has grown by this multiple of the last catalog's size.
+// The catalog file is a checkpoint of all partitions. A new file is due when the journal has grown by this multiple of
+// the last file's size.
 constexpr uint64_t kCatalogsPerGrowth = 8;
 constexpr int kCatalogsKept = 2;
 // The settler works in rounds. A round copies some partitions' batches from the journal into their segments. The
@@ -199,14 +200,14 @@ void Settler::Wake() {
   if (stopping_) return;
   // If the journal is filling, don't wait for the next periodic step, because a busy journal can fill up before then.
   if (awake_.exchange(true) && !(waits_for_tick_ && IsUrgent() && waits_for_tick_.exchange(false))) return;
-  catalog_->With([this](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
+  catalog_->With([this](const Catalog& /*catalog*/) {  // under this lock, DiskJournal::Close can't stop the executor
     if (!stopping_) executor_->Post([this] { Step(); });
   });
 }
 
 void Settler::WakeNow() {
   if (stopping_ || (awake_.exchange(true) && !waits_for_tick_.exchange(false))) return;
-  catalog_->With([this](const Catalog& /*catalog*/) {  // the lock keeps DiskJournal::Close from ending the executor
+  catalog_->With([this](const Catalog& /*catalog*/) {  // under this lock, DiskJournal::Close can't stop the executor
     if (!stopping_) executor_->Post([this] { Step(); });
   });
 }
@@ -275,8 +276,9 @@ void Settler::Step() {
     catalog.expired_bytes = 0;
     due_below_ = catalog.applied;
   });
-  // A partition pins journal segments while its directory is unusable. Once the partition has settled, new catalog
-  // files release those segments.
+  // While a partition's directory was unusable, its batches kept their journal segments from being freed. Those batches
+  // have been copied by now. Write new catalog files (checkpoints), because the old files still refer to those
+  // segments.
   if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
   unusable_.RetryDue(begun);
   absl::Status status = Work();
@@ -288,8 +290,8 @@ void Settler::Step() {
     return Schedule(delay);
   }
   SetStalled(CheckPinned());
-  // Poll while any of this work is pending. A producer that waits for journal space appends nothing, so no append would
-  // wake the settler.
+  // Poll while any of this work is pending, instead of waiting for Wake(). Wake() is called after appends, and no
+  // append happens while the producers wait for journal space.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
@@ -422,8 +424,8 @@ absl::Status Settler::FinishRound() {
   return status;
 }
 
-// The journal may already be full at startup. That counts only once a caller wants to append, because until then it
-// delays no caller.
+// Returns true if the disk is full, or if a full journal is blocking an append. A journal that is full at startup harms
+// no client until the first append arrives.
 bool Settler::NeedsSpace() const {
   return (hooks_.is_disk_full != nullptr && hooks_.is_disk_full()) ||
          (is_append_wanted_ && hooks_.is_journal_full != nullptr && hooks_.is_journal_full());
@@ -463,8 +465,9 @@ void Settler::MeasureRate(Instant now) {
   bytes_per_second_ = measured_bytes_ / measured_seconds_;
 }
 
-// Returns a delay that slows the settler down to a little above the rate of appends. The delay shrinks as the
-// journal fills. It reaches zero at half full, before back pressure slows the producers down.
+// Returns the delay before the next step. The delay limits the settler's speed to a little more than the rate of
+// appends. The delay shrinks as the journal fills, and is zero once the journal is half full. The settler thus runs at
+// full speed before back pressure affects the producers.
 absl::Duration Settler::PacingDelay(Instant begun) const {
   if (hurry_until_.has_value()) return absl::ZeroDuration();
   double input = 0;

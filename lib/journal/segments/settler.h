@@ -4,10 +4,10 @@
 // segments can be recycled. It also keeps the catalog file (a checkpoint of all partitions) up to date, so that a
 // restart has little to replay.
 //
-// The settler takes the partition whose oldest batch has waited longest. It settles all batches of a quiet partition at
-// once, so that partition gets only one write each time the journal wraps around. For a busy partition it settles only
-// the batches of one journal segment at a time, so that space is freed in small steps. This class decides when to
-// write. SettlerRound does the writing: a round visits several partitions and then syncs them together.
+// The settler takes the partition whose oldest batch has waited longest. For a quiet partition, it copies all waiting
+// batches at once, which keeps the number of writes low. For a busy partition, it copies only the batches of one
+// journal segment at a time, so that journal space is freed in small steps. This class decides when to write.
+// SettlerRound does the writing: a round visits several partitions and then syncs them together.
 //
 // The settler works in steps of a few MiB and no faster than necessary, because its writes slow down every flush of the
 // journal. Visiting a partition also has a fixed cost. The settler therefore rests between rounds if many partitions
@@ -43,7 +43,8 @@ bool IsWorthRetrying(const absl::Status& error);
 
 // Tracks the partitions that can't settle because of a problem with their own directory, such as wrong permissions.
 // Such a partition leaves the settler's queue and is retried with backoff. The partition's batches stay in the journal.
-// New appends to the partition are refused, because they would keep more journal segments from being recycled.
+// New appends to the partition are refused. Their batches would be stuck in the journal too, and could eventually fill
+// it.
 //
 // Any thread may call Check. Only the settler's thread may call the other methods.
 class UnusableDirectories {
@@ -105,8 +106,8 @@ class Settler {
     waits_for_limits_ = false;
     Wake();
   }
-  // Signals that a caller appends, or waits to append. From then on, the settler stops waiting for OnSegmentLimitsSet
-  // if the journal is full.
+  // Signals that a caller appends, or waits to append. The settler normally waits for OnSegmentLimitsSet before it
+  // copies batches. After this call, a full journal ends that wait.
   void OnAppendWanted() {
     if (waits_for_limits_) is_append_wanted_ = true;
   }
@@ -139,11 +140,11 @@ class Settler {
   void Step();
   absl::Status Work();
   void OnError(absl::Status error);
-  // Partitions that can't settle pin journal segments. Returns an error if they pin so many that the other partitions
-  // may never get space.
+  // A journal segment can't be freed while it holds batches of a partition that can't settle. Returns an error if such
+  // segments take up more than half of the journal.
   [[nodiscard]] absl::Status CheckPinned() const;
   void SetStalled(const absl::Status& cause);  // an OK status ends the stall
-  [[nodiscard]] bool NeedsSpace() const;       // whether the settler can't afford to wait for segment limits
+  [[nodiscard]] bool NeedsSpace() const;       // whether a full disk or a full journal is blocking appends
   void TakeTick();
   void MeasureRate(Instant now);
   // Whether the journal is so full that batches settle whatever their age.
@@ -154,15 +155,15 @@ class Settler {
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
   [[nodiscard]] absl::Duration PacingDelay(Instant begun) const;
   [[nodiscard]] absl::Duration SweepPause() const;  // the pause after this step's deletions
-  // Whether many partitions are queued, and they are due only because their batches are old.
+  // Returns true if the settler may rest between rounds: many partitions are queued, but none of them is urgent.
   [[nodiscard]] bool MayRest() const;
   [[nodiscard]] absl::Duration RestAfter(size_t visits, absl::Duration taken) const;
   // Returns the next partition to settle, or nullopt if none is due.
   std::optional<PartitionKey> NextPartition();
   absl::Status FinishRound();
 
-  // Whether it is time to free the journal segments whose batches have all settled. Two catalog files are kept on disk,
-  // and recovery may use either. So freeing a segment takes two new catalog files.
+  // Whether it is time to free the journal segments whose batches have all settled. A journal segment can be freed only
+  // when neither of the two catalog files on disk refers to it. So the settler must first replace both files.
   [[nodiscard]] bool MustFree() const;
   [[nodiscard]] bool CatalogIsDue(bool is_wanted);
   absl::Status WriteNewCatalog();

@@ -15,11 +15,12 @@
 namespace quorate::journal {
 namespace {
 
-// A visit copies one partition's batches from the journal into its segments ("settles" them). It settles at least
-// segment_bytes / kVisitsPerSegmentMax bytes, if the partition has that many.
+// The settler copies ("settles") batches from the journal, the shared write-ahead log, into the partitions' segments.
+// Its work on one partition is called a visit, and the visits that are synced together form a round. A visit ends early
+// to give other partitions a turn, but not before it has copied segment_bytes / kVisitsPerSegmentMax bytes.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
-// A visit to a directly written partition writes no batches. Such a visit still adds this many bytes to
-// `step_bytes`, so that a step with many of these visits reaches kStepBytes and ends.
+// If a partition's appends bypass the journal, a visit to it has no batches to copy. The visit still counts as this
+// many bytes of work. Otherwise a step with many such visits would never reach its limit, kStepBytes.
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
 // Limits the number of visits in a round, because Has() searches them linearly. The limit on bytes isn't enough,
 // because a visit that only deletes files writes nothing.
@@ -93,10 +94,9 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
     log = copy_log();
     if (!log.has_value()) return absl::OkStatus();
     log->sweep = log->sweep || sweep;
-    // A deleted topic and a recreated topic of the same name share a directory name. The deleted topic's log stays in
-    // the catalog until the broker adds "-stray" to that directory's name. While both are in the catalog, only one owns
-    // the directory. A visit to the other topic must fail, because taking the directory would destroy the owner's
-    // records.
+    // A deleted topic and a recreated topic of the same name use the same directory name. Both topics are in the
+    // catalog until the broker renames the deleted topic's directory to "*-stray". So fail this visit if the directory
+    // belongs to the other of the two topics. Taking the directory over would destroy that topic's records.
     const absl::StatusOr<Uuid> owner = directories_.ForeignTopic(key, log->topic);
     if (!owner.ok()) return owner.status();
     const bool is_taken = catalog_->With([&](const Catalog& catalog) {
@@ -175,7 +175,8 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
       const bool current = log != nullptr && log->generation == visit.generation;
       if (!current || visit.runs >= log->runs.size()) return std::nullopt;
       if (visit.is_shared || log->wants_direct) return std::nullopt;  // the DirectWriter copies the batches
-      // A journal segment is freed only when all its batches have settled, so don't let one partition run far ahead.
+      // Leave this partition's newer batches for a later round, so that other partitions get their turn. A journal
+      // segment can be freed only when the batches of all partitions in it have settled.
       const bool is_ahead = log->runs[visit.runs].position >= log->runs.front().position + options_.segment_bytes &&
                             visit.run_bytes >= options_.segment_bytes / kVisitsPerSegmentMax;
       visit.is_partial = enough || is_ahead;  // the remaining batches settle in the next round
@@ -311,8 +312,8 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
   PartitionLog* log = catalog->Find(visit->key);
   if (log == nullptr) return;
   if (log->generation != visit->generation || log->truncating) {
-    // During the visit, the log was truncated or its start offset advanced. The catalog doesn't record the bytes that
-    // the visit wrote, so they are removed from the segment file before the next write.
+    // During the visit, the log was truncated or its start offset advanced. Discard the visit's result. The bytes that
+    // it wrote are removed from the segment file before the next write.
     if (visit->is_shared) {
       log->sweep = true;
     } else {

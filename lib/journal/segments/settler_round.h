@@ -4,9 +4,9 @@
 // partition after another, and the work on one partition is called a *visit*. The round then syncs all these partitions
 // at once. Only after that does it update the catalog (the manifest of all segments).
 //
-// Written bytes become part of a log only when the whole round is synced. A crash or a truncation before then leaves
-// extra bytes in the file, beyond the segment end that the catalog records. These bytes are truncated before the next
-// write. The bytes before that end never change, so a reader never gets a mixture of old and new bytes.
+// Written bytes become part of a log only when the whole round is synced. The catalog records the valid size of each
+// segment. A crash or a truncation during a round leaves extra bytes beyond that size, and they are removed before the
+// next write. The bytes within the valid size never change, so a reader never gets a mixture of old and new bytes.
 //
 // Large writes bypass the page cache (direct_io_appender.h), unless a consumer has recently read from any segment.
 // A busy partition's appends may bypass the journal (direct_writer.h). A visit to such a partition copies no batches.
@@ -83,7 +83,7 @@ class SettlerRound {
   void Drop();
   // If the last error came from one partition's directory, drops only that partition's visit and returns its key.
   std::optional<PartitionKey> DropFailedVisit(const absl::Status& error);
-  void LeavePartition() { current_.reset(); }  // the next error isn't blamed on a partition
+  void LeavePartition() { current_.reset(); }  // makes DropFailedVisit ignore the next error
   // Queues a partition again after its visit has failed or couldn't begin.
   void Requeue(const PartitionKey& key);
   // Lowers the limit on open files when the process is short of descriptors. The limit grows again with each successful

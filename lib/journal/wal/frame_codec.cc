@@ -148,16 +148,17 @@ constexpr size_t kFramePositionAt = 8;
 constexpr size_t kFrameKindAt = 44;
 constexpr size_t kFrameChecksumAt = FrameHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kCancelsFromAt = 32;
-// In a frame without batches, CorrectBySyndrome corrects a flipped bit in the body only up to this body size. The limit
-// exists because a torn write may be mistaken for one flipped bit. Each bit of the body adds 1 in 2^32 to that risk.
+// CorrectBySyndrome can correct a flipped bit in the body of a frame that holds no batches. It does so only if the body
+// is at most this long. A torn write may happen to have the same checksum as a flipped bit, and the chance of that
+// grows with the body's length (1 in 2^32 per bit).
 constexpr size_t kCorrectedBodyBytesMax = 4096;
 // For a frame without batches, CorrectLengthOrKind tries body lengths only up to this limit. Each candidate length
 // costs a checksum over the whole body.
 constexpr size_t kTriedBodyBytesMax = 2u << 20;
 
-// The syndrome is the stored checksum XOR the computed one. This function moves the syndrome back by one byte, by
-// undoing the CRC's step over a zero byte. When repeated calls reach the damaged byte, the syndrome equals the bits
-// that were flipped in that byte.
+// The syndrome is the stored checksum XOR the computed checksum. This function undoes one byte's step of the CRC
+// calculation on the syndrome. To locate a damaged byte, call it once per byte, going from the end of the data to the
+// start. At the damaged byte, the result fits into eight bits, and shows which bits were flipped.
 uint32_t MoveSyndromeBack(uint32_t syndrome) {
   for (int bit = 0; bit < CHAR_BIT; ++bit) {
     syndrome = (syndrome >> 31) != 0 ? ((syndrome ^ kCrc32cPolynomial) << 1) | 1 : syndrome << 1;
@@ -178,9 +179,9 @@ bool IsWholeFrame(const FrameCodec& codec, const FrameHeader& header, absl::stri
   return codec.IsValid(header, frame);
 }
 
-// A batch's length and magic fields decide which bytes the frame's checksum covers, so the syndrome can't locate damage
-// in those fields. This function instead finds the first invalid batch, and tries every single-byte change of those two
-// fields.
+// Corrects one damaged byte in a batch's length or magic field. The syndrome can't locate such damage, because these
+// two fields decide which bytes the frame's checksum covers. This function therefore finds the first invalid batch, and
+// tries every value for each byte of the two fields.
 bool CorrectLengthOrMagic(const FrameCodec& codec, const FrameHeader& header, std::string* frame) {
   absl::string_view rest = absl::string_view(*frame).substr(FrameHeader::kBytes);
   for (absl::string_view next = rest; const std::optional<wire::Batch> batch = wire::TakeBatch(&next); rest = next) {

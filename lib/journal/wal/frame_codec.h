@@ -1,9 +1,9 @@
 // File: journal/wal/frame_codec.h
 //
 // The format of the journal's segments: a header block, then groups of frames (docs/internals/formats/journal.md). A
-// frame carries its journal position, which is never reused, and its checksum covers the directory's id. Recovery
-// therefore rejects a frame if it is left over from before the segment was recycled, or if the disk wrote it to the
-// wrong place (F-D06).
+// frame carries its journal position, which is never reused, and its checksum covers the directory's id. Recovery can
+// therefore reject two kinds of stray frame (F-D06): old frames in a reused segment file, and frames that the disk
+// wrote to the wrong place.
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_JOURNAL_WAL_FRAME_CODEC_H_
@@ -38,8 +38,8 @@ struct SegmentHeader {
   // Recovery ignores the frames between `cancels_from` and `position`. A crash left those frames behind, and an earlier
   // recovery has already copied the intact ones.
   uint64_t cancels_from = 0;
-  // If set, the file extends at least one block beyond each group, unless the segment is full. Recovery can then detect
-  // a truncated file. Release 0.2 doesn't write that extra block.
+  // If set, the writer has kept at least one spare block in the file after the last group, unless the segment is full.
+  // If that block is missing, recovery knows that the file was truncated. Release 0.2 doesn't write that extra block.
   bool has_trailing_block = false;
 };
 std::string EncodeSegmentHeader(DirectoryId directory, const SegmentHeader& header);
@@ -96,16 +96,16 @@ class FrameCodec {
   uint32_t seed_;  // CRC of the directory id
 };
 
-// A batch's own CRC doesn't cover its leading bytes. This function appends those bytes of each batch to `heads`. Stops
-// at an incomplete batch.
+// Appends the first 21 bytes of each batch to `heads`. These are the bytes that the batch's own CRC doesn't cover.
+// Stops at an incomplete batch.
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads);
 
 // A frame's checksum covers its header and the first 21 bytes of each batch. After a mismatch the header can't be
 // trusted, so the affected partition is unknown. The functions below find the damaged byte.
 
-// Returns the header at the start of `bytes` with its magic and position corrected, if those two fields have at most
-// one wrong byte in total. The caller must verify the checksum, because the frame may be left from the segment's
-// earlier use.
+// Returns the header at the start of `bytes`, with its magic and position corrected. Returns nullopt if more than one
+// byte of these two fields is wrong. The caller must still verify the checksum, because the bytes may be an old frame
+// in a reused segment file.
 std::optional<std::string> CorrectMagicAndPosition(absl::string_view bytes, uint64_t position);
 
 // Returns the frame as it was written, if exactly one damaged byte explains its wrong checksum. That byte may be in the

@@ -110,8 +110,9 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::Next(uint64_t l
     const bool is_padding = padding->size() == next_group - end_ && IsZero(*padding);
     frame = FrameAt(next_group);
     if (!frame.ok()) return frame.status();
-    // A group's synced_through is the end of the previous group. If synced_through exceeds end_, the frames after end_
-    // were lost. If it equals end_, nothing was lost, even if the padding is damaged.
+    // In the next group's first frame, synced_through says where the previous group ended. If that is beyond end_, the
+    // frames after end_ were lost. If it is exactly end_, no frame was lost, even if the padding between the groups is
+    // damaged.
     if (!frame->has_value()) return std::nullopt;
     const uint64_t mark = (*frame)->header.synced_through;
     if (mark > end_ || (!is_padding && mark != end_)) return std::nullopt;
@@ -142,7 +143,8 @@ absl::StatusOr<bool> FrameScanner::HasBrokenSuccessor() {
   if (!IsZero(padding)) return true;
   const absl::string_view group = bytes->substr(padding.size());
   if (group.size() < FrameHeader::kBytes) return false;
-  // A new segment has only zeros here, and a recycled segment has stale frames that carry older journal positions.
+  // Unused space holds zeros in a new segment file, and old frames with earlier journal positions in a reused file.
+  // Neither counts as a damaged frame.
   if (IsZero(group.substr(0, FrameHeader::kBytes))) return !IsZero(group);
   return ReadLittleEndian<uint64_t>(group.data() + kOwnPositionAt) == next_group ||
          ReadLittleEndian<uint64_t>(group.data() + kFrameMarkAt) == end_;

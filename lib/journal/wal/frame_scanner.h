@@ -1,7 +1,7 @@
 // File: journal/wal/frame_scanner.h
 //
-// Reads the frames of one journal segment in order. The frames that were written together form a group, which is padded
-// with zeros up to the next block boundary. The scan ends at the first bytes that are neither a frame nor such padding.
+// Reads the frames of one journal segment in order. Frames are written in groups. Each group is padded with zeros up to
+// the next block boundary. The scan ends at the first bytes that are neither a frame nor such padding.
 //
 // The methods do blocking I/O. Only one thread at a time may call them.
 #ifndef QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_
@@ -52,7 +52,8 @@ class FrameScanner {
   absl::StatusOr<std::optional<Frame>> FrameAt(uint64_t position);
   // Fails if the frame is intact but its kind is unknown to this release.
   absl::Status CheckKind(absl::string_view head, uint64_t position);
-  // Whether there are signs of an unreadable frame, either at end() or at the start of the next group.
+  // Returns true if the bytes look like a damaged frame rather than unused space. The method checks the bytes at end()
+  // and at the start of the next group.
   absl::StatusOr<bool> HasBrokenSuccessor();
 
   const JournalSegment* const segment_;

@@ -211,10 +211,11 @@ uint64_t GroupWriter::Encode(uint64_t position) {
   return at;
 }
 
-// Writes slices_ to the active segment at `from`. Syncing a file that has grown takes twice as long, because the file
-// system must commit its own journal too. So a new segment is zero-filled ahead of the writes, in steps; a recycled
-// segment already has its blocks. At least one block follows each group, so that recovery notices a truncated file.
-// That block is written before the group, because the process may be killed between the two writes.
+// Writes slices_ to the active segment at `from`. This function also zero-fills the file ahead of the data, for two
+// reasons. First, a sync takes twice as long if the file has grown, because the file system must commit metadata too.
+// If the file grows in large steps, most syncs avoid that cost. Second, recovery expects at least one block after the
+// last group of frames, and otherwise concludes that the file was truncated. The zeros are written before the data, so
+// that this block exists even if the process is killed between the two writes.
 absl::Status GroupWriter::WriteSlices(uint64_t from) {
   uint64_t end = from;
   for (absl::string_view slice : slices_) end += slice.size();
@@ -250,8 +251,9 @@ absl::Status GroupWriter::Write() {
   // A block that holds something durable is never written again.
   QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
                     " written=", written_end_);
-  // A group that holds extent frames stays open until it is flushed, and new frames join it without padding. Extent
-  // frames are small, so padding each write to a whole block would waste much I/O.
+  // Normally, each write starts a new group at a block boundary. But if unflushed extent frames exist, the new frames
+  // directly follow them, in the same group. Extent frames are small, so padding each write to a whole block would
+  // waste much I/O.
   if (!has_unflushed_extents_) group_ = position_;
   const uint64_t begin = has_unflushed_extents_ ? written_end_ : position_;
   const uint64_t end = Encode(begin);

@@ -1,9 +1,9 @@
 // File: journal/wal/group_writer.h
 //
-// Writes the journal with group commit. The frames added since the last Write() form one group, which needs only one
-// gathered write and one sync, however many partitions it covers. The batches are written straight from their buffers,
-// without a copy. The group is applied to the catalog (the manifest of all partitions) only after the sync has
-// returned.
+// Writes the journal with group commit. The journal is the write-ahead log that all partitions share, and its entries
+// are called frames. The frames added since the last Write() form one group. A group needs only one gathered write and
+// one sync, however many partitions it covers. The batches are written straight from their buffers, without a copy. The
+// group is applied to the catalog (the manifest of all partitions) only after the sync has returned.
 //
 // The batches of busy partitions go to the DirectWriter instead, which writes them straight to their segments. The
 // group then gets only an extent frame that says where they are.
@@ -11,7 +11,7 @@
 // Only one group is in flight at a time, so a crash can tear only the last one. With FlushMode::kNone, a crash
 // can tear any of the groups that were written since the last sync.
 //
-// Only one thread at a time may use it, but any thread may call durable_end().
+// Only one thread at a time may use this class, but any thread may call durable_end().
 #ifndef QUORATE_JOURNAL_WAL_GROUP_WRITER_H_
 #define QUORATE_JOURNAL_WAL_GROUP_WRITER_H_
 
@@ -55,7 +55,8 @@ class GroupWriter {
   // Whether a frame of this partition was added, but isn't applied to the catalog yet.
   [[nodiscard]] bool Concerns(const PartitionKey& key) const;
   [[nodiscard]] bool IsRemoving(const PartitionKey& key) const;  // whether a removal is added but not yet written
-  // Returns true if an extent frame still awaits its flush, or if the added batches may yet turn into an extent frame.
+  // Returns true if an extent frame was written but not yet flushed. Also returns true if any added batches may go to
+  // the DirectWriter, and so produce an extent frame.
   [[nodiscard]] bool MayHaveExtents() const { return adds_extents_ || has_unflushed_extents_; }
 
   // Writes the added frames, without making them durable. Fails with kDiskFull if there is no space, and can then be

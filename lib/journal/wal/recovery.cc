@@ -51,8 +51,8 @@ struct PendingFrame {
   std::string extent_damage;     // set if the frame points to batches that were durable but are missing
 };
 
-// Returns the last offset of a batch whose CRC is wrong, and whose header may be wrong too. `rest` holds the frame's
-// bytes after that batch.
+// Returns the most likely last offset of a batch that fails its CRC check. The batch's header can't simply be trusted,
+// because the damage may be in the header. `rest` holds the frame's bytes after that batch.
 int64_t LastOffsetOfDamaged(const wire::Batch& batch, absl::string_view rest) {
   if (rest.size() >= wire::kBatchHeaderBytes) return wire::ReadBatchHeader(rest.data()).base_offset - 1;
   wire::BatchHeader repaired = batch.header;
@@ -206,15 +206,16 @@ absl::Status Recovery::LoadCatalog() {
   return absl::OkStatus();
 }
 
-// Shrinks the journal's size limit on a small volume. The volume's size counts only the space that this directory could
-// fill: the free bytes, plus the bytes in partitions and journal files.
+// Shrinks the journal's size limit on a small volume. Only the space that this directory could fill counts as the
+// volume's size. That is the free space, plus the size of the partitions and of the journal files.
 void Recovery::FitToVolume(uint64_t file_bytes) {
   const absl::StatusOr<uint64_t> free =
       options_.journal_bytes > options_.journal_bytes_min ? files_->FreeBytes(options_.path) : UINT64_MAX;
   if (free.ok() && *free / kVolumePerJournal < options_.journal_bytes) {
     uint64_t volume = *free + file_bytes;
     for (const auto& [key, log] : out_.catalog.partitions) volume += log.TotalBytes() - log.RunBytes();
-    // Coarse steps keep the segments' size the same from start to start, so that their files can be recycled.
+    // Round the limit down to a multiple of `step`, so that a small change in free space doesn't change the segment
+    // size at the next start. The existing segment files can then be reused.
     const uint64_t step = std::max<uint64_t>(options_.journal_bytes_min / 4, 1);
     const uint64_t fitted = std::max(volume / kVolumePerJournal / step * step, options_.journal_bytes_min);
     if (fitted < options_.journal_bytes) {
@@ -270,8 +271,8 @@ absl::Status Recovery::ReplayAll() {
         Reason::kCorruption, Outcome::kNotApplied,
         absl::StrCat(options_.path, " has lost the quorate-journal file with position ", replay_from_, kRemedy));
   }
-  // A segment's header cancels the frames of earlier segments from position `cancels_from` on. So each segment is valid
-  // only up to the lowest `cancels_from` among the later segments.
+  // Each segment's header has a position `cancels_from`. In all earlier segments, the frames at or after that position
+  // are invalid. So replay each segment only up to the lowest `cancels_from` of the later segments.
   std::vector<uint64_t> limits(old_.size());
   uint64_t limit = UINT64_MAX;
   for (size_t i = old_.size(); i-- > 0;) {
@@ -423,10 +424,11 @@ void Recovery::MarkMissingDirectories() {
 }
 
 // Batches that are written straight to their partition's segment get only an "extent" frame in the journal, which
-// points to them. This function checks the extents above mark_, and makes their batches durable. Readers and the
-// background Scrubber check the older extents.
+// points to them. This function checks that the batches of the pending extent frames exist, and makes those batches
+// durable. Readers and the background Scrubber check the older extents.
 absl::Status Recovery::VerifyExtents() {
-  // The position of each partition's last change. That change may have removed the batches of earlier extents.
+  // The position of each partition's last change frame. A change, such as a truncation, may have removed the batches
+  // that an earlier extent points to.
   std::map<PartitionKey, uint64_t> last_changes;
   for (const PendingFrame& frame : pending_) {
     if (frame.header.kind == FrameKind::kChange) last_changes[frame.header.key] = frame.header.position;
@@ -494,9 +496,9 @@ bool Recovery::HasBrokerEpoch() const {
   return epoch >= 0;
 }
 
-// Called when acknowledged records may have been lost. Once the pending frames are copied, a later recovery can no
-// longer detect that loss. So this function records the loss in a frame that erases the broker epoch. A missing epoch
-// means that the directory may be incomplete.
+// Called when acknowledged records may have been lost. Adds a frame that erases the stored broker epoch. A directory
+// without a broker epoch counts as possibly incomplete. The loss must be recorded now, because its traces disappear
+// when the pending frames are copied to a new segment.
 void Recovery::RevokeBrokerEpoch() {
   options_.log_sink->Write(LogLevel::kWarning, "journal",
                            absl::StrCat("event=last_write_dropped path=", options_.path,
@@ -583,7 +585,9 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   }
   target->filled = RoundUp(at, kBlockBytes);
   std::string padding(target->filled - at, '\0');
-  if (target->filled < target->capacity) {  // the marker may precede the sync, as the rename follows both
+  // A sync marker is normally written after the sync. Here it can be written before, because recovery ignores the file
+  // until the rename below.
+  if (target->filled < target->capacity) {
     padding.resize(padding.size() + kBlockBytes);
     codec_.EncodeSyncMarker(target->position + target->filled, target->position + at, &padding[target->filled - at]);
   }
@@ -618,8 +622,8 @@ void Recovery::SortSegments() {
   uint64_t needed = UINT64_MAX;
   for (const WrittenCatalog& catalog : out_.catalogs) needed = std::min(needed, catalog.needs_from);
   for (OldSegment& segment : old_) {
-    // A segment without a header holds nothing. A segment with a header stays even if it has no frames, because the
-    // header cancels earlier frames.
+    // A segment without a header holds nothing. A segment with a header is kept even if it has no frames, because its
+    // `cancels_from` tells recovery to ignore invalid frames in earlier segments.
     const bool useless =
         segment.file.end() <= needed || (!segment.header.has_value() && segment.file.position >= out_.durable_end);
     if (useless) {

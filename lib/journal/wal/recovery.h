@@ -1,9 +1,10 @@
 // File: journal/wal/recovery.h
 //
 // Recovers the journal after a clean shutdown or a crash (docs/internals/formats/journal.md). Recovery loads the newest
-// intact catalog (a checkpoint of all partitions), and replays the journal's frames after it. Some frames may be
-// readable from the page cache without being on disk (F-D09). Recovery copies such frames into a new segment before it
-// relies on them.
+// intact catalog (a checkpoint of all partitions), and replays the frames (journal entries) that were written after
+// that checkpoint. After a failed sync, the last frames may be readable from the page cache although they aren't on
+// disk (F-D09). Recovery therefore copies the frames that may not be durable into a new segment, and syncs that
+// segment.
 //
 // Recovery blocks, and must run before anything else uses the directory.
 #ifndef QUORATE_JOURNAL_WAL_RECOVERY_H_
@@ -29,8 +30,10 @@ struct RecoveredJournal {
   // The new segment into which recovery copied frames; nullopt if it copied none. Writing continues in this segment.
   std::optional<JournalSegment> active;
   bool ends_in_last_segment = false;  // `durable_end` lies in the newest segment file, so writing may continue there
-  bool must_revoke_epoch = false;     // the broker epoch is revoked in memory, but there was no space to record that
-  uint64_t write_position = 0;        // the position of the next frame, or of the next segment if `active` is nullopt
+  // Recovery erased the stored broker epoch, because acknowledged records may be lost. The disk was too full to make
+  // that durable, so the caller must write the change.
+  bool must_revoke_epoch = false;
+  uint64_t write_position = 0;  // the position of the next frame, or of the next segment if `active` is nullopt
 };
 
 // Recovers the journal. It also lowers `journal_bytes` and `segment_bytes` in `options` to fit the volume.

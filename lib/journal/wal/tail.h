@@ -35,7 +35,7 @@ class Tail {
     Offset high_watermark;
     bool watermark_is_new = false;  // high_watermark has risen since it was last written to the journal
     bool removed = false;           // the partition counts as gone, though its removal isn't on disk yet
-    int changing = 0;               // truncations and imports in flight; while there are any, `end` may change
+    int changing = 0;               // number of truncations and imports in flight, which may change `end`
     uint64_t call = 0;              // number of the last call that removed the partition or appended to it
     Offset known_from;              // `entries` has all batches from this offset on
     std::vector<Entry> entries;     // entries before index `begin` are evicted
