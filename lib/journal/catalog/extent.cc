@@ -81,8 +81,7 @@ absl::Status ExtentVerifier::Verify(const std::string& directory, const Extent& 
   if (IsMissingFile(file.status())) return CorruptionError(path, position, "the file is gone");
   if (!file.ok()) return file.status();
   if (absl::Status status = (*file)->ReadAt(position, extent.batches.bytes, &bytes_); !status.ok()) return status;
-  if (!HasBatchesOf(extent, bytes_))
-    return CorruptionError(path, position, "the batches aren't those that were written");
+  if (!HasBatchesOf(extent, bytes_)) return CorruptionError(path, position, "the batches differ from what was written");
   if (!rewrites) return absl::OkStatus();
   return rewritten_.try_emplace(path, *std::move(file)).first->second->WriteAt(position, {bytes_});
 }

@@ -155,7 +155,7 @@ absl::Status LogReader::CheckReadable(const PartitionKey& key, Offset from) cons
     absl::Status error =
         MakeError(Reason::kCorruption, Outcome::kNotApplied,
                   absl::StrCat("the offsets from ", damaged->begin.value(), " to ", damaged->end.value() - 1, " of ",
-                               log->topic, "-", key.partition, " are damaged; last finding: ", log->damage));
+                               log->topic, "-", key.partition, " are damaged; latest cause: ", log->damage));
     SetDamagedOffset(from, &error);
     return error;
   });
