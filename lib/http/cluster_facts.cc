@@ -109,8 +109,9 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
   }
 }
 
-// Reports each certificate that expires within 14 days, or within a fifth of its validity period if that is shorter.
-// With a fixed 14 days, a short-lived certificate would be reported before its automatic renewal is due.
+// Reports each certificate that expires within 14 days. For a short-lived certificate, the notice period is only a
+// fifth of its lifetime: a 10-day certificate is reported 2 days before it expires. Otherwise a short-lived certificate
+// would be reported before its automatic renewal is due.
 void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* problems) {
   constexpr absl::Duration kNoticeMax = absl::Hours(24 * 14);
   for (const CertificateFacts& certificate : facts.certificates) {
@@ -234,8 +235,8 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
 
 DiskFacts::Space DiskFacts::space() const {
   if (free_bytes < 0) return Space::kEnough;
-  // Once the disk has been full, the broker keeps refusing records until the free space exceeds the reserve by an
-  // eighth.
+  // After a disk has filled up, the broker refuses records until the free space exceeds 9/8 of the reserve. So the disk
+  // counts as full up to that level.
   if (free_bytes - reserve_bytes <= reserve_bytes / 8) return Space::kFull;
   const int64_t margin = total_bytes > 0 ? total_bytes / 100 * kLowDiskPercent : reserve_bytes;
   return free_bytes - reserve_bytes < margin ? Space::kLow : Space::kEnough;

@@ -1,8 +1,8 @@
 // File: http/cluster_facts.h
 //
 // Defines the facts that describe a cluster's health, and the rules that turn those facts into a list of problems. A
-// node gathers the facts from its own state, and CheckHealth gathers them through an AdminClient. Both apply the same
-// rules, so both report a fault in the same way.
+// node gathers the facts from its own state, and CheckHealth gathers them through an AdminClient. The node and
+// CheckHealth apply the same rules, so they report a fault in the same way.
 //
 // A new kind of problem needs a fact here, a name in kProblemKinds, and a rule in FindProblems.
 //
@@ -44,7 +44,7 @@ struct PartitionFacts {
     std::set<NodeId> missing = {};           // the brokers whose replicas are offline or outside the ISR
   };
 
-  // An under-replicated partition whose leader is alone in the ISR, so no other replica can take over.
+  // An under-replicated partition in which the leader is the only ISR member. No other replica can take over from it.
   struct LoneLeader {
     std::string topic = {};
     int32_t index = 0;
@@ -80,8 +80,9 @@ struct DiskFacts {
   int64_t reserve_bytes = 0;  // records are refused when `free_bytes` falls to this value
 };
 
-// Describes the certificate whose expiry would make a listener's TLS fail. In the listener's own chain, that is the
-// certificate that expires first. In the listener's trust store, it is the certificate that expires last.
+// The validity period of one certificate of a TLS listener. For the listener's own chain, this struct describes the
+// certificate that expires first, because that expiry breaks the chain. For the listener's trust store, it describes
+// the certificate that expires last, because no certificate is trusted after that expiry.
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};
@@ -107,7 +108,7 @@ struct ClusterFacts {
   std::vector<CertificateFacts> certificates = {};
   absl::Time now = {};  // the time against which certificates are checked
   // Partitions, such as "orders-3", in which a long transaction holds back consumers. Each broker reports at most one
-  // such partition, and only a partition that it leads.
+  // of the partitions that it leads.
   std::vector<std::string> held_partitions = {};
 };
 

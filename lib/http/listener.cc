@@ -37,8 +37,9 @@ bool MayRetry() { return errno == EAGAIN || errno == EINTR; }
 }  // namespace
 
 struct Listener::Connection {
-  // kDraining begins once the response has been sent. The listener then discards input until the client closes.
-  // Closing a socket with unread input would reset the connection, and the client could lose the response.
+  // A connection enters kDraining once its response has been sent. In that state, the listener discards input until the
+  // client closes. Closing a socket with unread input would reset the connection, and the client could lose the
+  // response.
   enum class State : uint8_t { kReading, kHandling, kWriting, kDraining };
 
   void Respond(std::string response) {
@@ -170,8 +171,8 @@ bool Listener::Handshake(Connection* connection) {
         LogLevel::kWarning, "net",
         absl::StrCat("event=tls_handshake_failed port=", port_, " error=\"", step.status().message(), "\""));
   }
-  // After a failed handshake, don't wait for a request. Discard the client's input instead of closing the connection,
-  // so that the client receives the TLS alert or the HTTP refusal.
+  // After a failed handshake, don't wait for a request. But don't close the connection yet either, or the client might
+  // lose the TLS alert or the HTTP refusal. The listener discards the client's input until the client closes.
   connection->tls = nullptr;
   if (connection->state != Connection::State::kWriting) connection->Respond("");
   return true;
@@ -280,9 +281,9 @@ class MemoryStream final : public httplib::Stream {
   std::string output_;
 };
 
-// Removes the byte ranges from the request. Also removes every encoding except gzip from Accept-Encoding. A client
-// could otherwise multiply the response's size by repeating a range, or demand Brotli, which takes seconds for a large
-// response.
+// Removes two request options that a client could abuse. The first is byte ranges: by repeating a range, a client could
+// multiply the response's size. The second is every encoding except gzip: Brotli, for example, takes seconds to
+// compress a large response.
 void DropCostlyOptions(httplib::Request& request) {
   request.ranges.clear();
   const bool takes_gzip = absl::StrContains(request.get_header_value("Accept-Encoding"), "gzip");

@@ -2,8 +2,8 @@
 //
 // Serves HTTP on one port, one request per connection. A single I/O thread reads and writes all connections, so a slow
 // client doesn't occupy a thread. The I/O thread responds to health checks itself, so they never wait behind a metrics
-// scrape. A worker thread handles all other requests. The number of connections, the size of a request, and the time to
-// read a request or write a response are all bounded.
+// scrape. A worker thread handles all other requests. The listener limits the number of connections and the size of a
+// request. It also limits the time for reading a request and for writing a response.
 //
 // Signals are masked on the I/O thread and the worker thread. Don't destroy the listener on either thread.
 #ifndef QUORATE_HTTP_LISTENER_H_
@@ -37,8 +37,8 @@ namespace quorate::http {
 
 // ---- Protocol -------------------------------------------------------------------------------------------------------
 //
-// A Responder turns the bytes of one HTTP request into the bytes of its response, using cpp-httplib. It touches no
-// socket, so the listener alone decides how long a client may take and how much it may send.
+// A Responder turns the bytes of one HTTP request into the bytes of its response, using cpp-httplib. A Responder never
+// touches a socket. The Listener does all I/O, and therefore enforces all time and size limits.
 //
 // Thread-safe.
 

@@ -41,7 +41,8 @@ std::string PrometheusText(const Metrics& metrics);
 //
 // The functions keep no state, so any thread may call them.
 
-// Lists only the topics and groups whose names contain `filter`. Partitions are listed for the topic named `opened`.
+// Lists only the topics and groups whose names contain `filter`. If `opened` names a topic, the JSON also lists that
+// topic's partitions.
 std::string StatusJson(const Snapshot& snapshot, absl::string_view filter, absl::string_view opened);
 
 }  // namespace quorate::http

@@ -14,8 +14,8 @@
 namespace quorate::http {
 namespace {
 
-constexpr size_t kRowsMax = 100;    // limits the topic list and the group list
-constexpr size_t kOpenedMax = 200;  // limits the partition list of the topic that the user has opened
+constexpr size_t kRowsMax = 100;    // the most rows in the topic list, and in the group list
+constexpr size_t kOpenedMax = 200;  // the most partitions listed for a topic that the user has expanded
 // The status page draws each topic's health as a bar of at most this many cells. A cell that covers several partitions
 // shows the worst health among them.
 constexpr int64_t kCellsMax = 60;
@@ -63,7 +63,8 @@ std::string ProblemsJson(const Snapshot& snapshot) {
   return Array(items);
 }
 
-// Uses the leader's description of the quorum if there is one, because only the leader knows the voters' progress.
+// Prefers the leader's description of the quorum to this node's own description, because only the leader knows the
+// voters' progress.
 std::string QuorumJson(const Snapshot& snapshot) {
   const bool from_leader = snapshot.facts.quorum.has_value();
   const QuorumDescription& quorum = from_leader ? *snapshot.facts.quorum : snapshot.own_quorum;

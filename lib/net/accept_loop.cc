@@ -34,8 +34,8 @@ constexpr absl::string_view kHttp1Refusal =
     "This is the gRPC port of a quorate node; it doesn't speak HTTP/1. Use the quorate command-line tools, a gRPC "
     "client or, where the node is a broker, a Kafka client.\n";
 
-// A fatal alert, handshake_failure (RFC 8446, section 6). Kafka's clients report this alert at once. If the connection
-// just broke, they would keep retrying.
+// The fatal TLS alert handshake_failure (RFC 8446, section 6). Kafka's clients report this alert at once. If the loop
+// only closed the connection, the clients would keep retrying.
 constexpr absl::string_view kTlsRefusal("\x15\x03\x01\x00\x02\x02\x28", 7);
 
 constexpr int kAcceptsPerRound = 64;
@@ -52,8 +52,9 @@ constexpr size_t kShownBytesMax = 12;
 
 bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS; }
 
-// Whether a client that sent plaintext can recognize a TLS alert. Only quorate's nodes and admin clients can. Kafka's
-// client would read the alert as a huge length, and run out of memory.
+// Returns true if a client that sent plaintext to a TLS port would understand a TLS alert in response. Only quorate's
+// nodes and admin clients understand the alert. Kafka's client would read the alert as a huge frame length, and run out
+// of memory.
 bool UnderstandsTlsAlert(absl::string_view first_bytes) {
   constexpr absl::string_view kSniffedAdminClientId = "quorate-ad";
   const WireProtocol protocol = Sniff(first_bytes);
@@ -274,8 +275,8 @@ void AcceptLoop::ReleaseSlot(Pending* pending) {
   }
 }
 
-// Drops the oldest of the connections that exceed the client limit. If the loop dropped the newest instead, connections
-// that send nothing could lock out another node.
+// Drops the oldest of the connections that exceed the client limit. If the loop dropped the newest connection instead,
+// idle connections could fill all the slots, and another node could never connect.
 void AcceptLoop::DropOldestOverflow() {
   const auto oldest = std::find_if(pending_.begin(), pending_.end(),
                                    [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
@@ -289,9 +290,9 @@ void AcceptLoop::DropOldestOverflow() {
   pending_.erase(oldest);
 }
 
-// Handles a shortage of descriptors. The loop closes its spare descriptor, which lets it accept the queued connection
-// and close that connection. The client thus fails now instead of timing out. Then the loop backs off before it accepts
-// again.
+// Handles a shortage of descriptors. The loop closes its spare descriptor. With the freed descriptor, it accepts one
+// queued connection and closes that connection at once. The client thus fails now instead of timing out. Then the loop
+// backs off before it accepts again.
 void AcceptLoop::OnAcceptFailure(int error) {
   ++accept_failures_;
   if ((error == EMFILE || error == ENFILE) && reserve_fd_ >= 0) {
@@ -358,8 +359,8 @@ bool AcceptLoop::FailHandshake(Pending* pending, const absl::Status& why) {
   // A client such as a health check may complete the handshake and then disconnect. That isn't a failed handshake.
   if (pending->secured && absl::IsUnavailable(why)) return GiveUp(pending);
   ++failed_handshakes_;
-  // The log is throttled per error text. Remove the quoted certificate subject from that text, or a client could flood
-  // the log by varying the subject.
+  // Log lines are throttled by a key, which here is the error text. Remove the quoted certificate subject from the key.
+  // Otherwise a client could flood the log by varying its subject.
   const absl::string_view text = why.message();
   const size_t quote = text.find(" '");
   Log(quote == absl::string_view::npos ? std::string(text)

@@ -2,17 +2,19 @@
 //
 // A listening port. It accepts connections, reads their first bytes, and passes each to its protocol's handler.
 //
-// gRPC's listener isn't used, because version 1.51 never accepts again once accept() has run out of descriptors (the
-// class of CVE-2023-4785). This loop backs off and recovers. It also keeps one spare descriptor, so that it can refuse
-// a client when descriptors run out, instead of leaving the client to hang. Finally, the loop limits connections per
-// address, responds to HTTP/1 on the wrong port, and lets several protocols share a port.
+// quorate doesn't use gRPC's own listener. In gRPC 1.51, that listener stops accepting for good once accept() has run
+// out of descriptors (a bug like CVE-2023-4785). This loop backs off and recovers. It also keeps one spare descriptor,
+// so that it can refuse a client when descriptors run out, instead of leaving the client to hang. Finally, the loop
+// limits connections per address, responds to HTTP/1 on the wrong port, and lets several protocols share a port.
 //
-// One thread polls the listening socket, a wake-up eventfd and the connections that have sent nothing yet. Such a
-// silent connection thus costs a descriptor, never a thread (F-X03). On a port that serves Kafka, a silent connection
-// counts as a Kafka client and has the same idle timeout. If the limit on Kafka clients is reached, a new connection
-// gets only a short time to show that it comes from another node or a quorate tool. TLS handshakes run on this thread
-// too, so a flood of handshakes takes at most one core, and never occupies a thread that serves records. Once a handler
-// has taken a connection, the loop only counts it against the limits (ConnectionRegistry).
+// One thread polls the listening socket, a wake-up eventfd, and the connections that have sent nothing yet. A silent
+// connection therefore costs a descriptor, but never a thread (F-X03). On a port that serves Kafka, a silent connection
+// counts as a Kafka client, and has a Kafka client's idle timeout. If the limit on Kafka clients is reached, a new
+// connection may still come from another node or a quorate tool. The loop waits a short time for that connection's
+// first bytes, and then closes it.
+// TLS handshakes run on the loop's thread too. A flood of handshakes therefore takes at most one core, and never
+// occupies a thread that serves records. After a handler has taken a connection, the loop no longer reads from it, and
+// only counts it against the connection limits (ConnectionRegistry).
 //
 // Call Start and Stop from one thread, and counters() from any. The protocol handlers run on the loop's thread.
 #ifndef QUORATE_NET_ACCEPT_LOOP_H_
@@ -116,7 +118,7 @@ class ConnectionHandler {
 };
 
 struct AcceptLoopOptions {
-  Endpoint bind;  // an empty host: all addresses, IPv4 and IPv6
+  Endpoint bind;  // an empty host binds all addresses, both IPv4 and IPv6
   int connections_max = 0;
   int connections_per_address_max = 0;
   absl::Duration handshake_timeout;
@@ -142,10 +144,10 @@ class AcceptLoop {
   struct Counters {
     uint64_t accepted = 0;
     uint64_t handed_over = 0;
-    uint64_t refused_cap = 0;         // over a connection limit
-    uint64_t refused_protocol = 0;    // garbage, HTTP/1, TLS to a plain port, Kafka where none is served
-    uint64_t handshake_timeouts = 0;  // sent too little in time, or closed early
-    uint64_t accept_failures = 0;     // EMFILE and the like
+    uint64_t refused_cap = 0;         // connections refused because a connection limit was reached
+    uint64_t refused_protocol = 0;    // connections refused because the port doesn't serve their protocol
+    uint64_t handshake_timeouts = 0;  // connections that timed out or closed before their protocol was known
+    uint64_t accept_failures = 0;     // accept() calls that failed for lack of descriptors or memory
     int64_t live = 0;                 // open connections, as of the last check
     uint64_t failed_handshakes = 0;   // TLS handshakes that failed
   };
@@ -172,8 +174,8 @@ class AcceptLoop {
   // The limit against which a connection of unknown protocol counts. kRegistry is the port's own limit, and kClient is
   // the Kafka handler's client limit. kOverflow is a small allowance for connections over the client limit.
   enum class Slot : uint8_t { kRegistry, kClient, kOverflow };
-  // The `listen` callback of ConnectionHandler::ListenWhenReady reaches the loop through this struct. Calling `listen`
-  // is therefore safe even after the loop is destroyed.
+  // Holds the pointer through which the `listen` callback of ConnectionHandler::ListenWhenReady calls the loop. Stop
+  // clears the pointer, so calling `listen` is safe even after the loop is destroyed.
   struct ListenGate {
     std::mutex mutex;
     AcceptLoop* loop = nullptr;  // null once the loop is stopped
@@ -189,7 +191,7 @@ class AcceptLoop {
     bool wants_write = false;         // the handshake waits until the socket is writable
     absl::Duration silence_max;       // the longest wait for the protocol's first byte
     Instant deadline;
-    bool draining = false;  // refused; waits for the client to close, so that the response isn't lost
+    bool draining = false;  // a refusal was sent, and the loop waits for the client to close
     size_t drained = 0;
   };
   using PendingList = std::list<Pending>;

@@ -3,9 +3,10 @@
 // Limits the total memory of the requests on all connections. While the limit is exceeded, the sockets aren't read, so
 // clients see a slow server instead of a broken connection.
 //
-// A reader is a connection that receives frames. If partial frames held all the memory, no reader could finish. So one
-// reader at a time may exceed the limit, until its request is done. Usage is thus at most one frame above the limit,
-// plus the small frames that FrameStream reads outside the budget.
+// A reader is a connection that receives requests, each as one frame. Partly received frames could fill the whole
+// budget, and then no reader could complete its frame. To prevent that deadlock, one reader at a time may exceed the
+// limit, until its request has been handled. Memory use is thus at most one frame above the limit, plus the small
+// frames that FrameStream reads even when the budget is full.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_BYTE_BUDGET_H_
@@ -28,12 +29,12 @@ class ByteBudget {
   explicit ByteBudget(size_t limit) : limit_(limit) {}
 
   [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
-  // Call when the budget is full. Returns true if `reader` may continue reading. That is so if space has been freed
-  // meanwhile, or if `reader` is in the middle of a frame and no other reader exceeds the limit. Otherwise returns
-  // false, and `again` runs once there is space, on the thread that released the space.
+  // Call when the budget is full. Returns true if `reader` may continue reading, which happens in two cases. Either
+  // space has been freed meanwhile, or `reader` is in the middle of a frame and no other reader exceeds the limit.
+  // Otherwise returns false. The thread that later frees space then runs `again`.
   bool EnterOrWait(const void* reader, bool in_frame, Task again);
-  // Call when `reader` completes a frame. If the reader held the right to exceed the limit, that right passes to
-  // `share`, the completed frame's part of the budget.
+  // Call when `reader` completes a frame. `share` holds the completed frame's bytes. If the reader was allowed to
+  // exceed the limit, no other reader may do so until `share` is destroyed.
   void EndFrame(const void* reader, BudgetShare* share);
   // Call when `reader` drops its partial frame. The reader gives up the right to exceed the limit.
   void Leave(const void* reader);

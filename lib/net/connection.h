@@ -22,8 +22,8 @@ struct Connection {
   std::string peer = {};         // "127.0.0.1:54321" or "[::1]:54321"
   // Without TLS this is null. Otherwise every byte must pass through the session, so never read or write `fd`.
   std::shared_ptr<TlsSession> tls = {};
-  // If the peer presented a verified certificate, this is "User:" followed by the certificate's subject, after the
-  // principal mapping rules are applied.
+  // The peer's principal. If the peer presented a verified certificate, this is "User:" followed by a user name. The
+  // principal mapping rules derive that name from the certificate's subject.
   std::string principal = kAnonymousPrincipal;
 };
 

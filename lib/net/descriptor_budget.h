@@ -28,15 +28,16 @@ class DescriptorBudget {
   [[nodiscard]] int clients() const { return Part(2); }
   // Segment and index files that the storage layer (the journal) keeps open.
   [[nodiscard]] int journal_files() const { return Part(8); }
-  // Segments that unsent responses keep open.
+  // Segment files that stay open because an unsent response refers to them.
   [[nodiscard]] int response_files() const { return Part(32); }
   // Kafka connections from other brokers, and connections on controller listeners.
   [[nodiscard]] int cluster_connections() const { return Part(16); }
   // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
   // The node accepts some connections beyond the clients() limit, because a new connection may come from another node.
-  // Each listener may hold this many extra connections whose protocol is still unknown. The Kafka server may also hold
-  // this many extra connections whose first request hasn't arrived.
+  // This method returns the limit on those extra connections. Each listener applies the limit to connections whose
+  // protocol is still unknown. The Kafka server applies the limit again, to connections whose first request hasn't
+  // arrived.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 
  private:

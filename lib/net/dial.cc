@@ -85,7 +85,7 @@ class DialImpl final : public Dial, public std::enable_shared_from_this<DialImpl
 };
 
 void DialImpl::Begin() {
-  if (done_ == nullptr) return;  // Cancel may overtake Start
+  if (done_ == nullptr) return;  // Cancel has already ended the dial
   std::error_code not_an_address;
   const asio::ip::address address = asio::ip::make_address(to_.host, not_an_address);
   if (!not_an_address) {
@@ -151,8 +151,8 @@ void DialImpl::TryNext() {
                       [self = shared_from_this(), attempt](std::error_code) { self->OnConnected(attempt); });
 }
 
-// On loopback, if nothing listens on a port, the kernel may pick that same port as the source. The socket is then
-// connected to itself.
+// Detects a TCP self-connection. When a socket connects to an unused loopback port, the kernel may pick that same port
+// as the source port. The socket is then connected to itself.
 bool IsConnectedWithItself(int socket) {
   sockaddr_storage here{};
   sockaddr_storage there{};

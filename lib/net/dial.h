@@ -26,7 +26,7 @@ class TlsContext;
 struct Dialled {
   absl::Status status;    // OK, or kUnreachable with the error of the last address tried
   Connection connection;  // valid only if `status` is OK; the callback owns the descriptor
-  bool refused = false;   // every address refused the connection: the listening process is gone
+  bool refused = false;   // true if every address refused the connection, so no process listens there
   // The server responded, but TLS failed for a reason that a retry can't fix, such as a bad certificate. With TLS 1.3,
   // the server checks the client's certificate only after the dial has succeeded. A rejected client certificate
   // therefore doesn't set this flag. Instead, the connection later closes with Unauthenticated.
@@ -34,11 +34,11 @@ struct Dialled {
 };
 
 struct DialOptions {
-  absl::Duration timeout = {};           // includes the handshake
+  absl::Duration timeout = {};           // covers the whole dial, including the TLS handshake
   std::shared_ptr<TlsContext> tls = {};  // null without TLS
   std::string server_name = {};          // the name that the certificate must have; empty means the dialled host
-  bool http2 = false;                    // the handshake offers "h2"
-  Names* names = Names::System();        // outlives the dial
+  bool http2 = false;                    // if true, the TLS handshake offers HTTP/2 ("h2") through ALPN
+  Names* names = Names::System();        // the DNS resolver; it must outlive the dial
 };
 
 class Dial {

@@ -24,8 +24,8 @@ constexpr uint32_t kTlsAlertStart = 0x1503;
 constexpr size_t kLargeFrameBytes = 32u << 10;
 // Buffers below this size aren't pooled. The allocator reuses them anyway, and a pool would only fragment the heap.
 constexpr size_t kReusedFrameBytesMin = 128u << 10;
-// The pool keeps at most this many bytes of unused buffers. That is enough for a follower's fetch response, or for the
-// frames that the broker's cache of recent batches releases at once.
+// The pool keeps at most this many bytes of unused buffers. That is enough for one fetch response to a follower. It is
+// also enough for the frames that are freed together when the broker evicts recent batches from its cache.
 constexpr size_t kIdleFrameBytesMax = 12u << 20;
 // A frame gets its whole buffer up front if the peer has already sent a frame of similar length. For a frame longer
 // than kUsualFrameBytesMax, the buffer always starts small and grows as the bytes arrive.
@@ -55,7 +55,8 @@ class FrameBuffer {
   size_t capacity_ = 0;
 };
 
-// The pool that all readers of the process share. It is freed when the last reader is destroyed.
+// The pool of frame buffers. All FrameReaders of the process share one pool, which is freed with the last reader that
+// uses it.
 class FrameBuffers : public BufferPool<FrameBuffer> {
  public:
   FrameBuffers() : BufferPool(kIdleFrameBytesMax) {}

@@ -1,9 +1,10 @@
 // File: net/frame_reader.h
 //
 // Splits a byte stream into frames that begin with a four-byte length. The length is checked before memory is
-// allocated. A frame's buffer is limited to the largest of three sizes: 64 KiB, four times the part of the frame that
-// has arrived, and four times the longest earlier frame. So a peer that announces a gigabyte and sends nothing costs
-// almost nothing. And if a peer sends frames of similar sizes, its buffers start large enough and never have to grow.
+// allocated. A frame's buffer starts small and grows as the bytes arrive. So a peer that announces a gigabyte and sends
+// nothing costs almost nothing. The buffer may always have 64 KiB, or four times the bytes that have arrived. It may
+// also have four times the length of the longest earlier frame. So if a peer sends frames of similar sizes, their
+// buffers start large enough and never have to grow.
 //
 // Each frame has its own reference-counted buffer, so record batches can point into it on their way to the log. A small
 // frame is copied into its buffer once. For a large frame, only the start is copied, and the rest is read directly into
@@ -38,7 +39,7 @@ class FrameReader {
  public:
   explicit FrameReader(size_t frame_bytes_max) : frame_bytes_max_(frame_bytes_max) {}
 
-  // Applies to lengths that haven't been read yet.
+  // The new limit applies to every frame whose length prefix hasn't been read yet.
   void set_frame_bytes_max(size_t bytes) { frame_bytes_max_ = bytes; }
   // While memory is short, the reader sizes a buffer only by the bytes that have arrived, and ignores earlier frames.
   void set_memory_is_short(bool is_short) { memory_is_short_ = is_short; }
@@ -56,7 +57,8 @@ class FrameReader {
   // Whether a frame is partly read, and how much memory it holds.
   [[nodiscard]] bool in_frame() const { return buffer_ != nullptr || length_bytes_ > 0; }
   [[nodiscard]] size_t memory() const { return capacity_; }
-  // Whether the current frame (between frames, the last one) is large enough to be read in place instead of copied.
+  // Whether the current frame is large enough to be read directly into its own buffer. Between two frames, the result
+  // describes the previous frame.
   [[nodiscard]] bool has_large_frames() const;
 
  private:

@@ -27,11 +27,12 @@ namespace {
 constexpr int kReadsPerTurn = 8;
 // A partly received frame must grow by this much in each FrameStreamOptions::frame_period.
 constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
-// Input up to this size is read even when the budget is full. The limit on requests in flight bounds the memory that
-// such input can hold.
+// The stream reads input of up to this size even when the request memory budget is full. Such small requests can't use
+// up the memory, because the number of requests in flight is limited.
 constexpr size_t kSmallReadBytes = 4096;
-// A read can run past the current frame into the next one, and those extra bytes must be copied. While frames are
-// large, this constant limits the extra bytes.
+// A read can run past the end of the current frame, into the next frame. The bytes of the next frame must then be
+// copied to their own buffer. While the peer sends large frames, a read takes at most this many bytes of the next
+// frame.
 constexpr size_t kNextFrameBytes = 2048;
 // How long a closing connection waits for its last responses to reach the peer, and how often it checks.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
@@ -50,7 +51,7 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
     std::error_code error;
     socket_.emplace(io_->context).assign(connection.fd, error);
     if (!error) return;
-    // The kernel has no memory to watch the socket. Start reports the error.
+    // The kernel has no memory to add the socket to epoll. The receiver gets this error once Start is called.
     ::close(connection.fd);
     not_watched_ = absl::ResourceExhaustedError(absl::StrCat("epoll_ctl: ", error.message()));
   }
@@ -83,7 +84,8 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
  private:
   // The reason why reading is paused.
   enum class Stop : uint8_t { kNone, kReceiver, kOutput, kBudget, kForGood };
-  // The state of a partly received frame at the start of a frame period, and at the last check.
+  // Tracks how fast a partly received frame grows. It holds the stream's byte count at the start of the current
+  // FrameStreamOptions::frame_period, and at the last check.
   struct FrameProgress {
     uint64_t frame = 0;
     Instant period_ends;
@@ -158,9 +160,9 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
   std::atomic<int64_t> last_write_{0};
 
   mutable Mutex mutex_;
-  // Finish destroys the socket, under the lock. The destructor can't be left to do that, because a late response may
-  // keep this stream alive longer than the I/O thread. Only the I/O thread resets socket_, so that thread may read
-  // socket_ without the lock.
+  // Finish destroys the socket, under the lock. The destructor would be too late: a pending response may keep this
+  // stream alive after the I/O thread is gone. Only the I/O thread resets socket_, so that thread may read socket_
+  // without the lock.
   std::optional<asio::posix::stream_descriptor> socket_;
   OutputQueue output_ QUORATE_GUARDED_BY(mutex_);
   ResponseBudget::Charge charge_;  // only the I/O thread sets or reads charge_.budget()
@@ -288,8 +290,8 @@ void StreamImpl::HangUpLocked() {
   PostLocked([self = Self(), why = *close_when_sent_] { self->HangUp(why, MonotonicNow() + kHangUpMax); });
 }
 
-// Closing a socket that has unread input sends a TCP reset, and the peer might then lose the last responses. So discard
-// the remaining input, and wait until the responses are sent or the time `latest` has come.
+// Closing a socket that has unread input sends a TCP reset, and the peer might then lose the last responses. So this
+// function discards the remaining input. It closes the socket once the responses are sent, or at the deadline `latest`.
 void StreamImpl::HangUp(const absl::Status& why, Instant latest) {
   if (receiver_ == nullptr) return;
   stopped_ = Stop::kForGood;
@@ -320,7 +322,7 @@ void StreamImpl::Finish(absl::Status why) {
     socket_->close(ignored);
     socket_.reset();
   }
-  // Stop reading for good, because a wait that has already completed may still call back.
+  // Mark reading as stopped. Asio may already have queued a read callback, and that callback must do nothing.
   stopped_ = Stop::kForGood;
   thread_->Cancel(idle_timer_);
   thread_->Cancel(frame_timer_);
@@ -337,8 +339,8 @@ void StreamImpl::Finish(absl::Status why) {
 // ---- Reading -------------------------------------------------------------------------------------------------
 
 void StreamImpl::Begin(std::shared_ptr<FrameReceiver> receiver, std::string first_bytes) {
-  // The stream may already be closed, because a Close from another thread can overtake Start. That can happen if the
-  // I/O thread itself calls Start: Asio then queues the call to Begin only after the current task ends.
+  // The stream may already be closed. If the I/O thread itself calls Start, Asio queues Begin only after the current
+  // task ends. In the meantime, another thread can call Close, and that close runs first.
   if (ended_early_.has_value()) return receiver->OnClosed(*std::exchange(ended_early_, std::nullopt));
   receiver_ = std::move(receiver);
   if (!not_watched_.ok()) return Finish(not_watched_);

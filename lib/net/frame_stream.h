@@ -7,8 +7,8 @@
 // A slow or silent peer costs a descriptor and its unsent output, but no thread. The connection is closed after
 // `idle_max` without traffic, or when a partly received frame stalls.
 //
-// Send, Resume and Close may be called from any thread, and from inside the receiver. Send never runs the receiver, so
-// its caller may hold a lock that the receiver also takes.
+// Send, Resume and Close may be called from any thread, and from inside the receiver. Send never calls the receiver.
+// The caller of Send may therefore hold a lock that the receiver also takes.
 #ifndef QUORATE_NET_FRAME_STREAM_H_
 #define QUORATE_NET_FRAME_STREAM_H_
 
@@ -33,8 +33,8 @@ struct FrameStreamOptions {
   absl::Duration idle_max = absl::InfiniteDuration();
   // A partly received frame must complete or grow by 64 KiB within each `frame_period`, or the stream closes.
   absl::Duration frame_period = absl::Seconds(30);
-  // If true, the stream reads no further request until its earlier responses are written. Only servers set it. A client
-  // must keep reading, or both sides could wait for each other.
+  // If true, the stream reads no further request until its earlier responses are written. Only servers may set this
+  // option. If a client set it too, both sides could stop reading and deadlock.
   bool waits_for_output = false;
   ByteBudget* budget = nullptr;  // outlives the stream; may be null
   // The stream counts as stalled if the socket accepts no output for this long. See SetResponseBudget.
@@ -77,8 +77,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Closes after all output is written.
   virtual void CloseWhenSent(absl::Status why) = 0;
 
-  // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted in two cases: the
-  // budget evicts the stream to free memory, or the output stalls while the budget is under pressure. Call this on the
+  // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted if the budget evicts it
+  // to free memory. The same happens if the peer stops reading while the budget is short of memory. Call this on the
   // I/O thread, before the first Send.
   virtual void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) = 0;
 

@@ -2,7 +2,7 @@
 //
 // The Asio internals of an I/O thread. Only .cc files of this module may include this header.
 //
-// `context` may be used from any thread; the other members say who may use them.
+// Any thread may use `context`. For the other members, a comment or an annotation gives the threading rule.
 #ifndef QUORATE_NET_IO_THREAD_IMPL_H_
 #define QUORATE_NET_IO_THREAD_IMPL_H_
 
@@ -25,9 +25,9 @@ struct IoThread::Impl {
   asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
   // Streams read into the buffer `scratch` before the frame boundaries are known. Only this thread uses the buffer.
   static constexpr size_t kScratchBytes = 64u << 10;
-  // TLS needs a larger buffer, because a TlsSession returns only whole TLS records. A read may therefore leave up to
-  // one record's worth of space unused. The extra 32 KiB make up for that loss, so a large frame's buffer grows in the
-  // same steps as without TLS.
+  // TLS needs a larger buffer. A TlsSession returns only whole TLS records, so a read may leave the last part of the
+  // buffer unused. With the extra 32 KiB, a TLS read can return as many bytes as a plain read. The buffer of a large
+  // frame then grows in the same steps with and without TLS.
   static constexpr size_t kTlsScratchBytes = kScratchBytes + (32u << 10);
   const std::unique_ptr<char[]> scratch{new char[kTlsScratchBytes]};
 

@@ -26,8 +26,8 @@ void IoThread::Impl::SetAlarm() {
     if (timers.empty()) return;
     earliest = timers.begin()->first.first;
   }
-  // Setting the alarm cancels the previous wait. The alarm is at most kAlarmMax away, because the clock can't represent
-  // an infinite deadline.
+  // Setting the alarm cancels the previous wait. A timer's deadline may be infinite, which Asio's clock can't
+  // represent. So the alarm is set at most kAlarmMax ahead.
   alarm.expires_at(ToTimePoint(std::min(earliest, MonotonicNow() + kAlarmMax)));
   alarm.async_wait([this](std::error_code error) {
     if (!error) RunDueTimers();

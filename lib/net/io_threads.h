@@ -1,7 +1,7 @@
 // File: net/io_threads.h
 //
-// The few threads that wait for the sockets of clients and other brokers. Each connection belongs to one thread for its
-// whole lifetime, so reading from a connection needs no lock. These threads block all signals.
+// A small pool of threads that do the socket I/O for connections to clients and other brokers. Each connection belongs
+// to one thread for its whole lifetime, so reading from a connection needs no lock. These threads block all signals.
 //
 // An IoThread is an Executor whose tasks and timers run on that thread, one after the other. A task must not block,
 // because hundreds of other connections may share its thread.
@@ -22,7 +22,7 @@ namespace quorate::net {
 
 class IoThread final : public Executor {
  public:
-  struct Impl;  // lib/net/io_thread_impl.h: Asio stays inside this module
+  struct Impl;  // defined in lib/net/io_thread_impl.h, so that this header doesn't need Asio
 
   // Fails with ResourceExhausted if the system is out of threads or descriptors.
   static absl::StatusOr<std::unique_ptr<IoThread>> Start(absl::string_view name = "quorate-io");

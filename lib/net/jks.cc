@@ -19,7 +19,8 @@ constexpr uint32_t kTrustedEntry = 2;
 // The integrity check of JKS hashes the password, then this text, and then the contents.
 constexpr absl::string_view kJksWhitener = "Mighty Aphrodite";
 
-// Reads big-endian fields. After a read beyond the end, all reads are empty and ok() is false.
+// Reads big-endian fields. Once a read goes past the end of the input, ok() is false and every later read returns
+// nothing.
 class JksFields {
  public:
   explicit JksFields(absl::string_view bytes) : rest_(bytes) {}
@@ -105,9 +106,9 @@ absl::StatusOr<std::vector<JksEntry>> ParseJks(absl::string_view bytes, absl::st
   return entries;
 }
 
-// The protected bytes have three parts: a salt, the encrypted key, and the key's digest. The key is XORed with a
-// sequence of SHA-1 digests. The first digest covers the password and the salt. Each later digest covers the password
-// and the previous digest.
+// `protected_key` wraps three parts: a salt, the encrypted key, and the key's digest. To decrypt the key, XOR it with a
+// sequence of SHA-1 digests. The first digest of the sequence is SHA-1(password, salt). Each later digest is
+// SHA-1(password, previous digest).
 absl::StatusOr<std::string> DecryptJksKey(absl::string_view protected_key, absl::string_view password) {
   const ClearsOpenSslErrors clears;
   const unsigned char* cursor = BytesOf(protected_key);

@@ -47,8 +47,8 @@ struct StoreContents {
 
 absl::Status BadStore(absl::string_view problem) { return absl::InvalidArgumentError(problem); }
 
-// A path that contains PEM's dashes is probably a private key, pasted where a file name belongs. Such a path isn't
-// shown.
+// If a path contains "-----", the user has probably pasted a PEM private key in place of a file name. Error messages
+// must not show that text.
 std::string ShownPath(absl::string_view path) {
   if (absl::StrContains(path, kPemDashes)) return "(PEM text where a file's name belongs)";
   return absl::Utf8SafeCHexEscape(path);
@@ -117,8 +117,8 @@ absl::Status AddEncryptedKey(const X509_SIG* encrypted, const std::string& passw
 
 // ---- PEM -----------------------------------------------------------------------------------------------------
 
-// Removes white space, and any backslashes and escaped line breaks left over from a properties file or an environment
-// variable.
+// Removes white space, backslashes, and the escape sequences \n and \r. PEM text often contains these when it comes
+// from a properties file or an environment variable.
 std::string WithoutLineBreaks(absl::string_view body) {
   std::string text = absl::StrReplaceAll(body, {{"\\n", ""}, {"\\r", ""}});
   std::erase_if(text, [](char c) { return absl::ascii_isspace(c) || c == '\\'; });
@@ -218,7 +218,8 @@ absl::Status ReadJks(absl::string_view bytes, const StoreRequest& request, Store
 }
 
 // ---- PKCS12 --------------------------------------------------------------------------------------------------
-// PKCS12_parse can't take a separate password for the key, so these functions walk the structure.
+// PKCS12_parse can't take a separate password for the key, so the functions below parse the PKCS12 structure
+// themselves.
 
 using Bags = STACK_OF(PKCS12_SAFEBAG);
 void FreeBags(Bags* bags) { sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free); }
@@ -285,9 +286,9 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
       if (!added.ok()) return added;
     }
   }
-  // If keytool marked any certificates as trusted, don't trust the certificates in `issuers`, which only complete a
-  // key's chain. Java does the same. The openssl tool marks no certificates, so every certificate in a store made with
-  // openssl is trusted.
+  // `issuers` holds the certificates that only complete a key's chain. If keytool marked any certificate in a trust
+  // store as trusted, leave `issuers` out, as Java does. The openssl tool never marks certificates, so in a store made
+  // with openssl, `issuers` is trusted too.
   if (has_marks && !request.wants_keys) return absl::OkStatus();
   for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
   return absl::OkStatus();

@@ -25,8 +25,8 @@ namespace {
 constexpr size_t kSlicesPerCall = 64;
 // If sendfile can't be used for a file, the queue reads the file in parts of this size.
 constexpr uint64_t kReadBytes = 256u << 10;
-// The maximum number of bytes that are encrypted at once. A stalled connection buffers up to this much ciphertext in
-// addition to its queued slices.
+// The queue encrypts at most this many bytes at once. So if the peer stops reading, the queue holds up to this much
+// ciphertext in addition to its unencrypted slices.
 constexpr size_t kTlsBatchBytes = 8 * TlsSession::kRecordBytes;
 
 bool WouldBlock(int error) { return error == EAGAIN || error == EWOULDBLOCK; }
@@ -131,7 +131,8 @@ absl::StatusOr<uint64_t> OutputQueue::WriteMemory(int socket) {
   msghdr message{};
   message.msg_iov = parts.data();
   message.msg_iovlen = count;
-  // With MSG_MORE the kernel holds back the last packet until it is full.
+  // If more output follows, set MSG_MORE. The kernel then waits for that output instead of sending a partly filled
+  // packet.
   const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (total < bytes_ ? platform::MoreToSendFlag() : 0);
   while (true) {
     const ssize_t n = ::sendmsg(socket, &message, flags);

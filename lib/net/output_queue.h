@@ -37,9 +37,9 @@ class OutputQueue {
   [[nodiscard]] uint64_t bytes() const { return bytes_ + encrypted_.size() - encrypted_written_; }
   // The part of bytes() that lies in memory.
   [[nodiscard]] uint64_t memory_bytes() const { return memory_bytes_ + encrypted_.size(); }
-  // Replaces the in-memory slices with copies. Otherwise a small slice would keep alive the whole buffer that it points
-  // into. Afterwards the queue keeps at most memory_bytes() of memory alive. Returns false if there was no memory for
-  // the copies.
+  // Replaces the in-memory slices with copies. A small slice may point into a large buffer, and would keep that whole
+  // buffer allocated. After this call, the queue holds at most memory_bytes() of memory. Returns false if there was no
+  // memory for the copies.
   bool Detach();
   // Whether a slice keeps a deleted file open. The disk space of such a file isn't freed until the slice is dropped.
   [[nodiscard]] bool HoldsDeletedFile() const;
@@ -58,7 +58,7 @@ class OutputQueue {
   uint64_t bytes_ = 0;
   uint64_t memory_bytes_ = 0;
   bool detached_ = true;
-  std::string encrypted_;  // the end of a batch that the socket didn't take at once
+  std::string encrypted_;  // the encrypted bytes that were left over when the socket's buffer filled up
   size_t encrypted_written_ = 0;
 };
 

@@ -97,8 +97,8 @@ std::optional<absl::string_view> ConsumeField(absl::string_view* text) {
   return std::nullopt;
 }
 
-// Consumes the group reference after a '$'. Returns -1 if the regex has no group with that number. The reference then
-// stays literal text, as in Kafka.
+// Consumes the capture group reference that follows a '$', such as "1" or "{name}". Returns -1 if the regex has no
+// group with that number. The reference then stays literal text, as in Kafka.
 absl::StatusOr<int> ConsumeGroup(absl::string_view* text, const RE2& regex) {
   if (const size_t end = text->find('}'); absl::StartsWith(*text, "{") && end != absl::string_view::npos) {
     const auto found = regex.NamedCapturingGroups().find(std::string(text->substr(1, end - 1)));
@@ -154,9 +154,9 @@ std::string ConsumeNamedClass(absl::string_view* regex, bool in_class) {
   return in_class ? posix : absl::StrCat("[", posix, "]");
 }
 
-// Translates a Java regex's named groups and character classes into RE2's syntax. Class intersections and nested
-// classes are refused. RE2 would silently read them as plain characters, and would match different subjects than Kafka
-// does.
+// Translates a Java regex's named groups and character classes into RE2's syntax. Fails on class intersections such as
+// [a-z&&[^x]], and on nested classes. RE2 would silently read that syntax as plain characters, and would then match
+// different subjects than Kafka does.
 absl::StatusOr<std::string> ToRe2(absl::string_view regex) {
   std::string result;
   const auto copy = [&](size_t size) {
@@ -272,8 +272,9 @@ absl::Status PrincipalMapper::Rule::Parse(absl::string_view* text) {
   return absl::OkStatus();
 }
 
-// Mirrors Kafka, which first tests that the regex matches the whole subject, and then calls Java's replaceAll.
-// replaceAll searches again and may find several matches, so this function loops too.
+// Works as Kafka does. Kafka first tests that the regex matches the whole subject, and then calls Java's replaceAll.
+// That method searches the subject again, and may find several matches. This function therefore also replaces every
+// match.
 std::optional<std::string> PrincipalMapper::Rule::Apply(absl::string_view subject) const {
   if (regex == nullptr) return std::string(subject);
   const re2::StringPiece text(subject.empty() ? "" : subject.data(), subject.size());

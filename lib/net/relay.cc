@@ -19,10 +19,11 @@ namespace quorate::net {
 namespace {
 
 constexpr absl::Duration kRelayStallMax = absl::Seconds(30);
-// Close forwards the bytes that still wait in the local socket, but stops after this many reads.
+// Relay::Close first forwards the bytes that are still waiting in the local socket. It reads that socket at most this
+// many times.
 constexpr int kLastReadsMax = 16;
 
-// Runs on its I/O thread.
+// Does all its work on the I/O thread that was passed to Relay::Start.
 class RelayImpl final : public Relay, public std::enable_shared_from_this<RelayImpl> {
  public:
   RelayImpl(IoThread* thread, Connection connection, int local, RelayCallbacks callbacks)
@@ -101,7 +102,7 @@ void RelayImpl::PassOn(Side* from, absl::string_view bytes) {
     if (const absl::Status verdict = callbacks_.inspect(bytes); !verdict.ok()) return Finish(verdict);
   }
   BufferSlice slice;
-  slice.memory = bytes;  // Write copies the part that the socket doesn't take
+  slice.memory = bytes;  // no copy here: Write() copies any bytes that can't be sent at once
   OtherThan(from)->output.Add({slice});
   Write(OtherThan(from));
 }

@@ -1,7 +1,8 @@
 // File: net/relay.h
 //
-// Copies bytes both ways between a connection, which may have TLS, and a plain local socket. This lets a library that
-// needs its own descriptor, such as gRPC, run behind quorate's TLS and connection limits.
+// Copies bytes both ways between a connection, which may have TLS, and a plain local socket. A library such as gRPC
+// needs a descriptor of its own. With a relay, that library gets the local socket, while quorate handles TLS and the
+// connection limits.
 //
 // The relay reads from one side only after the other side has accepted the previous bytes. So each direction buffers
 // the data of at most one read. The relay closes both sockets when either side closes, or when either side accepts no

@@ -147,7 +147,7 @@ std::string Names::Preferred(const std::string& host) const {
 bool Names::IsAddress(const std::string& host) {
   in_addr v4{};
   in6_addr v6{};
-  // Strip the interface, so that "fe80::1%eth0" counts as an address, too.
+  // Strip the network interface suffix, so that "fe80::1%eth0" counts as an address, too.
   return ::inet_pton(AF_INET, host.c_str(), &v4) == 1 ||
          ::inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &v6) == 1;
 }

@@ -1,9 +1,9 @@
 // File: net/resolver.h
 //
-// Resolves host names to addresses. If a name server doesn't respond, the system's resolver blocks for longer than any
-// connection attempt waits. If each attempt started its own lookup and cancelled it on timeout, the name would never be
-// resolved. So a lookup continues when its callers give up, and later callers wait for that same lookup. The result is
-// cached, for use when the resolver is slow again.
+// Resolves host names to addresses. If a name server doesn't respond, the system's resolver may block for longer than
+// the timeout of a connection attempt. If each attempt abandoned its lookup on timeout, the name would never be
+// resolved. So a lookup continues after its callers give up, and later callers wait for that same lookup. The result is
+// cached, and callers can use the cached addresses when a later lookup is slow.
 //
 // The resolver can't be interrupted. So each lookup runs on its own thread, and at most kLookupsMax lookups run at
 // once. These threads are never joined, not even at the end of the process.
@@ -35,8 +35,8 @@ class Names {
   static Names* System();
 
   // Looks `host` up, or joins a lookup in flight. Returns the cached addresses, which may be empty. `done` runs once,
-  // perhaps before Resolve returns. It runs with a lock held, so it must only pass the result on, and must not call
-  // this class.
+  // perhaps before Resolve returns. A lock is held while `done` runs. So `done` must only pass the result on, and must
+  // not call this class.
   Addresses Resolve(const void* caller, const std::string& host, Done done);
   // Drops the callbacks that `caller` passed to Resolve. None of them runs after Forget returns.
   void Forget(const void* caller);

@@ -18,7 +18,7 @@
 namespace quorate::net {
 
 enum class WireProtocol : uint8_t {
-  kUndecided,  // the bytes so far fit several protocols: read on
+  kUndecided,  // the bytes so far fit several protocols, so the caller must read more
   kHttp2,      // the client preface of HTTP/2 (RFC 9113, section 3.4): gRPC
   kKafka,      // a request of Kafka's protocol
   kTcp,        // the preamble of quorate's own protocol between nodes (lib/transport/tcp_frames.h)
@@ -30,8 +30,8 @@ enum class WireProtocol : uint8_t {
 // This many bytes always suffice to decide.
 inline constexpr size_t kSniffBytesMax = 24;
 
-// The first bytes of quorate's own TCP protocol. One more byte (TcpPurpose) completes the preamble. A node whose
-// release predates this protocol closes the connection as soon as it sees the first byte.
+// The first bytes of quorate's own TCP protocol. One more byte (TcpPurpose) completes the preamble. Older releases
+// don't know this protocol, and close the connection as soon as they see the first byte.
 inline constexpr absl::string_view kTcpPreamble = "\x89QUORUM";
 
 WireProtocol Sniff(absl::string_view first_bytes);

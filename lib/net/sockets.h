@@ -1,6 +1,6 @@
 // File: net/sockets.h
 //
-// The few socket calls that the accept loop needs, with errors as statuses.
+// Wraps the few socket calls that the accept loop needs. Errors are returned as absl::Status.
 //
 // Bind resolves a host name once. If the name has several addresses, Bind takes the first IPv4 address, as the JVM
 // does. So "localhost" means 127.0.0.1 for both Kafka's tools and quorate's. An empty host binds all addresses, IPv4
@@ -20,8 +20,8 @@ namespace quorate::net {
 // Returns a non-blocking socket that is bound to the port. The socket refuses connections until Listen is called. Fails
 // with kInUse if the port is taken. Bind never sets SO_REUSEPORT, which would let two processes share a port unnoticed.
 absl::StatusOr<int> Bind(const Endpoint& bind);
-// Starts listening. Sets SO_REUSEADDR, so that a restarted node gets its port back at once. `bind` is for the error
-// message.
+// Starts listening. Sets SO_REUSEADDR, so that a restarted node gets its port back at once. `bind` is used only in the
+// error message.
 absl::Status Listen(int fd, const Endpoint& bind);
 absl::StatusOr<uint16_t> LocalPort(int fd);
 
@@ -33,7 +33,7 @@ void PrepareConnection(int fd);
 // calls.
 int CapByDescriptors(int connections);
 
-// "127.0.0.1", "2001:db8::1"; an IPv4-mapped IPv6 address is shown as IPv4.
+// Returns the IP address as text, such as "127.0.0.1" or "2001:db8::1". An IPv4-mapped IPv6 address is shown as IPv4.
 std::string AddressOf(const struct sockaddr* address);
 uint16_t PortOf(const struct sockaddr* address);
 

@@ -90,7 +90,8 @@ absl::StatusOr<Versions> ParseProtocols(const std::vector<std::string>& protocol
     } else if (absl::EqualsIgnoreCase(name, "TLSv1.3")) {
       versions.tls13 = true;
     } else if (name != "TLSv1.1" && name != "TLSv1" && name != "SSLv3" && name != "SSLv2Hello") {
-      // Old configurations still list the four obsolete versions, so those are skipped, as in Java.
+      // The four obsolete versions above are ignored, as in Java, because old configurations still list them. Any other
+      // name is an error.
       return BadTlsOptions(
           absl::StrCat("ssl.enabled.protocols has '", ShownSubject(name), "': allowed are TLSv1.2 and TLSv1.3"));
     }
@@ -224,8 +225,8 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   return absl::OkStatus();
 }
 
-// Whether the trust store of `context` accepts the context's own certificate for a server. If client authentication is
-// on, the trust store must also accept that certificate for a client.
+// Returns true if the trust store of `context` accepts the context's own certificate as a server certificate. If client
+// authentication is on, the trust store must also accept that certificate as a client certificate.
 bool TrustsItself(SSL_CTX* context, TlsClientAuth client_auth) {
   X509* const own = SSL_CTX_get0_certificate(context);
   STACK_OF(X509)* chain = nullptr;
@@ -306,8 +307,8 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Load(const
     set = CheckRenewal(previous->certificate.get(), own->chain.empty() ? nullptr : own->chain[0].get(), options);
   }
   if (!set.ok()) return set;
-  // Refuse a reload after which nodes would reject each other's certificates. Connections that are already open would
-  // hide the problem until the next restart.
+  // Refuse a reload after which nodes would reject each other's certificates. Open connections would keep working, so
+  // the operator wouldn't notice the problem until the next restart.
   if (previous != nullptr && (is_between_members_ || options.client_auth == TlsClientAuth::kRequired) &&
       TrustsItself(previous->context.get(), options.client_auth) && !TrustsItself(context, options.client_auth)) {
     return BadTlsOptions(absl::StrCat(

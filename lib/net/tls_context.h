@@ -40,21 +40,22 @@ class TlsContext {
   // Like status(), but also fails if there is no key, which a listener needs.
   [[nodiscard]] absl::Status CheckServer() const;
 
-  // With `http2`, the session negotiates "h2" through ALPN. `host` is the name or address that was dialled.
+  // If `http2` is true, the session negotiates "h2" through ALPN. `host` is the name or address that was dialled.
   absl::StatusOr<std::shared_ptr<TlsSession>> NewServerSession(bool http2);
   absl::StatusOr<std::shared_ptr<TlsSession>> NewClientSession(const std::string& host, bool http2);
 
-  // Loads `options`, which may be the current ones. A failed reload changes nothing. Reload refuses a new certificate
-  // that has expired. It also refuses a certificate that changes the subject or drops a host name, unless `options`
-  // allows such changes.
+  // Loads the keys and certificates of `options`. Pass the current options to reread the same files. A failed reload
+  // changes nothing. Reload refuses a new certificate that has expired. It also refuses a certificate that changes the
+  // subject or drops a host name, unless `options` allows such changes.
   absl::Status Reload(const TlsOptions& options);
   // Returns what Reload would return, but changes nothing.
   [[nodiscard]] absl::Status CheckReload(const TlsOptions& options) const;
-  // Declares that the cluster's nodes use these settings to connect to each other. A reload then fails if the new trust
-  // store would reject this node's own certificate, because the nodes would probably reject each other too.
-  // TlsClientAuth::kRequired also enables this check.
+  // Declares that the cluster's nodes use these settings to connect to each other. From then on, a reload fails if the
+  // new trust store would reject this node's own certificate. Such a trust store would probably reject the other nodes'
+  // certificates too. TlsClientAuth::kRequired also enables this check.
   void MarkAsBetweenMembers() { is_between_members_ = true; }
-  // Reloads if a file has changed, but checks the files at most once a second. Creating a session calls this method.
+  // Reloads if a file has changed, but checks the files at most once a second. NewServerSession and NewClientSession
+  // call this method.
   void ReloadIfChanged();
   [[nodiscard]] TlsOptions options() const;
 
@@ -78,8 +79,8 @@ class TlsContext {
   const std::shared_ptr<LogSink> log_sink_;
   std::atomic<bool> is_between_members_{false};
 
-  // Serializes reloads. It is separate from mutex_, so that new sessions don't wait while files are read. Lock it
-  // before mutex_.
+  // Serializes reloads. A reload holds this lock while it reads files. New sessions need only mutex_, so they don't
+  // wait for the files. Lock reload_mutex_ before mutex_.
   Mutex reload_mutex_;
   std::string stamp_ QUORATE_GUARDED_BY(reload_mutex_);  // the files' fingerprint at the last load attempt
   std::string last_problem_ QUORATE_GUARDED_BY(reload_mutex_);

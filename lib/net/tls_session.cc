@@ -80,8 +80,8 @@ std::string DescribeReason(int reason, bool is_server) {
 
 }  // namespace
 
-// The functions that OpenSSL calls to read and write a session's bytes, and to report the result of each certificate
-// check.
+// Callbacks for OpenSSL. OpenSSL calls them to read and write a session's bytes, and to report the result of each
+// certificate check.
 struct TlsCallbacks {
   static int Read(BIO* bio, char* into, size_t room, size_t* count) {
     auto* const session = static_cast<TlsSession*>(BIO_get_data(bio));
@@ -273,8 +273,8 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   if (!QUORATE_INVARIANT(room >= kReadRoomMin, "room=", room)) return absl::InternalError("no room for a TLS record");
   char* const buffer = ReadAheadBuffer();
   if (buffer == nullptr) return absl::ResourceExhaustedError("there is no memory for reading");
-  // Reserve kRecordBytes of the output, because OpenSSL may still hold a partial record from the last read. That
-  // record's plaintext must fit too.
+  // Read kRecordBytes less than the caller's buffers can hold. OpenSSL may still have a partial TLS record from the
+  // last read, and that record's plaintext must fit into the buffers too.
   const ssize_t n = ::recv(socket, buffer, std::min(kReadAheadBytes, room - kRecordBytes), MSG_DONTWAIT);
   if (n < 0 && IsTemporary(errno)) return Received{};
   if (n < 0) return absl::UnavailableError(absl::StrCat("read: ", std::strerror(errno)));
@@ -287,9 +287,9 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   const absl::StatusOr<size_t> bytes = Decrypt(first, second);
   input_ = {};
   if (!bytes.ok()) return bytes.status();
-  // If data arrived together with close_notify, this call returns the data, and the next Read reports the end. To
-  // trigger that Read, shut down the socket's input. The socket then becomes readable, even if the other side keeps the
-  // connection open.
+  // If data arrived together with close_notify, this call returns the data, and the next Read reports the end. The
+  // caller reads again only when the socket is readable. So shut down the socket's input, which makes the socket
+  // readable even if the other side keeps the connection open.
   if (ended_ && *bytes > 0) ::shutdown(socket, SHUT_RD);
   return Received{*bytes, ended_ && *bytes == 0};
 }

@@ -3,8 +3,9 @@
 // The TLS state of one connection, over a non-blocking socket that the caller owns.
 //
 // After the handshake, OpenSSL never touches the socket. Read fetches many TLS records with one system call and
-// decrypts all of them. No complete record stays buffered, so a caller may poll the socket as it would without TLS.
-// Encrypt returns many records, which the caller sends with one write. An idle session holds no buffer.
+// decrypts all of them. The session never keeps a complete TLS record for a later Read. The caller can therefore wait
+// for input by polling the socket, as it would without TLS. Encrypt returns many records, which the caller sends with
+// one write. An idle session holds no buffer.
 //
 // Handshake runs on one thread at a time. Afterwards one thread may read while another encrypts.
 #ifndef QUORATE_NET_TLS_SESSION_H_
@@ -46,7 +47,7 @@ class TlsSession {
   // Advances the handshake until the socket would block. It reads a bounded number of bytes, and never reads past the
   // end of the handshake.
   absl::StatusOr<Step> Handshake(int socket);
-  // Valid after the handshake; see Connection::principal.
+  // The peer's principal, as described at Connection::principal. It is valid once the handshake is complete.
   [[nodiscard]] const std::string& principal() const { return principal_; }
 
   struct Received {

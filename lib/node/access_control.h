@@ -49,7 +49,7 @@ class AccessControl {
 
 // ---- Logins ---------------------------------------------------------------------------------------------------------
 //
-// The accounts of a node's SASL listeners, and the warning about listeners without authentication.
+// These functions build the accounts of a node's SASL listeners, and warn about listeners without authentication.
 // Calls may come from any thread.
 
 using AccountsByListener = std::map<std::string, std::shared_ptr<const security::SaslAccounts>>;
@@ -57,8 +57,8 @@ using AccountsByListener = std::map<std::string, std::shared_ptr<const security:
 AccountsByListener MakeAccounts(const NodeOptions& options, const ClusterId& cluster,
                                 const security::ScramLookup& lookup);
 
-// Logs one warning with all open listeners. A listener is open if other machines can use it without a login or a
-// certificate. Also warns about each controller listener that admits every SCRAM user.
+// Logs one warning that lists the unauthenticated listeners. These are the listeners that other machines can use
+// without a login or a certificate. Also warns about each controller listener that admits every SCRAM user.
 void WarnOfOpenListeners(const NodeOptions& options, LogSink& sink);
 
 }  // namespace quorate::node

@@ -4,8 +4,8 @@
 // sends heartbeats. DataPlane stores and serves records. BrokerRole connects the two, and passes metadata updates and
 // controller changes to both. BrokerRole also shuts the broker down when the disk has failed.
 //
-// Threads: call OnMetadata and OnControllerChanged on the Raft engine's strand (its serial executor), LeaveBecause on
-// Parts::executor, and the other methods on any thread.
+// Call OnMetadata and OnControllerChanged on the Raft engine's strand (its serial executor). Call LeaveBecause on
+// Parts::executor. Any thread may call the other methods.
 #ifndef QUORATE_NODE_BROKER_ROLE_H_
 #define QUORATE_NODE_BROKER_ROLE_H_
 

@@ -56,8 +56,8 @@ absl::Status FailGroupRequest(kafka::Exchange* exchange, wire::ErrorCode error) 
 
 }  // namespace
 
-// Responds to the request with `error`. Supports every KafkaApi except Metadata. As with any request handler, an error
-// status means that no response was sent.
+// Responds to the request with `error`. Supports every KafkaApi except Metadata. Like a real request handler, this
+// function returns an error status only if it has sent no response.
 absl::Status RespondWithError(kafka::Exchange* exchange, wire::ErrorCode error) {
 #define QUORATE_FAIL_WITH(Function, Api) \
   case wire::ApiKey::k##Api:             \
@@ -88,7 +88,7 @@ absl::Status RespondWithError(kafka::Exchange* exchange, wire::ErrorCode error) 
 #undef QUORATE_FAIL_WITH
 }
 
-// Returns a copy of the Metadata response in `frame`, in which each topic has `error` and no partitions.
+// `frame` holds a Metadata response. Returns a copy in which each topic has the code `error` and no partitions.
 std::vector<BufferSlice> WithTopicErrors(const kafka::Call& call, const std::vector<BufferSlice>& frame,
                                          wire::ErrorCode error) {
   const std::string bytes = wire::Join(frame);
@@ -113,8 +113,8 @@ constexpr char kIsolatedText[] = "the test has isolated the node";
 
 absl::Status IsolatedError() { return MakeError(Reason::kUnreachable, Outcome::kNotApplied, kIsolatedText); }
 
-// Returns the node that sent the request, whether for itself or for one of its in-process clients. Returns kNoNode for
-// an external Kafka client.
+// Returns the node that sent the request. A request from an in-process client counts as coming from that client's node.
+// Returns kNoNode for an external Kafka client.
 NodeId SenderOf(const kafka::Call& call) {
   absl::string_view client = call.context.client_id;
   absl::ConsumePrefix(&client, "consumer-in-");

@@ -1,7 +1,7 @@
 // File: node/cluster_faults.h
 //
-// The faults that a TestCluster injects. They are applied by wrappers around each node's Kafka request handlers and
-// around its network. Nodes outside a TestCluster have no such wrappers.
+// The faults that a TestCluster injects. ClusterFaults applies the faults by wrapping each node's Kafka request
+// handlers and each node's network. Nodes outside a TestCluster have no such wrappers.
 //
 // An isolated node keeps its ports open, so that the other nodes don't conclude that it has died. Its Raft messages are
 // dropped and its RPCs fail. Its Kafka connections, both incoming and outgoing, break at their next request or

@@ -120,8 +120,8 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   partition::Settings settings;
   settings.min_insync_replicas = now.min_insync_replicas;
   if (image.quorate_version() >= kQuorateVersionElr) {
-    // Never go below the controller's min ISR. Otherwise the high watermark could advance past the logs of the eligible
-    // leader replicas (ELR). Electing such a replica would then lose committed records.
+    // Use at least the min ISR that the controller uses. With a lower value, the high watermark could advance past the
+    // log end of an eligible leader replica (ELR). Electing that replica would then lose committed records.
     settings.min_insync_replicas =
         std::max(now.min_insync_replicas, static_cast<int32_t>(controller::MinIsrOf(image, topic.id)));
   }
@@ -165,7 +165,7 @@ partition::Settings TopicSettingsOf(const MetadataImage& image, const TopicInfo&
   return settings;
 }
 
-// Stop has this many steps, and each gets an equal share of the time limit.
+// DataPlane::Stop waits in this many steps, and each gets an equal share of the time limit.
 constexpr int kSteps = 3;
 
 // Calls `begin` with a completion callback, and waits at most `limit` for that callback.
@@ -266,7 +266,7 @@ absl::Status DataPlane::OpenJournal() {
   journal_ = std::move(records->journal);
   // The journal (write-ahead log) stores the last broker epoch. A newly created journal has no epoch, and the
   // controller then treats this start as unclean. The directory id alone wouldn't prove that the records are still
-  // there, because an empty disk may have been formatted with the id of the disk that it replaces.
+  // there. An operator may have replaced the disk, and formatted the new, empty disk with the old id.
   proven_epoch_ = BrokerEpoch(journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
   return absl::OkStatus();
 }
@@ -428,9 +428,9 @@ void DataPlane::MakeServer() {
   server_ = kafka::Server::Make(threads_.get(), MakeTable(), std::move(server));
 }
 
-// Returns whether the caller may be another node. With an authorizer, the caller needs CLUSTER_ACTION. Without an
-// authorizer, only the listener decides. Controller listeners, the inter-broker listener and all PLAINTEXT listeners
-// qualify.
+// Returns whether the request could come from another node of the cluster. With an authorizer, the sender needs the
+// CLUSTER_ACTION permission. Without an authorizer, the request must have arrived on a controller listener, the
+// inter-broker listener, or a PLAINTEXT listener.
 bool DataPlane::MayBeNode(const CallContext& context) const {
   if (const std::shared_ptr<security::Authorizer>& authorizer = given_.access->authorizer(); authorizer != nullptr) {
     return authorizer->AccessOf(context, "Connect").Allows(AclOperation::kClusterAction, security::Resource::Cluster());
@@ -465,8 +465,8 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
 std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
   std::vector<http::DiskFacts> disks;
   const std::string& metadata = given_.options->metadata_dir();
-  // Directories() is costly, because it lists all partitions. Skip the call if there is only one directory, because the
-  // node halts if that directory fails.
+  // Directories() reports which directories have failed, but the call is costly because it lists all partitions. With a
+  // single directory the call is unnecessary: if that directory fails, the node halts.
   std::vector<journal::DirectoryState> states;
   if (directories_.size() > 1) states = journal_->Directories();
   for (const LogDirs::Directory& directory : directories_) {
@@ -585,8 +585,9 @@ void DataPlane::SetLeadingEpoch(BrokerEpoch epoch) {
   if (replicas_ != nullptr) replicas_->SetBrokerEpoch(epoch);
 }
 
-// Starts listening once this broker has replayed its own registration. The controller unfences the broker soon after,
-// and the port must be open by then: other brokers report an unfenced broker as dead if it refuses a connection.
+// Starts listening once this broker has replayed its own registration. The controller unfences the broker soon
+// afterwards, and the port must be open by then. If an unfenced broker refuses a connection, the other brokers report
+// it as dead.
 void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   if (listening_) return;
   const BrokerInfo* self = image.FindBroker(given_.options->id);

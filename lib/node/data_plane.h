@@ -79,8 +79,8 @@ class DataPlane {
 
   // The ids of the directories that hold the records (log.dirs).
   [[nodiscard]] std::vector<DirectoryId> directory_ids() const;
-  // The epoch of this broker's last registration, if the journal proves that no acknowledged record was lost (K-R6).
-  // Otherwise kNoBrokerEpoch.
+  // Returns the broker epoch from before the restart, if the journal proves that no acknowledged record was lost
+  // (K-R6). Otherwise returns kNoBrokerEpoch.
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
   // Only a broker may call this method. The caller must stop the reporter before the DataPlane is destroyed.
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
@@ -94,7 +94,8 @@ class DataPlane {
   }
   // Called when this broker has caught up with the metadata and is unfenced. Clients are served from then on.
   void OnInService();
-  // Sets the broker epoch in which this broker may lead and propose ISRs. With kNoBrokerEpoch it may do neither.
+  // Sets the broker epoch under which this broker may lead partitions and propose ISR changes. Passing kNoBrokerEpoch
+  // forbids both.
   void SetLeadingEpoch(BrokerEpoch epoch);
   void OnControllerChanged();
 
@@ -155,7 +156,7 @@ class DataPlane {
   std::unique_ptr<net::IoThreads> threads_;               // null if no port speaks Kafka's protocol
   std::shared_ptr<BrokerWatch> watch_;                    // null without sockets
   std::unique_ptr<kafka::ReplicaClient> replica_client_;  // null without sockets
-  std::unique_ptr<RpcReplicaChannel> rpc_channel_;        // replaces replica_client_ without sockets
+  std::unique_ptr<RpcReplicaChannel> rpc_channel_;        // used instead of replica_client_ if there are no sockets
   std::unique_ptr<ProducerIds> producer_ids_;
   std::unique_ptr<broker::Replicas> replicas_;
   std::shared_ptr<kafka::Server> server_;

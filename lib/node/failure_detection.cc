@@ -15,8 +15,8 @@ namespace quorate::node {
 namespace {
 
 // If the connection to the controller breaks, BrokerWatch resends its report of a dead broker at once, up to this many
-// times. The dead broker may have been the active controller, in which case the resent report waits for the next
-// controller.
+// times. The connection often breaks because the dead broker was also the active controller. The resent report then
+// waits until a new controller is elected.
 constexpr int kReportRepeatsMax = 2;
 // If a report fails in any other way, BrokerWatch waits this long and checks the broker's port before reporting again.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
@@ -110,8 +110,8 @@ constexpr size_t kProbeTargetsMax = 4;
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
 constexpr absl::Duration kShortLagTimeMax = absl::Seconds(5);
-// A broker considers itself isolated after this many consecutive checks in which no peer responded. Waiting for a
-// second check gives the controller time to respond to the reports that the first check sent.
+// A broker considers itself isolated after this many consecutive checks in which no peer responded. The first check
+// reports the silent peers to the controller. The second check gives the controller time to respond to those reports.
 constexpr int kLonelyChecksUntilIsolated = 2;
 
 }  // namespace
@@ -144,7 +144,7 @@ void BrokerProbes::ScheduleCheck(Instant now) {
 
 std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& image) const {
   std::vector<const BrokerInfo*> others;
-  // An older controller would refuse the reports.
+  // Probe no brokers below this quorate.version, because the controller may be too old to accept the reports.
   if (image.quorate_version() < kQuorateVersionElr) return others;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     if (broker.id != parts_.self && broker.active()) others.push_back(image.FindBroker(broker.id));
@@ -158,18 +158,18 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   return others;
 }
 
-// Returns true if `broker`, which doesn't respond to probes, needs no report. That is so if replica.lag.time.max.ms is
-// short and the broker's own probes still arrive at this node. Such a broker is alive. As in Kafka, it removes the
-// followers that can't reach it from its ISRs after replica.lag.time.max.ms. A broker that hangs or is fully cut off
-// sends no probes, so it is always reported.
+// `broker` doesn't respond to this node's probes. Returns true if this node needn't report `broker` anyway. That
+// requires two conditions: replica.lag.time.max.ms is short, and probes from `broker` still arrive at this node. In
+// that case `broker` is alive. As in Kafka, `broker` removes unreachable followers from its ISRs after
+// replica.lag.time.max.ms. A broker that hangs or is fully cut off sends no probes, so it is always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();
 }
 
 // Returns false if this broker's disk hangs. The broker must check its own disk, because other brokers may not notice.
-// A leader notices a follower's hung disk only while records are in flight. And no leader notices if a hung disk keeps
-// a follower from applying metadata.
+// A leader notices a follower's hung disk only while records are in flight. A hung disk can also keep a follower from
+// applying metadata, and no leader notices that at all.
 bool BrokerProbes::CheckOwnDisk(bool has_probe_targets) {
   const bool hangs = has_probe_targets && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
@@ -189,9 +189,9 @@ void BrokerProbes::Check(Instant due) {
   if (stopped_ || epoch_ == kNoBrokerEpoch) return parts_.contact->SetIsolated(false);
   const Instant now = parts_.clock->Now();
   ScheduleCheck(now);
-  // If this check runs late, this process was paused, and the peers aren't to blame for their silence. So each pause
-  // raises the failure-detection timeout. The increase is capped, so that one long pause doesn't slow down the
-  // detection of later failures.
+  // A check that runs late shows that this process was paused. The peers may then seem silent although they are
+  // healthy. So each pause raises the failure-detection timeout. The increase is capped, so that one long pause doesn't
+  // slow down the detection of later failures.
   own_timeout_.Observe(now, std::min(now - due, own_timeout_.Get(now, parts_.bounds) / 2));
   std::erase_if(targets_, [&](const auto& target) {
     return std::none_of(chosen.begin(), chosen.end(), [&](const BrokerInfo* broker) {

@@ -33,14 +33,15 @@ namespace quorate::node {
 // brokers. BrokerWatch therefore keeps a connection open to every unfenced broker. A broker that is silent but doesn't
 // refuse connections is left to BrokerProbes.
 //
-// If the controller doesn't fence the reported broker, BrokerWatch tries to connect again after a third of the session
-// timeout. It keeps trying for as long as the broker is unfenced and unreachable. A report that gets no response is
-// repeated within moments, because the dead broker may have been the active controller itself.
+// If the controller doesn't fence the reported broker, BrokerWatch waits a third of the session timeout, and tries to
+// connect to that broker again. BrokerWatch keeps trying for as long as the broker is unfenced and unreachable. A
+// report that gets no response is repeated within moments, because the dead broker may have been the active controller
+// itself.
 //
-// After all brokers lose power, no registered broker is left to report the dead brokers. Yet a restarted broker can't
-// register while the controller considers its previous process alive (F-B06). So restarted brokers check and report
-// other brokers even while the controller refuses their registration. Such a report carries the broker epoch of the
-// reporter's previous process.
+// A power failure that hits all brokers is a special case. No registered broker survives to report the dead brokers.
+// And a restarted broker can't register while the controller considers its previous process alive (F-B06). To break
+// this deadlock, a restarted broker checks and reports other brokers even before it is registered. Its reports carry
+// the broker epoch of its previous process.
 //
 // Thread-safe.
 
@@ -85,9 +86,9 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
 // If a broker's disk hangs, that broker stops sending probes and doesn't respond to probes in time. The other brokers
 // then report it as silent.
 //
-// Each broker probes only the few active brokers whose ids follow its own. A broker's probing cost is therefore
-// independent of the number of brokers and partitions. At most one probe and one report are in flight per probed
-// broker.
+// Each broker probes only a few active brokers: those with the next higher ids, wrapping around after the highest id. A
+// broker's probing cost is therefore independent of the number of brokers and partitions. At most one probe and one
+// report are in flight per probed broker.
 //
 // Thread-safe. The periodic checks, which send all probes and reports, run on Parts::executor.
 
@@ -119,7 +120,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
  private:
   struct Target {
     BrokerEpoch epoch = kNoBrokerEpoch;
-    absl::Duration silence;  // Time since the last response that met the timeout; each check adds to it.
+    absl::Duration silence;  // time since the broker last responded to a probe in time
     partition::AdaptiveTimeout timeout;
     bool probing = false;
     bool reporting = false;

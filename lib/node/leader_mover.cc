@@ -50,8 +50,9 @@ absl::StatusOr<Response> LeaderMover::Call(const Request& request) {
   return wire::Decode<Response>(reply->body, reply->version);
 }
 
-// Each call takes one step. The first step reassigns the partition to make `leader` the preferred leader, so that a
-// leader rebalance doesn't undo the move. The second step requests the election, once `leader` is in the ISR.
+// Each call takes one step. The first step is a reassignment that makes `leader` the preferred leader. Without that
+// step, an automatic leader rebalance would undo the move. The second step requests the election, once `leader` is in
+// the ISR.
 absl::Status LeaderMover::Advance(const TopicPartition& partition, const PartitionInfo& info, NodeId leader) {
   if (info.replicas.front() != leader) {
     std::vector<int32_t> replicas = {leader.value()};

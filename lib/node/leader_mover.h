@@ -21,7 +21,7 @@ namespace quorate::node {
 
 class LeaderMover {
  public:
-  // The values are the key types of FindCoordinator.
+  // The enum values equal the key_type values of Kafka's FindCoordinator request.
   enum class KeyType : int8_t { kGroup = 0, kTransaction = 1 };
 
   LeaderMover(std::unique_ptr<net::IoThread> thread, const Endpoint& broker, const ClientSecurity& security);
@@ -29,7 +29,8 @@ class LeaderMover {
 
   // Takes the next step towards making `leader` the partition's leader. `info` is the partition's current state.
   absl::Status Advance(const TopicPartition& partition, const PartitionInfo& info, NodeId leader);
-  // Sends FindCoordinator, which makes the broker create __consumer_offsets or __transaction_state if it is missing.
+  // Sends a FindCoordinator request. As a side effect, the broker creates the topic __consumer_offsets or
+  // __transaction_state if that topic is missing.
   absl::Status FindCoordinator(KeyType type, const std::string& key);
 
  private:

@@ -46,9 +46,9 @@ absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::s
   return files->List(path);
 }
 
-// Fails if `path` is a directory of Apache Kafka. The file meta.properties is the same in Kafka and quorate, so the
-// check searches for Kafka's other files. But quorate writes some of those files too. So a directory always passes if
-// it has quorate's election state or checkpoint file.
+// Fails if `path` is a directory of Apache Kafka. The file meta.properties looks the same in Kafka and quorate, so the
+// check searches for two other names that Kafka uses. quorate's own directories can contain those names too. A
+// directory therefore counts as quorate's if it has quorate's election state file or checkpoint file.
 absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -100,7 +100,7 @@ absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
   return storage::HadJournal(files, path);
 }
 
-// Returns the elements of `paths` whose metadata log has been used.
+// Returns the directories in `paths` that contain a used metadata log.
 absl::StatusOr<std::vector<std::string>> WithMetadataLog(FileSystem* files, const std::vector<std::string>& paths) {
   std::vector<std::string> found;
   for (const std::string& path : paths) {
@@ -214,8 +214,9 @@ absl::Status OpenJournals(const std::vector<journal::JournalOptions>& journals, 
   absl::StatusOr<std::unique_ptr<journal::RoutingJournal>> opened =
       journal::RoutingJournal::Open(journals, std::move(routing));
   if (!opened.ok()) return opened.status();
-  // List the offline directories too, so that the broker registers their ids with the controller. If a later
-  // registration lacks one of these ids, the controller treats that start as unclean.
+  // List the offline directories too, so that the broker registers their ids with the controller. The controller
+  // compares the ids at the broker's next registration. If an id is missing then, the controller treats the restart as
+  // unclean.
   for (const journal::UnavailableDirectory& directory : (*opened)->unavailable()) {
     std::erase_if(records->directories, [&](const LogDirs::Directory& other) { return other.path == directory.path; });
     records->directories.push_back({directory.path, directory.id});

@@ -74,7 +74,8 @@ absl::StatusOr<RecordsDirectory> OpenRecords(const NodeOptions& options, Cluster
                                              DirectoryId metadata_directory, const RecordsEnvironment& environment);
 
 // `unlisted` holds the partition directories that exist on disk but are unknown to the journal. Fails if any of them
-// belongs to a topic in `image`. The broker would otherwise treat that partition as empty, and overwrite its records.
+// belongs to a topic in `image`. Without this check, the broker would treat the partition as empty, and overwrite the
+// records in that directory.
 absl::Status CheckUnlisted(const std::vector<journal::UnlistedPartition>& unlisted, const MetadataImage& image);
 
 }  // namespace quorate::node

@@ -30,8 +30,8 @@ controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
   for (const journal::EpochStart& epoch : state.epochs) {
     if (epoch.start < state.end) log.last_epoch = epoch.epoch.value();
   }
-  // If retention has emptied the log, report an epoch anyway. Without an epoch, this log would look older than a stale
-  // replica that still holds the deleted records.
+  // If retention has emptied the log, no epoch has records. Report an epoch anyway. Otherwise the controller would
+  // prefer a stale replica that still holds the deleted records.
   if (log.last_epoch < 0 && state.end > Offset(0) && !state.epochs.empty())
     log.last_epoch = state.epochs.front().epoch.value();
   if (!state.damaged.empty()) {
@@ -99,7 +99,7 @@ void LogReporter::WatchOfflineReplicas() {
   const MutexLock lock(mutex_);
   if (stopped_) return;
   for (const journal::DirectoryState& directory : journal_->Directories()) {
-    // Skip a directory that merely hangs, because it may come back.
+    // Skip a directory whose disk hangs but hasn't failed, because the disk may recover.
     if (directory.status.ok() || ReasonOf(directory.status) == Reason::kDeadlineExceeded) continue;
     for (const journal::KnownPartition& known : directory.partitions) {
       offline_.insert({TopicId(known.key.topic), known.key.partition});

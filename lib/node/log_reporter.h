@@ -6,7 +6,8 @@
 // write-ahead log), so no replica has to be opened for a report.
 //
 // The reporter works in rounds. One round reports all these logs, in as many consecutive requests as it takes. The
-// controller keeps reports only in memory, so the rounds repeat, with a backoff, while there is anything to report.
+// controller keeps reports only in memory. The reporter therefore repeats the rounds, with a backoff, for as long as it
+// has anything to report.
 //
 // Thread-safe. The work runs on the executor.
 #ifndef QUORATE_NODE_LOG_REPORTER_H_
@@ -68,8 +69,8 @@ class LogReporter : public std::enable_shared_from_this<LogReporter> {
   Mutex mutex_;
   MetadataImagePtr image_ QUORATE_GUARDED_BY(mutex_) = MetadataImage::Empty();
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
-  // A partition may need a report if it has no leader, is in a failed directory, or has this broker in its ELR. This
-  // set holds those partitions.
+  // The partitions that may need a report. Each of them has no leader, is in a failed directory, or lists this broker
+  // in its ELR.
   absl::btree_set<PartitionId> watched_ QUORATE_GUARDED_BY(mutex_);
   // The replicas in failed directories. They stay in watched_, because each new controller needs the report again.
   absl::btree_set<PartitionId> offline_ QUORATE_GUARDED_BY(mutex_);

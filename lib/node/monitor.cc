@@ -29,13 +29,13 @@ constexpr absl::Duration kWatchInterval = absl::Seconds(2);
 // A problem is logged once this many checks in a row have found it, so that a normal start or failover logs nothing.
 constexpr int kChecksBeforeLogging = 2;
 constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
-// A survey is a round of admin requests that gathers facts about the cluster. A snapshot waits this long for a new
-// survey. This is also the minimum time between two surveys.
+// A survey is a round of admin requests that gathers facts about the cluster. TakeSnapshot waits this long for a new
+// survey. The same duration is also the minimum time between two surveys.
 constexpr absl::Duration kSurveyWait = absl::Seconds(1);
 constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // the timeout of each request in a survey
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(10);
-// How long an HTTP request waits if there is no recent survey. The wait is long enough even if a hanging broker delays
-// the survey, and stays below the ten-second timeout of Prometheus and of the status page.
+// How long an HTTP request waits if there is no recent survey. The wait is long enough for a survey that a hanging
+// broker delays. It is also shorter than the ten seconds after which Prometheus and the status page give up.
 constexpr absl::Duration kScrapeWaitMax = absl::Seconds(6);
 constexpr size_t kLagSeriesMax = 2000;
 
@@ -356,8 +356,8 @@ void Monitor::Watch() {
 
 void Monitor::LogProblems(const std::vector<HealthProblem>& problems, bool is_active) {
   const Instant now = dependencies_.clock->Now();
-  // A node that has just stopped being the active controller no longer checks brokers and partitions. So it must not
-  // log that their problems have ended.
+  // A node that has just stopped being the active controller no longer checks brokers and partitions. Their problems
+  // then disappear from `problems`, although they may persist. The node must not log those problems as ended.
   const bool resigned = std::exchange(was_active_, is_active) && !is_active;
   for (const absl::string_view name : http::kProblemKinds) {
     const std::string kind(name);
@@ -394,7 +394,7 @@ constexpr size_t kSurveyedGroupsMax = 1000;
 
 // Reads the broker's configs. Adds the broker's certificates to `facts`. If the broker reports that a long transaction
 // holds back a partition, adds that partition too. Returns the broker's quorate.data.reserve.bytes. An Apache Kafka
-// broker reports none of these.
+// broker has none of these configs.
 int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
   const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
   if (!described.ok() || described->empty()) return 0;
@@ -436,9 +436,9 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
   }
 }
 
-// Among the leaders that are alone in their ISR, finds those that have a damaged log or refuse to lead. A refusal is
-// detected with ListOffsets, which makes the leader open the partition. Unused partitions should stay closed, so the
-// request covers a partition only if a running follower has records of it.
+// Checks each partition leader that is alone in its ISR. Finds out whether the leader has a damaged log or refuses to
+// lead. To detect a refusal, this function sends ListOffsets, which makes the leader open the partition. Unused
+// partitions should stay closed. So the request includes only partitions for which a running follower holds records.
 void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
   std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
   for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;
@@ -460,7 +460,8 @@ void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers
   }
   std::erase_if(followed, [&](const TopicPartition& partition) { return !reached.contains(lone[partition]->leader); });
   if (followed.empty()) return;
-  // The client retries until its timeout, so a NOT_LEADER_OR_FOLLOWER here is more than a passing leader change.
+  // The admin client retries until its timeout. So NOT_LEADER_OR_FOLLOWER here means a lasting refusal, not a brief
+  // leader change.
   const auto offsets = admin.ListOffsets({followed.begin(), followed.end()}, PartitionOffset::kEarliest);
   if (!offsets.ok()) return;
   for (const PartitionOffset& offset : *offsets) {

@@ -5,7 +5,7 @@
 //
 // Some facts aren't available locally: other brokers' disks, the voters' progress and the consumer groups' lag. The
 // monitor gets them from a survey, which is a round of admin requests to the cluster. A survey runs on its own thread,
-// and only when a snapshot is requested. A node that no client monitors therefore sends no admin requests.
+// and only when a snapshot is requested. So the node sends no admin requests unless a client is monitoring it.
 //
 // Thread-safe. Call Start first.
 #ifndef QUORATE_NODE_MONITOR_H_
@@ -37,9 +37,9 @@ namespace quorate::node {
 //
 // Calls block, and any thread may make them.
 
-// The key of a read-only broker config. A broker sets the value if it leads a partition with a long-running open
-// transaction. The value is that partition's name. The partition's leader supplies the value, so the config also
-// reveals hanging transactions, which no coordinator knows about.
+// The key of a read-only broker config. The value is the name of a partition that has a long-running open transaction,
+// such as "orders-3". Each broker checks only the partitions that it leads. The value comes from the partition itself,
+// so it also reveals hanging transactions, which no coordinator knows about.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 
 // Adds the disks of the unfenced brokers to `facts`, and marks the brokers that don't respond. Also checks each leader
@@ -77,8 +77,9 @@ class Monitor {
   // A second call to Stop has no effect.
   void Stop();
 
-  // Waits up to a second for a new survey. If there is still no recent survey, waits up to `wait_max` more for the
-  // survey's first part, which covers everything except the consumer groups.
+  // Returns the current state of the node and its cluster. Waits up to a second for a new survey. If there is still no
+  // recent survey, waits up to `wait_max` longer. This second wait ends as soon as the survey has everything except the
+  // consumer groups.
   http::Snapshot TakeSnapshot(absl::Duration wait_max = absl::ZeroDuration());
   [[nodiscard]] std::optional<Endpoint> http_endpoint() const;
 

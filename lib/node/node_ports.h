@@ -36,8 +36,8 @@ struct NetworkContext {
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
   PeerAuthorizer authorize_peer = {};
   // One entry per controller listener. A PeerDoor hands the listener's incoming Raft connections to the transport.
-  // Every controller listener accepts Raft connections, because the nodes switch listeners when an operator enables
-  // security on a running cluster.
+  // Every controller listener must accept Raft connections. When an operator enables security on a running cluster, the
+  // nodes move from one listener to another.
   std::vector<std::shared_ptr<transport::PeerDoor>> doors = {};
 };
 
@@ -53,7 +53,7 @@ struct NodePorts {
   static absl::StatusOr<NodePorts> Bind(const NodeOptions& options, NodeNetwork* network);
 
   // Passes the accounts to the listeners, and returns the network for the node's outgoing connections. Fails if the
-  // options restrict access in a way that the network can't enforce.
+  // options require TLS, SASL or an authorizer, and the network doesn't support that.
   absl::StatusOr<std::shared_ptr<NodeNetwork>> Configure(NetworkContext context, std::shared_ptr<NodeNetwork> network);
 
   // Makes the transport for Raft messages. Over real sockets, the transport accepts connections on all controller

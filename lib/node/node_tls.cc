@@ -81,9 +81,9 @@ absl::Status LoadListenerTls(NodeOptions* options, const std::shared_ptr<LogSink
   return LoadOneListener(config::kHttpListenerName, true, log_sink, &options->security.http_tls);
 }
 
-// An AlterConfigs request in flight that changes this node's TLS. It takes four steps: the controller validates the
-// request, this node checks the key and trust stores, the controller commits the change, and this node loads the
-// stores.
+// The state of an AlterConfigs request that changes this node's TLS settings. The request takes four steps. First, the
+// controller validates the request. Second, this node checks the key and trust stores. Third, the controller commits
+// the change. Finally, this node loads the stores.
 struct NodeTls::Alteration {
   requests::Requests* requests = nullptr;
   CallContext context;
@@ -198,8 +198,8 @@ absl::Status NodeTls::Check(const Alteration& alteration, size_t resource) const
     }
     changed.insert(parts.listener);
     if (is_location && !deletes) locations[change.key] = change.value.value_or("");
-    // Kafka's tools send a store's type and password along with its location, so accept any type and an unchanged
-    // password. The type is ignored, because the format is detected from the file's content.
+    // Kafka's tools send a store's type and password along with its location. So accept the password if it is
+    // unchanged. Accept any type too, because quorate detects the format from the file's content.
     if (is_location || deletes || absl::EndsWith(parts.key, "store.type")) continue;
     TlsOptions present = listener->second;
     if (present.key_password.empty()) present.key_password = present.key_store_password;

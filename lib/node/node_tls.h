@@ -39,7 +39,7 @@ class NodeTls {
   // Call LoadListenerTls on `options` first.
   NodeTls(const NodeOptions& options, const NodeDependencies& dependencies);
   ~NodeTls() { Stop(); }
-  // Waits for the store loads that have begun. Idempotent.
+  // Waits until all key and trust stores that are being loaded have finished loading. A second call does nothing.
   void Stop();
 
   void OnImage(const MetadataImage& image);
@@ -48,9 +48,9 @@ class NodeTls {
   void AlterConfigs(requests::Requests* requests, controller::AlterConfigsRequest request, const CallContext& context,
                     AlterDone done);
 
-  // Reloads the stores whose files have changed. Listening ports reload their own stores. This call is therefore needed
-  // only for the TLS contexts that serve outgoing connections and have no listening port. The call may read files on
-  // the calling thread.
+  // Reloads the stores whose files have changed. A listening port reloads its own stores automatically. This call is
+  // needed for TLS contexts that have no port, and serve only outgoing connections. The call may read files on the
+  // calling thread.
   void ReloadChangedFiles() const;
   [[nodiscard]] std::vector<http::CertificateFacts> Certificates() const;
   // Returns Certificates() as read-only broker configs, so that CheckHealth can read them remotely.

@@ -48,8 +48,9 @@ absl::Status Wait(Call call) {
   return response->get_future().get();
 }
 
-// Returns true if a Kafka broker runs on the parent of `directory`. Kafka locks the file `.lock` in that parent
-// directory with fcntl(2). File::TryLock doesn't see an fcntl lock, so this function calls fcntl itself.
+// `directory` is a partition's directory inside one of Kafka's log.dirs. Returns true if a Kafka broker is running on
+// that log directory. Kafka locks the log directory's file `.lock` with fcntl(2). File::TryLock doesn't see an fcntl
+// lock, so this function calls fcntl itself.
 bool IsKafkaRunning(FileSystem* files, const std::string& directory) {
   const absl::StatusOr<std::unique_ptr<File>> file =
       files->Open(journal::JoinPath(directory, "../.lock"), OpenMode::kRead);
@@ -136,7 +137,8 @@ absl::Status ReplaceKafkaFile(FileSystem* files, const std::string& path, absl::
   return status.ok() ? files->Rename(draft, path) : status;
 }
 
-// A running Kafka broker would keep appending to the segment that the export removes, and would lose those records.
+// Fails if Kafka is running. The export removes the partition's empty segment. A running Kafka broker would keep
+// appending to the removed file, and would lose the appended records.
 absl::Status CheckKafkaStopped(const PartitionExport& job) {
   if (!IsKafkaRunning(job.files, job.directory)) return absl::OkStatus();
   return MakeError(Reason::kInUse, Outcome::kNotApplied,
@@ -201,7 +203,7 @@ absl::Status PlaceKafkaFiles(FileSystem* files, const std::string& directory, co
                              std::map<std::string, std::string> small_files) {
   const auto suffixes = {journal::kIndexSuffix, journal::kTimeIndexSuffix, journal::kLogSuffix};
   // Add an empty segment, whose name tells Kafka the log end offset. Kafka can't derive that offset from the records,
-  // because compaction or deletion may have removed the last ones.
+  // because compaction or deletion may have removed the last records.
   for (const absl::string_view suffix : suffixes) small_files[journal::OffsetFileName(log.end, suffix)] = "";
   absl::Status status = SetKafkaLogStart(files, directory, log.start);
   for (const auto& [name, bytes] : small_files) {
@@ -294,8 +296,8 @@ class Transfer {
   NodeOptions options_;
   PartitionImport import_;
   bool is_export_ = false;
-  bool is_compacted_ = false;  // by the topic's own configuration
-  std::string name_;           // topic-partition
+  bool is_compacted_ = false;  // true if the topic's own cleanup.policy includes "compact"
+  std::string name_;           // the partition's name, such as "orders-3"
   std::unique_ptr<DataDirectory> directory_;
   journal::PartitionKey key_;
   node::RecordsDirectory records_;
@@ -378,10 +380,9 @@ absl::Status Transfer::CheckOutside() const {
 
 absl::Status Transfer::CheckPlaces() {
   for (const journal::DirectoryState& directory : records_.journal->Directories()) {
-    // Use the directory that already holds the partition, or else the first directory. During an import, the journal
-    // (the node's write-ahead log) always creates a new partition in the first directory. The journal spreads
-    // partitions over the directories only if quorate.version allows that, and an import doesn't give the journal that
-    // version.
+    // Use the directory that already holds the partition, or else the first directory. The journal (the node's
+    // write-ahead log) will make the same choice. It spreads new partitions over the directories only from a certain
+    // quorate.version on, and during an import it runs at version 0.
     const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
                                     [&](const journal::KnownPartition& known) { return known.key == key_; });
     if (target_.empty() || has_it) target_ = directory.path;
@@ -437,7 +438,7 @@ absl::Status Transfer::CopyAndImport() {
     return status;
   }
   // Drop the idle producers. No client of this cluster uses the imported producer ids. The producer snapshot therefore
-  // needs only the open and aborted transactions.
+  // needs to list only the open and aborted transactions.
   producers.Expire(/*now_ms=*/INT64_MAX, /*after_ms=*/0);
   const std::string snapshot = producers.Encode(journal::kProducerSnapshotBytesMax);
   if (snapshot.size() <= journal::kProducerSnapshotBytesMax) {  // without a snapshot, the broker replays the log

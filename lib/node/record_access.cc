@@ -22,14 +22,14 @@ constexpr int16_t kLocalListOffsetsVersion = 9;
 constexpr int16_t kLocalInitProducerIdVersion = 4;
 constexpr char kLocalClientId[] = "in-process";  // also the prefix of group member ids
 
-// Adapts a client's callback for a request to this node's own broker.
+// Wraps a client's callback, so that it can receive the response of this node's own broker.
 template <typename Response>
 auto FromThisBroker(client::LocalNode::Done<Response>* done) {
   return [done = std::move(*done)](Response response) mutable { std::move(done)(std::move(response)); };
 }
 
-// Adapts a client's callback for a request to another broker. The adapter drops the response's frame. That is safe
-// because the decoded records share ownership of their bytes.
+// Wraps a client's callback, so that it can receive the response of another broker. The wrapper doesn't keep the buffer
+// in which the response arrived. That is safe because the decoded records share ownership of their bytes.
 template <typename Response>
 auto FromOtherBroker(client::LocalNode::Done<Response>* done) {
   return [done = std::move(*done)](const absl::StatusOr<broker::Received<Response>>& received) mutable {
@@ -73,7 +73,7 @@ void RecordAccess::Close(const absl::Status& cause) {
     while (users_ > 0) unused_.Wait(mutex_);
     worker = std::move(worker_);
   }
-  worker.reset();  // runs the remaining tasks; WithNode returns false in them
+  worker.reset();  // runs the worker's remaining tasks, which find that the node is closed
 }
 
 absl::Status RecordAccess::Register(const std::shared_ptr<Client>& client) {
@@ -81,7 +81,8 @@ absl::Status RecordAccess::Register(const std::shared_ptr<Client>& client) {
   if (!close_cause_.ok()) return close_cause_;
   std::erase_if(clients_, [](const std::weak_ptr<Client>& other) { return other.expired(); });
   clients_.push_back(client);
-  // A node whose application neither produces nor consumes doesn't need this thread.
+  // Start the worker thread only when the first client registers. A node without in-process clients doesn't need the
+  // thread.
   if (worker_ == nullptr) {
     worker_ = parts_.executors->MakeSerial("quorate-records");
     running_.worker = worker_.get();
@@ -214,8 +215,8 @@ void RecordAccess::ListOffsets(NodeId broker, wire::ListOffsetsRequest request, 
   });
 }
 
-// The coordinator is the leader of the partition that `key` maps to, in __consumer_offsets or __transaction_state
-// (K-M7).
+// `key` is a group id or a transactional id. It maps to a partition of __consumer_offsets or __transaction_state, and
+// that partition's leader is the coordinator (K-M7).
 template <typename Request, typename Response>
 void RecordAccess::RouteToCoordinator(const std::string& key, const Request& request, Done<Response>* done,
                                       absl::FunctionRef<void(broker::ConsumerChannel*, NodeId)> send) {

@@ -51,8 +51,8 @@ class RecordAccess final : public client::LocalNode {
 
   // Call it once the node has opened its partitions.
   void Open(broker::Replicas* replicas, broker::ReplicaChannel* channel, broker::ConsumerChannel* consumers);
-  // Closes all clients; their last callbacks still run on the application's thread. Returns once no thread uses the
-  // node's parts. Later calls do nothing.
+  // Closes all clients; their last callbacks still run on the application's thread. Returns once no thread is using the
+  // objects in Parts. A second call to Close does nothing.
   void Close(const absl::Status& cause);
 
   absl::Status Register(const std::shared_ptr<Client>& client) override;
@@ -106,10 +106,10 @@ class RecordAccess final : public client::LocalNode {
     broker::ConsumerChannel* consumers = nullptr;
   };
 
-  // Runs `use` and keeps the node's parts alive meanwhile. Returns false without running `use` if the node is closed or
-  // no client has registered. `use` must not block, or call the application.
+  // Runs the callback `use`, and keeps the node's objects alive meanwhile. If the node is closed or no client has
+  // registered, returns false and doesn't run the callback. The callback must neither block nor call the application.
   bool WithNode(absl::FunctionRef<void(const Running&)> use) QUORATE_EXCLUDES(mutex_);
-  // Like WithNode, for a request. Fails `done` if the broker isn't running.
+  // Like WithNode, but for a request to the broker. If the broker isn't running, calls `done` with an error.
   template <typename Response>
   void WithBroker(Done<Response>* done, absl::FunctionRef<void(const Running&)> use);
   // Handles the request locally if this broker is the coordinator. Otherwise calls `send` with the coordinator's id.

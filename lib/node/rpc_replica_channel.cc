@@ -23,9 +23,10 @@ namespace {
 constexpr char kFetch[] = "/quorate.v1.Replicas/Fetch";
 constexpr char kListOffsets[] = "/quorate.v1.Replicas/ListOffsets";
 constexpr char kProduce[] = "/quorate.v1.Replicas/Produce";
-// The API versions that this channel sends. Release 0.2.0 serves them too, through the kKafkaCall method. Followers of
-// that release send Fetch version 17 to the kFetch method. This node can decode those requests as version 18, because
-// the two versions differ only by a tagged field.
+// The Kafka API versions that this channel sends through the RPC method kKafkaCall. Nodes of release 0.2.0 serve these
+// versions too.
+// In the other direction, followers of release 0.2.0 send Fetch version 17 to the RPC method kFetch. This node decodes
+// those requests as version 18. That works because the two versions differ only by a tagged field.
 constexpr int16_t kFetchVersion = 18;
 constexpr int16_t kListOffsetsVersion = 9;
 constexpr int16_t kJoinGroupVersion = 9;
@@ -48,7 +49,8 @@ absl::StatusOr<std::string> ToBytes(const Message& message, int16_t version) {
   return ReadSlices(out.Finish());
 }
 
-// Wraps an RpcServer, so that only callers with CLUSTER_ACTION may call the methods registered through the wrapper.
+// Wraps an RpcServer to add authorization. Every method that is registered through this wrapper requires the
+// CLUSTER_ACTION permission.
 class ForNodes final : public RpcServer {
  public:
   ForNodes(RpcServer* server, std::shared_ptr<security::Authorizer> authorizer)

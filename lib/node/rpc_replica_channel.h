@@ -88,8 +88,9 @@ class RpcReplicaChannel final : public broker::ReplicaChannel, public broker::Co
 // Concatenates buffer slices. A slice that refers to a file is read from disk.
 absl::StatusOr<std::string> ReadSlices(const std::vector<BufferSlice>& slices);
 
-// Serves the RPC methods Fetch, ListOffsets and Produce. Nodes of release 0.2.0 call them instead of kKafkaCall.
-// `replicas` must outlive the server. With an authorizer, callers need CLUSTER_ACTION.
+// Serves the RPC methods Fetch, ListOffsets and Produce. Nodes of release 0.2.0 call these three methods instead of the
+// general method kKafkaCall (see below). `replicas` must outlive the server. With an authorizer, callers need
+// CLUSTER_ACTION.
 void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
                    const std::shared_ptr<security::Authorizer>& authorizer = nullptr);
 
@@ -104,10 +105,11 @@ void ServeReplicas(RpcServer* server, broker::Replicas* replicas,
 
 inline constexpr char kKafkaCall[] = "/quorate.v1.Kafka/Ask";
 
-// Serves kKafkaCall on the listener named `listener`. If a request would make the broker close a real connection, the
-// call fails instead. A request that expects no response gets an empty reply. All calls fail once `is_stopped` returns
-// true. That check is needed because a halted node keeps its listeners open. Without it, the node would pass liveness
-// probes, and would keep leading its partitions until its broker session expired.
+// Serves kKafkaCall on the listener named `listener`. Some requests make a broker close the client's connection. An RPC
+// has no connection to close, so the call fails instead. A request that expects no response gets an empty reply. All
+// calls fail once `is_stopped` returns true. That check is needed because a halted node keeps its listeners open.
+// Without the check, a halted node would still respond to liveness probes. It would then remain the leader of its
+// partitions until its broker session expired.
 void ServeKafkaCalls(RpcServer* server, std::shared_ptr<const kafka::ApiTable> table, std::string listener,
                      Clock* clock, std::function<bool()> is_stopped = nullptr);
 

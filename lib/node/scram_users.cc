@@ -29,7 +29,8 @@ constexpr uint32_t kUserRecordBytesMax = 8192;
 // The users passed to `storage format` must fit into the first batch of the cluster's metadata log.
 constexpr size_t kFormattedUsersMax = 1000;
 
-// The file's users reflect the metadata log up to offset `end`. `end` is 0 in the file that `storage format` writes.
+// Returns the header of the users file. The file holds the users as of the metadata log offset `end`. `storage format`
+// writes the file with offset 0.
 std::string UsersFileHeader(Offset end) {
   std::string bytes(kScramUsersMagic);
   AppendLittleEndian(end.value(), &bytes);
@@ -117,9 +118,9 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
 
 std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
                                                 absl::string_view name) const {
-  // Use the file's users until the node's metadata reaches the file's offset, or until the node has caught up with the
-  // log. The second condition is needed because a forced recovery of the quorum can leave the log shorter than the
-  // file's offset.
+  // The file records the metadata offset at which it was written. Use the file's users until the node's metadata
+  // reaches that offset. Also stop using them once the node has caught up with the log. After a forced recovery of the
+  // quorum, the log may end before the file's offset.
   const bool is_behind = stored_ != nullptr && !caught_up_.load() &&
                          (!HasFirstBatch(image) || image.provenance().end < stored_->provenance().end);
   const MetadataImage& source = is_behind ? *stored_ : image;
@@ -141,7 +142,7 @@ void ScramUsers::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
     AppendUser(user, &bytes);
     return true;
   });
-  // After a failure, the write is retried with the next image.
+  // If the write fails, the next call to OnMetadata tries again.
   const absl::Status status = ReplaceUsersFile(files_, directory_, std::move(bytes));
   if (status.ok()) written_ = table;
   if (!status.ok() && !is_failing_) {

@@ -1,8 +1,9 @@
 // File: node/scram_users.h
 //
-// The SCRAM credentials against which a node checks logins. They are stored in the metadata log. However, that log
-// needs a quorum, and controllers must log in to each other before they can form a quorum. So a node keeps a copy in
-// the file `scram-users` of its metadata directory, and uses the copy until the node has caught up with the log.
+// The SCRAM credentials against which a node checks logins. They are stored in the metadata log. However, that log is
+// readable only once there is a quorum. And to form a quorum, the controllers must first log in to each other. So a
+// node keeps a copy in the file `scram-users` of its metadata directory, and uses the copy until the node has caught up
+// with the log.
 // The first copy comes from `storage format --add-scram`. The node rewrites the file whenever the users change, so a
 // deleted user doesn't come back with a restart.
 //
@@ -40,13 +41,13 @@ class ScramUsers final : public MetadataPublisher {
   // `image` must be the node's newest metadata image.
   [[nodiscard]] std::optional<ScramCredential> Find(const MetadataImage& image, ScramMechanism mechanism,
                                                     absl::string_view name) const;
-  // The users that `storage format --add-scram` wrote to the file. Empty if an earlier run has rewritten the file from
-  // the log.
+  // The users that `storage format --add-scram` wrote to the file. The list is empty if the node has since rewritten
+  // the file with the users from the metadata log.
   [[nodiscard]] const std::vector<ScramUser>& formatted() const { return formatted_; }
 
   // Call it on the quorum's strand (its serial executor) for each new image. If the method returns true, the caller
-  // must register this object as a MetadataPublisher. That happens at most once, and never in a cluster without SCRAM
-  // users.
+  // must register this object as a MetadataPublisher. The method returns true at most once, and never in a cluster
+  // without SCRAM users.
   [[nodiscard]] bool BeginsPublishing(const MetadataImage& image);
   // The node calls this method only after its metadata has caught up with the log.
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta) override;

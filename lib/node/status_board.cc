@@ -62,8 +62,8 @@ absl::Status StatusBoard::WaitUntilQuorumUsable(absl::Duration timeout,
                                                 absl::FunctionRef<std::string()> why_no_leader) {
   {
     std::unique_lock<std::mutex> lock(mutex_);
-    // The quorum is usable once this node has applied a record of the leader's epoch. Only committed records are
-    // applied, so that record proves that a majority follows the leader.
+    // The quorum is usable once this node has applied a record of the leader's epoch. A node applies only committed
+    // records. The applied record therefore proves that a majority follows the leader.
     const auto settled = [this] {
       return (state_.leadership.leader != kNoNode && metadata_epoch_ >= state_.leadership.epoch) ||
              !state_.fault.ok() || ends_;

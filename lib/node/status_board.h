@@ -28,11 +28,12 @@ class StatusBoard {
 
   [[nodiscard]] NodeStatus Get() const;
   absl::Status WaitUntilBrokerRunning(absl::Duration timeout);
-  // On a timeout, `why_no_leader` supplies the error message. It is called without the lock.
+  // Waits until the quorum has a leader that has committed a record in its epoch. On a timeout, the callback
+  // `why_no_leader` supplies the error message. The lock isn't held during that callback.
   absl::Status WaitUntilQuorumUsable(absl::Duration timeout, absl::FunctionRef<std::string()> why_no_leader);
 
  private:
-  mutable std::mutex mutex_;  // guards the three below
+  mutable std::mutex mutex_;  // guards state_, metadata_epoch_ and ends_
   NodeStatus state_;
   Epoch metadata_epoch_;
   bool ends_ = false;  // the node is shutting down, so all waits end

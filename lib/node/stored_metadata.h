@@ -16,8 +16,8 @@
 
 namespace quorate::node {
 
-// Applies a batch's records to `builder`. Skips the remaining records once builder->work(), the builder's cost so far,
-// exceeds `work_max`. Fails with kCorruption if a record can't be applied.
+// Applies a batch's records to `builder`. builder->work() measures how much work the builder has done so far. Once that
+// value exceeds `work_max`, the remaining records are skipped. Fails with kCorruption if a record can't be applied.
 absl::Status ReplayBatch(const Batch& batch, metadata::ImageBuilder* builder, size_t work_max = SIZE_MAX);
 
 // `directory` must be open. This function creates the directory's log, election and snapshot stores, so the caller must

@@ -106,8 +106,8 @@ void RemoveAll(FileSystem* files, const std::string& path) {
   files->Remove(path).IgnoreError();
 }
 
-// Returns the id of the cluster in `directory`, or a new id if the directory holds no cluster. The number of voters
-// can't change between two starts.
+// Returns the id of the cluster in `directory`, or a new id if the directory holds no cluster. Fails if the existing
+// cluster doesn't have exactly `nodes` nodes, because the number of voters can't change between two starts.
 absl::StatusOr<std::string> FindKeptCluster(const std::string& directory, int nodes) {
   const auto cluster_of = [&](int id) { return ReadClusterName(PosixFileSystem(), absl::StrCat(directory, "/", id)); };
   int kept = 0;
@@ -307,7 +307,7 @@ class Cluster final : public TestCluster {
   ReachableImages Reachable();
   // The number of nodes besides `except` that can still vote.
   int CountVoters(bool reachable_only, int except);
-  // Polls `problem` until it returns an empty string. Fails after start_timeout.
+  // Calls the function `problem` repeatedly until it returns an empty string. Fails after start_timeout.
   absl::Status Await(absl::FunctionRef<std::string()> problem) const;
   absl::StatusOr<std::unique_ptr<node::LeaderMover>> MakeMover(int id);
   absl::Status MoveCoordinator(node::LeaderMover::KeyType type, const std::string& topic, const std::string& key,
@@ -370,8 +370,8 @@ absl::Status Cluster::Prepare() {
     options.broker.transaction_log_replication_factor = replicas;
     options.broker.group_initial_rebalance_delay = absl::ZeroDuration();
     options.metadata_segment_bytes = 8u << 20;
-    // Keep the interval short. A broker may restart immediately, and the controller then admits it only after the other
-    // brokers' next heartbeats.
+    // Keep the heartbeat interval short, so that restarts are fast. If a broker restarts immediately, the controller
+    // admits it only after the other brokers have sent their next heartbeats.
     options.broker_heartbeat_interval = absl::Milliseconds(100);
     if (!kept_cluster.empty()) {
       // A static quorum stores no addresses, so a cluster in the caller's directory can restart on different ports.
@@ -493,7 +493,8 @@ absl::Status Cluster::WipeDisk(int id) {
   }
   NodeOptions options = MemberOf(id).options;
   if (given_.configure) given_.configure(options);
-  // `configure` may have named directories that aren't the cluster's own.
+  // The test's `configure` callback may have chosen other directories. Delete only directories that the cluster
+  // created.
   if (options.log_dirs != MemberOf(id).options.log_dirs || options.metadata_dir() != options.log_dirs[0]) {
     return BadNode(id, "uses directories that the test chose, which WipeDisk never deletes");
   }

@@ -25,14 +25,15 @@ constexpr ChannelLimits PeerChannelLimits(absl::Duration connect_timeout) {
   return {limits::kPeerMessageBytesMax, limits::kPeerMessageBytesMax, connect_timeout};
 }
 
-// `more_behind` means that another frame is queued. The hint then lets gRPC buffer this frame instead of flushing it.
+// Returns the options for writing one frame. `more_behind` means that another frame is queued. In that case, gRPC may
+// buffer the current frame instead of flushing it.
 grpc::WriteOptions HintFor(bool more_behind) {
   grpc::WriteOptions options;
   if (more_behind) options.set_buffer_hint();
   return options;
 }
 
-// Queues `frame`. Sets `*write` if no write is in flight, in which case the caller must start one.
+// Queues `frame`. If no write is in flight, sets `*write` to true, and the caller must then start a write.
 SendResult Enqueue(const PeerFrame& frame, Queue* queue, bool* write) {
   switch (queue->Add(WireBuffer(frame), frame.size())) {
     case Queue::Added::kWrite:
@@ -60,7 +61,7 @@ class GrpcOutboundStream final : public OutboundStream,
     context_.set_wait_for_ready(false);
     grpc::GenericStub stub(channel_->get());
     stub.PrepareBidiStreamingCall(&context_, kPeerExchangeMethod, {}, this);
-    AddHold();  // for writes from outside of reactions
+    AddHold();  // keeps the call alive, because other threads start writes outside gRPC's callbacks
     StartRead(&incoming_);
     Write(OwnHello());
     StartCall();

@@ -27,8 +27,8 @@ constexpr size_t kHttp2FrameHeaderBytes = 9;
 constexpr uint8_t kHeadersFrame = 1;
 constexpr uint8_t kContinuationFrame = 9;
 constexpr uint8_t kEndHeadersFlag = 4;
-// This limit is above gRPC's own metadata limit. A slightly oversized header therefore fails only its own call, inside
-// gRPC. Only a far larger header closes the connection.
+// The relay closes a connection whose header block exceeds this size. The limit is well above gRPC's own metadata
+// limit. So if a header is only slightly too large, gRPC fails that one call, and the connection stays open.
 constexpr size_t kHeaderBlockBytesMax = 4 * limits::kRpcMetadataBytesMax;
 constexpr int kDescriptorsPerRelay = 3;
 constexpr int kRelaysMin = 16;
@@ -198,8 +198,8 @@ void GrpcTunnel::State::OnDialled(net::IoThread* thread, net::Dialled dialled, i
     const MutexLock closing(self->mutex);
     self->closed = true;
     self->relay = nullptr;
-    // A TLS error counts as a failure to connect if the server hasn't sent any data yet. With TLS 1.3, a server refuses
-    // the client's certificate only after the client's handshake has finished.
+    // With TLS 1.3, the server checks the client's certificate only after the client considers the handshake complete.
+    // So if a TLS error arrives before any data from the server, treat the error as a failure to connect.
     if (absl::IsUnauthenticated(why) && !self->server_spoke) self->FailLocked(why.message());
   };
   relay = net::Relay::Start(thread, std::move(dialled.connection), local, std::move(callbacks));

@@ -1,8 +1,9 @@
 // File: transport/grpc_relays.h
 //
-// Passes a listener's HTTP/2 connections to gRPC through socket pairs (lib/net/relay.h). A relay decrypts TLS, because
-// gRPC's own TLS can't share a port with other protocols. The relay also closes a connection whose HTTP/2 header block
-// is too long, because gRPC 1.51 takes quadratic time to parse such a block.
+// Passes a listener's HTTP/2 connections to gRPC through socket pairs (lib/net/relay.h). Each connection gets a relay,
+// which copies its bytes to and from gRPC. The relay decrypts TLS, because gRPC's own TLS can't share a port with other
+// protocols. The relay also closes the connection if an HTTP/2 header block is too long. gRPC 1.51 would take quadratic
+// time to parse that block.
 //
 // gRPC doesn't see the client's address. It sees only the name of the relay's socket, so each relay's socket gets a
 // unique name. GrpcRelays::Find maps that name back to the real caller.
@@ -84,9 +85,10 @@ class GrpcRelays {
 
 // ---- Tunnel ---------------------------------------------------------------------------------------------------------
 //
-// Makes an outgoing TLS connection on gRPC's behalf, and relays it to gRPC through a socket pair. gRPC's own
-// credentials would ignore the configured TLS versions, cipher suites and reloads, and would hide the cause of a failed
-// handshake. A tunnel connects once: after it has closed, the gRPC channel that uses it can't reconnect.
+// Makes an outgoing TLS connection on gRPC's behalf, and relays it to gRPC through a socket pair. gRPC's own TLS
+// support isn't used. It would ignore the configured TLS versions and cipher suites, and wouldn't see reloaded
+// certificates. It would also hide the cause of a failed handshake. A tunnel connects once: after it has closed, the
+// gRPC channel that uses it can't reconnect.
 //
 // All tunnels of the process share one thread, which ends when the last tunnel is destroyed. Thread-safe.
 
@@ -99,7 +101,7 @@ class GrpcTunnel {
   GrpcTunnel& operator=(const GrpcTunnel&) = delete;
 
   [[nodiscard]] bool closed() const;
-  // Returns OK unless the tunnel failed to connect. An error therefore proves that no request reached the server.
+  // Returns an error only if the tunnel never connected. An error therefore proves that no request reached the server.
   [[nodiscard]] absl::Status failure() const;
 
  private:

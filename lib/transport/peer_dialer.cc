@@ -17,8 +17,8 @@ namespace {
 
 // The backoff after a peer refuses this node. A quick retry wouldn't help, because an operator has to act.
 constexpr absl::Duration kRefusalBackoff = absl::Seconds(2);
-// The backoff after dialling this node itself. A bootstrap list usually includes the node's own address, and a retry
-// would only reach this node again.
+// The backoff after this node has dialled its own address. A bootstrap list usually includes the node's own address,
+// and a retry would only reach this node again.
 constexpr absl::Duration kOurselvesBackoff = absl::Seconds(30);
 // If a DNS lookup takes longer than this, the dialer uses the name's cached addresses, if there are any.
 constexpr absl::Duration kNameTimeout = absl::Milliseconds(250);
@@ -66,7 +66,7 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.unreachable = false;
     link.loss_reported = false;
     if (std::exchange(link.detour, false)) ReportLost(peer, &link);  // stop borrowing another link's stream
-    old = link.stream;                                               // its cancellation leads to the next attempt
+    old = link.stream;                                               // cancelling this stream makes the link redial
     Wake();
   }
   if (old != nullptr) old->Cancel();
@@ -210,8 +210,8 @@ Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* w
   return link->attempt_deadline;
 }
 
-// Starts a new round through the peer's addresses. A fresh DNS lookup is preferred, because the peer may have moved. If
-// the lookup is slow, the cached addresses are used.
+// Starts a new round, in which each of the peer's addresses is tried once. The addresses come from a fresh DNS lookup,
+// because the peer may have moved. If the lookup is slow, the round uses the cached addresses.
 Instant PeerDialer::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
   using Lookup = Link::Lookup;
   link->refusal_backoff = absl::InfiniteDuration();
@@ -289,9 +289,10 @@ PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
   return nullptr;
 }
 
-// Two links may reach the same peer at different addresses. In a detour, one link borrows the other link's stream. A
-// link takes a detour only after its own address has proved unreachable. A broken stream alone isn't enough: if the
-// peer died, the other streams to it are about to break too.
+// A link is the outbound connection to one configured address. Two links may lead to the same peer. If one of them is
+// down, it can borrow the stream of the working link. This is called a detour. A link takes a detour only after a new
+// connection to its own address has failed. A broken stream alone isn't enough, because the peer may have died, and
+// then the working link is about to break too.
 void PeerDialer::UpdateDetours() {
   for (auto& [id, link] : links_) {
     const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;

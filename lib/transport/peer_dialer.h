@@ -10,17 +10,19 @@
 // A host name's addresses are tried in turn (AddressRounds), and a slow DNS lookup may span several attempts
 // (lib/net/resolver.h). The peer is unreachable only when all addresses have failed.
 //
-// A peer's address can change. A quorum that restarts at other addresses has the old addresses in its log, and the new
-// addresses in its bootstrap servers. A link may therefore fail to reach its peer, while a second link reaches that
-// same peer at another address. The first link then uses the second link's stream. This is called a "detour".
+// A peer's address can change. For example, a quorum may restart at new addresses. Its log then has the old addresses,
+// while its bootstrap servers have the new addresses. The link to a peer's old address fails, but the link to a
+// bootstrap server reaches the same peer. The failing link then borrows the working link's stream. This is called a
+// "detour".
 //
 // Over gRPC, each attempt makes a new channel, so that the attempt doesn't inherit gRPC's own backoff. The old channel
 // is destroyed on the dialer's thread, because gRPC's threads must not destroy it (lib/transport/grpc_channel.h). When
-// a long-lived stream breaks, the dialer redials at once. Later attempts back off, up to reconnect_backoff_max. An
-// inbound stream's hello (its first message) proves that the peer is alive, so the link to that peer retries at once.
-// Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
+// a long-lived stream breaks, the dialer redials at once. Later attempts back off, up to reconnect_backoff_max. When a
+// peer connects to this node and sends its hello (the first message), that peer is evidently alive. The link to that
+// peer then retries at once. Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
 //
-// If a peer declines the preferred protocol, the dialer tries the fallback at once, without notifying the handler.
+// If a peer declines the preferred protocol (TCP), the dialer tries the fallback protocol (gRPC) at once, without
+// notifying the handler.
 //
 // Reports go through a queue, so that the handler sees connects and disconnects in order.
 //
@@ -56,10 +58,11 @@ namespace quorate::transport {
 //
 // The addresses of one peer. The dialer tries them one after the other. One pass through all addresses is a round.
 //
-// A host name may resolve to a dead address: a firewall may drop the packets, or the network may not route IPv6.
-// Neither case causes an error, so the dialer tries the next address only after a timeout. The timeout is short in the
-// first round, to find the good address soon. It doubles each round, up to the whole connect timeout, so that a slow
-// address can succeed too. A single address gets the whole timeout at once.
+// A host name may resolve to a dead address. For example, a firewall may drop the packets, or the network may not route
+// IPv6. Neither case causes an error, so the dialer tries the next address only after a timeout. The timeout is short
+// in the first round, so that a working address is found soon. The timeout doubles each round, up to the whole connect
+// timeout, so that a slow address can succeed too. If the host has only one address, that address gets the whole
+// connect timeout from the start.
 //
 // The class does no I/O, and is not thread-safe.
 
@@ -144,7 +147,7 @@ class PeerDialer {
     Instant attempt_deadline;  // while dialing
     Instant up_since;
     absl::Duration backoff;
-    absl::Duration refusal_backoff;  // the shortest backoff that any failure in this round requires
+    absl::Duration refusal_backoff;  // minimum delay before the next round; nonzero if every address refused this node
     uint32_t attempts = 0;
   };
   struct Report {

@@ -1,6 +1,6 @@
-// The Transport that applications see. It delegates to a PeerHub. PeerTransport, not the hub, owns the StreamOpeners. A
-// stream may drop the last reference to the hub on an opener's thread, and an opener can't be destroyed on its own
-// thread.
+// The Transport that applications see. It delegates to a PeerHub. The hub must not own the StreamOpeners, so this class
+// owns them. The reason is that the hub may be destroyed on an opener's thread, when a stream drops the last reference
+// to the hub. An opener can't be destroyed on its own thread.
 #include <memory>
 #include <utility>
 

@@ -36,7 +36,7 @@ class StreamOpener {
   virtual ~StreamOpener() = default;
   // Call it once, before Make.
   virtual absl::Status Start() = 0;
-  // Must only construct the stream, not start it, because the dialer holds its lock during the call.
+  // Constructs a stream, but must not start it. The dialer holds its lock while it calls Make.
   virtual std::shared_ptr<OutboundStream> Make(std::shared_ptr<PeerHub> hub, DialTarget target) = 0;
 };
 

@@ -14,13 +14,13 @@ namespace quorate::transport {
 namespace {
 
 // The client pings after 1 to 2 s of silence, and closes the connection after 2 more seconds of silence. The client
-// counts liveness checks instead of measuring elapsed time. With elapsed time, a pause of this process would look like
-// a silent server.
+// counts liveness checks instead of measuring elapsed time. If the client measured elapsed time, it would mistake a
+// pause of its own process for a silent server.
 constexpr absl::Duration kLivenessInterval = absl::Seconds(1);
 constexpr int kSilentChecksUntilPing = 1;
 constexpr int kSilentChecksUntilClose = 3;
-// The client also pings while data keeps arriving. Otherwise the server might hear nothing from it, and would close the
-// connection.
+// The client also pings while data keeps arriving. Otherwise the server might receive nothing from the client, and
+// would close the connection.
 constexpr int kChecksBetweenPingsMax = 5;
 constexpr absl::Duration kReloginAfterMin = absl::Milliseconds(100);
 

@@ -1,7 +1,7 @@
 // File: transport/tcp_client.h
 //
-// One outgoing connection of the TCP protocol (tcp_frames.h): it dials, does the TLS handshake, logs in, renews the
-// login, and checks that the server is alive. It never reconnects.
+// One outgoing connection that speaks quorate's own TCP protocol (tcp_frames.h). The client dials, does the TLS
+// handshake, logs in, renews the login, and checks that the server is alive. It never reconnects.
 //
 // The User's callbacks run on the I/O thread. That thread must still exist whenever Start or Close is called.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_CLIENT_H_
@@ -30,9 +30,9 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
     DialSecurity security = {};
   };
   enum class Cause : uint8_t {
-    kBroken,    // no connection, a timeout, or a connection that ended
+    kBroken,    // the dial failed, the server timed out, or the connection broke
     kDeclined,  // after the preamble, the server closed the connection or spoke another protocol
-    kRejected,  // the TLS handshake or the login failed: the server is there, and an operator has to act
+    kRejected,  // the server responded, but TLS or the login failed; an operator must fix the configuration
     kRefused,   // the server ended an accepted connection with an error; `why` is that error
   };
   class User {
@@ -40,8 +40,8 @@ class TcpClient final : public net::FrameReceiver, public std::enable_shared_fro
     virtual void OnReady() = 0;
     // Return false for an unexpected frame; the connection then ends.
     virtual bool OnFrame(FrameType type, net::Frame body) = 0;
-    // Runs once, as the last call. For every cause except kRefused, `why` has the reason kUnreachable. The outcome of
-    // `why` is kNotApplied if OnReady hasn't run.
+    // Runs once, as the last call. `why` has Reason::kUnreachable, unless the cause is kRefused. If OnReady hasn't run,
+    // `why` has Outcome::kNotApplied.
     virtual void OnEnd(Cause cause, absl::Status why) = 0;
 
    protected:

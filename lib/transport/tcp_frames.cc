@@ -13,7 +13,8 @@ namespace quorate::transport {
 namespace {
 
 constexpr size_t kFrameLengthBytes = 4;
-// Payloads of at least this size are shared through their own BufferSlice. Smaller payloads are cheaper to copy.
+// A payload of at least this size isn't copied into the frame. It is sent from its own buffer, as a separate
+// BufferSlice. Smaller payloads are cheaper to copy.
 constexpr size_t kShareFromBytes = 512;
 
 // Returns a buffer that holds the frame's header, with space reserved for `body_bytes_here` bytes of the body. The rest

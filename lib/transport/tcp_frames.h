@@ -55,8 +55,8 @@ enum class FrameType : uint8_t {
 };
 
 inline constexpr size_t kMethodBytesMax = 1024;
-// The limit on a frame's size until the login is accepted. On a peer stream, the limit stays until the first kMessage
-// (the hello) is accepted too.
+// The maximum frame size before the login is accepted. On a connection for Raft messages (TcpPurpose::kPeer), this
+// limit applies until the first kMessage, the hello, is accepted too.
 inline constexpr size_t kEarlyFrameBytesMax = 16u << 10;
 constexpr size_t FrameBytesMax(TcpPurpose purpose) {
   constexpr size_t kHeaderBytesMax = 16;

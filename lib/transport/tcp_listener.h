@@ -24,12 +24,13 @@ TcpListener::Counters CountersOf(const net::AcceptLoop& loop);
 // `listener` may be null in the next three functions. PartsOf leaves the result's `opener` and `fallback` for the
 // caller to set.
 PeerTransportParts PartsOf(HubOptions options, TcpListener* listener);
-// Returns the TLS context for outgoing connections. If `tls` isn't set, the listener's context is used. So a member
-// whose own port has TLS never dials in plaintext.
+// Returns the TLS context for outgoing connections. If `tls` isn't set, the listener's context is used. So a quorum
+// member whose own port has TLS never dials in plaintext.
 std::shared_ptr<net::TlsContext> OutgoingTls(const std::optional<TlsOptions>& tls, TcpListener* listener,
                                              std::shared_ptr<LogSink> log_sink);
-// Returns a function that gives every endpoint the TLS context that OutgoingTls returns. If the TLS options don't load,
-// the transport built from `parts` fails to start.
+// Returns a function that supplies the security settings for dialling an endpoint. Every endpoint gets the same TLS
+// context, which comes from OutgoingTls. If the TLS options fail to load, the error is stored in `parts`, and the
+// transport's Start returns that error.
 SecurityOf DialWith(const std::optional<TlsOptions>& tls, TcpListener* listener, PeerTransportParts* parts);
 
 }  // namespace quorate::transport

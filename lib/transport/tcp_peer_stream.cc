@@ -52,7 +52,7 @@ class TcpOutboundStream final : public OutboundStream, private TcpClient::User {
     End(std::move(why), cause == TcpClient::Cause::kDeclined && may_fall_back_);
   }
 
-  const bool may_fall_back_;  // allows a retry over gRPC; false if SASL is used, since gRPC has no SASL
+  const bool may_fall_back_;  // whether the dialer may retry over gRPC; false with SASL, which gRPC lacks
   const std::shared_ptr<TcpClient> client_;
   std::atomic<bool> closed_{false};
 };

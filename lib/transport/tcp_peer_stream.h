@@ -1,8 +1,8 @@
 // File: transport/tcp_peer_stream.h
 //
-// Implements peer streams (peer_stream.h) on TCP connections. A message is sent with one system call. The I/O thread
-// that reads a message also runs the handler. A received frame is copied at most once, and the decoded batches point
-// into the frame's buffer.
+// Implements peer streams over TCP. A peer stream carries the Raft messages between two nodes (peer_stream.h). A
+// message is sent with one system call. The I/O thread that reads a message also runs the handler. A received frame is
+// copied at most once, and the decoded batches point into the frame's buffer.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_PEER_STREAM_H_
 #define QUORATE_LIB_TRANSPORT_TCP_PEER_STREAM_H_
 

@@ -100,8 +100,8 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
 
   void Add(Request request) {
-    // Limit the stream's unsent bytes too. A call that has timed out no longer counts in Admit, but its request may
-    // still be queued in the stream.
+    // Admit limits the bytes of the calls in flight, but that isn't enough. After a call has timed out, its request may
+    // still be queued in the stream. So limit the stream's unsent bytes too.
     if (ready_ && client_->stream().unsent_bytes() > kClientBytesMax) {
       return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                                          absl::StrCat(address_, " doesn't read its requests")));
@@ -263,7 +263,8 @@ void TcpRpcClient::CallFallback(Request request) {
   const absl::Duration left = std::max(request.deadline - net::MonotonicNow(), absl::Milliseconds(1));
   fallback_->Call(to, method, std::move(payload), left,
                   [this, request = std::move(request)](absl::StatusOr<std::string> result) mutable {
-                    // Try TCP again on the next call, because the server may be restarting as a newer release.
+                    // The fallback can't reach the server, so try TCP again on the next call. The server may be
+                    // restarting with a newer release that speaks the TCP protocol.
                     if (ReasonOf(result.status()) == Reason::kUnreachable) {
                       thread_->Post([this, address = request.to.Address()] { declined_until_.erase(address); });
                     }

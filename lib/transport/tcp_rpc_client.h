@@ -13,8 +13,8 @@
 
 namespace quorate::transport {
 
-// `security` is used instead of `options.tls`. `fallback` may be null. A non-null fallback must be as secure as
-// `security`.
+// The client uses `security` for its connections, and ignores `options.tls`. `fallback` is a client for another
+// protocol, such as gRPC, and may be null. The fallback must be as secure as `security`.
 // If a server declines the TCP protocol, the client sends that server's calls through `fallback`. Resending is safe,
 // because that server has received none of those calls. TCP is tried again when the fallback loses its connection, or
 // after a minute.

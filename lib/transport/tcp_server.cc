@@ -164,7 +164,7 @@ absl::Status TcpServer::Session::Accept(absl::string_view token, absl::Duration 
   if (purpose_ == TcpPurpose::kCalls) stream().SetFrameBytesMax(FrameBytesMax(purpose_));
   deadline_ = lifetime == absl::InfiniteDuration() ? INT64_MAX : (net::MonotonicNow() + lifetime).nanos();
   stream().Send(EncodeAccept({kTcpProtocolVersion, lifetime, token}));
-  accepted_ = true;  // set last, so that no kPong from Tick overtakes kAccept
+  accepted_ = true;  // set last, so that Tick can't send a kPong before the kAccept
   return absl::OkStatus();
 }
 
@@ -191,8 +191,8 @@ void TcpServer::Session::Tick(Instant now) {
   silent_ticks_ = has_received || has_sent || is_held_up ? 0 : silent_ticks_ + 1;
   if (silent_ticks_ >= kSilentTicksUntilClose)
     return stream().Close(absl::DeadlineExceededError("the client is silent"));
-  // Send an unsolicited pong, so that the client doesn't consider this node dead. The client's ping may be stuck behind
-  // a long handler or a large frame.
+  // Send an unsolicited pong, so that the client doesn't consider this node dead. The server may be unable to read the
+  // client's ping, because a handler is running for a long time or a large frame is still arriving.
   const bool got_frame = got_frame_.exchange(false, std::memory_order_relaxed);
   if (unsent == 0 && (is_held_up || (has_received && !got_frame))) stream().Send(EncodeFrame(FrameType::kPong));
 }
@@ -315,8 +315,8 @@ void TcpServer::Log(const std::string& kind, absl::string_view address, absl::st
 
 namespace {
 
-// Caps a connection's unsent responses. The server stops reading requests while responses are unsent. But calls that
-// are already in flight keep adding responses, so this cap is needed too.
+// Caps a connection's unsent responses. The server stops reading new requests while any response is unsent. That alone
+// isn't enough, because the calls that are already in flight keep adding responses.
 constexpr uint64_t kUnsentResponseBytesMax = 8 * limits::kRpcMessageBytesMax;
 
 }  // namespace

@@ -1,9 +1,9 @@
 // File: transport/tcp_server.h
 //
 // Serves the connections of one port that speak quorate's own TCP protocol (tcp_frames.h). It handles logins and
-// liveness checks. After the login, a connection carries either a peer stream or RPC calls. Peer streams and RPC calls
-// run on separate threads, so that a slow call doesn't delay a Raft commit. Each thread starts with its first
-// connection.
+// liveness checks. After the login, a connection carries either a peer stream (Raft messages) or RPC calls. Peer
+// streams and RPC calls run on separate threads, so that a slow call doesn't delay a Raft commit. Each thread starts
+// with its first connection.
 //
 // The port's accept loop calls OnConnection and Tick. Call Handle, RequireLogin and Disable before that loop starts.
 // Stop the loop before calling BeginStop.
@@ -81,7 +81,7 @@ class TcpServedCalls : public std::enable_shared_from_this<TcpServedCalls> {
   void Complete(const net::FrameStream* stream, uint64_t serial, absl::StatusOr<std::string> result);
 
   const absl::Duration timeout_max_;
-  absl::flat_hash_map<std::string, RpcHandler*> handlers_;  // owns the method names that RpcRequests view
+  absl::flat_hash_map<std::string, RpcHandler*> handlers_;  // RpcRequest::method points into these keys
   net::ByteBudget budget_{size_t{256} << 20};
   std::atomic<bool> refusing_{false};
 
@@ -122,7 +122,8 @@ class TcpServer {
   void OnConnection(net::Connection connection);
   // Call it about once a second.
   void Tick(Instant now);
-  // Refuses new calls, and ends all peer streams, which would never end by themselves.
+  // Refuses new calls, and closes all peer streams. Unlike calls, peer streams never finish, so waiting for them would
+  // be pointless.
   void BeginStop();
   // Waits for the calls in flight until `deadline`, then closes all connections. No handler runs afterwards.
   void AwaitStop(Instant deadline);
