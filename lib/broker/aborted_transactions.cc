@@ -44,8 +44,8 @@ std::map<Offset, BufferSlice> MarkersByOffset(const partition::Replica& replica,
   return markers;
 }
 
-// A hole is a damaged range of the log that was skipped when the producer state was built. If a transaction ends in a
-// hole, its real outcome is unknown, and it is only presumed to be aborted.
+// A hole is a damaged range of the log that was skipped when the producer state was built. A transaction that was open
+// at the start of a hole is presumed to be aborted inside the hole. Its real outcome is unknown.
 bool IsInHole(const partition::Replica& replica, Offset offset) {
   return std::ranges::any_of(replica.producers().holes(), [offset](const partition::Producers::Hole& hole) {
     return hole.begin <= offset && offset < hole.end;
@@ -91,8 +91,8 @@ void AbortedInResponse::AddForgotten(journal::Journal* journal, journal::Partiti
   if (batches_.empty() || begin_ >= forgotten.below) return std::move(done)(absl::OkStatus());
   const auto search = std::make_shared<MarkerSearch>();
   for (const partition::BatchInfo& batch : batches_) search->Observe(batch);
-  // The + 1 covers a transaction whose marker is lost. Such a transaction ends just before the producer's next batch,
-  // so the search must read that batch too.
+  // If a transaction's marker is lost, only the producer's next batch shows that the transaction has ended. The + 1
+  // extends the search to that batch.
   const Offset to = search->open.empty() ? end_ : std::min(end_ + forgotten.length, forgotten.below) + 1;
   const Offset limit = std::min(to, replica.end());
   if (limit > replica.durable()) return std::move(done)(absl::UnavailableError("the markers aren't on disk yet"));

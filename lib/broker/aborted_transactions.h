@@ -31,10 +31,12 @@ class AbortedInResponse {
   // `done` must hold a reference that keeps this object alive.
   void AddForgotten(journal::Journal* journal, journal::PartitionKey key, const partition::Replica& replica,
                     journal::Journal::Done done);
-  // Returns the aborted transactions to list in the response. A consumer skips a listed producer's batches until it
-  // sees an abort marker, so only transactions with a batch in the response are listed. If an abort marker is missing,
-  // the consumer would skip the producer's next transaction too. Finish therefore truncates `slices` before that next
-  // transaction.
+  // Returns the aborted transactions to list in the response. Only transactions that have a batch in the response are
+  // listed.
+  //
+  // A consumer skips all batches of a listed producer until it sees that producer's abort marker. If the log has lost
+  // the marker, the consumer would skip the producer's next transaction too. In that case, Finish truncates `slices`
+  // before the next transaction.
   std::vector<wire::FetchResponse::AbortedTransaction> Finish(std::vector<BufferSlice>* slices) const;
 
  private:
@@ -53,10 +55,13 @@ class AbortedInResponse {
 // sends these markers instead of the lost batches. Without these markers, a follower would end the aborted transaction
 // at the producer's next marker. If that marker is a commit, the aborted records would count as committed.
 std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range);
-// Adjusts the `batches` that a leader sent to repair this replica's damaged `range`, so that the repaired log never
-// holds aborted records without their marker. Replicas compact independently, so either side may have removed a marker.
-// If the leader has removed an abort marker, the function adds that marker. If this replica may have removed a marker
-// after `range`, the function drops that transaction's records from `batches`.
+// Adjusts the `batches` that a leader has sent to repair this replica's damaged `range`. The repaired log must never
+// hold aborted records without their abort marker. Replicas compact their logs independently, so either the leader or
+// this replica may have removed a marker.
+//
+// If the leader has removed an abort marker, the function adds the marker to `batches`. An aborted transaction may also
+// end after `range`, where this replica may have removed the marker. The function then drops that transaction's records
+// from `batches`.
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches);
 

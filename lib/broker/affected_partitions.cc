@@ -155,8 +155,8 @@ size_t AffectedPartitions::ContinueSweep(size_t checks, std::vector<PartitionId>
   const metadata::TopicsState& topics = image->state().topics();
   PartitionSieve sieve(*image, self_, is_used_);
   const auto is_concerned = [&](const metadata::PartitionState& partition) {
-    // Only a leader needs the other brokers' states. If this replica is elected later, it gets those states with its
-    // new assignment.
+    // Only a leader needs to know that another broker has joined or left. If this replica is elected later, it gets the
+    // current state of the other brokers together with its new assignment.
     if (!sweep.everything && partition.leader() != self_) return false;
     if (!sieve.Matters(partition)) return false;
     // A healthy partition with a single replica has nothing to replicate, so it stays unopened until a request arrives

@@ -1,18 +1,18 @@
 // File: broker/affected_partitions.h
 //
 // Finds the local partitions that a metadata change affects. The whole scan can be long. A change may list thousands of
-// partitions, and a deleted topic may have had a hundred thousand. When a broker joins or leaves, it affects every
-// partition that it follows from this node. The thread that applies metadata therefore only queues the old and the new
-// metadata image, by calling Add. The thread that acts on the change calls Take, which compares the images a few
-// thousand partitions at a time.
+// partitions, and a deleted topic may have had a hundred thousand. When another broker joins or leaves, the change
+// affects every partition that this node leads and that broker replicates. The thread that applies metadata therefore
+// only queues the old and the new metadata image, by calling Add. The thread that acts on the change calls Take, which
+// compares the images a few thousand partitions at a time.
 //
 // Changed partitions are scanned first, because clients may be waiting for their new leaders. The partitions of deleted
 // topics come next. Partitions that are shared with a broker that joined or left are scanned last. A partition may be
 // found more than once.
 //
-// The scan skips the partitions of a topic that this node hasn't used (see IsUsed), at a few nanoseconds each. There
-// are two exceptions: a partition that must be opened (see MayBeDormant), and a partition whose ISR this node must
-// expand as the leader.
+// If this node hasn't used a topic (see IsUsed), the scan skips the topic's partitions, which takes a few nanoseconds
+// each. The scan still reports such a partition in two cases. Either the partition must be opened at once (see
+// MayBeDormant), or this node leads the partition and must add a broker to its ISR.
 //
 // Any thread may call Add and empty(). Only one thread at a time may call Take.
 #ifndef QUORATE_BROKER_AFFECTED_PARTITIONS_H_

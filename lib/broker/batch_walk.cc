@@ -71,8 +71,8 @@ void Step(std::shared_ptr<Walk> walk) {
       if (damaged >= walk->to) return std::move(walk->done)(absl::OkStatus());
       if (damaged == kNoOffset || walk->on_skip == nullptr) return std::move(walk->done)(slices.status());
       const std::vector<journal::OffsetRange> ranges = walk->journal->DamagedRanges(walk->key);
-      // The range may no longer be listed as damaged, because the scrubber (the background check of the log) can clear
-      // it after the read. In that case the read is simply repeated.
+      // The scrubber (the background check of the log) may have cleared the damaged range since the read failed. In
+      // that case the range is missing from `ranges`, and the read is simply repeated.
       if (const auto* range = journal::NextRange(ranges, damaged); range != nullptr && range->begin <= damaged) {
         walk->on_skip(*range);
         walk->from = range->end;

@@ -30,9 +30,10 @@ class BatchWalk {
   [[nodiscard]] bool failed() const { return failed_; }
   // Reads the whole batch that Next returned last.
   absl::Status ReadBatch(std::string* bytes) const;
-  // Whether the batch that Next returned last is an LZ4 frame with linked blocks, which Kafka's Java client refuses.
+  // Whether the current batch is an LZ4 frame with linked blocks. Kafka's Java client can't decompress such frames.
   [[nodiscard]] bool is_linked_lz4() const { return is_linked_lz4_; }
-  // Truncates `slices` just before the batch that `at.Next` last returned or failed to read.
+  // Truncates `slices` at the current position of the walk `at`. The first batch to be dropped is the one that
+  // `at.Next` last returned or failed to read.
   static void TruncateBefore(const BatchWalk& at, std::vector<BufferSlice>* slices);
 
  private:
@@ -54,8 +55,8 @@ partition::BatchInfo ToInfo(const wire::BatchHeader& header, const BatchWalk& wa
 
 // Truncates the slices before the first batch that begins at or above `limit`, or whose header can't be read.
 void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);
-// Like TruncateAt, but also recompresses the LZ4 frames that Kafka's Java client rejects. Recompression may change the
-// result's size a little. Logs written by release 0.2.0 may hold such frames.
+// Like TruncateAt, but also recompresses the LZ4 frames that Kafka's Java client rejects. Logs written by release 0.2.0
+// may hold such frames. Recompression may change the result's size a little.
 void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices);
 
 // WalkLog calls `visit` for each batch that overlaps the offsets [`from`, `to`), until `visit` returns false. Then it

@@ -65,7 +65,8 @@ class PeerContact {
   std::map<NodeId, Instant> probed_at_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Counts how often each follower has held up a high watermark since it last made progress. Thread-safe.
+// Counts each follower's stalls. A follower stalls when it holds up a partition's high watermark until a timeout
+// expires. The count is reset when the follower makes progress. Thread-safe.
 class FollowerStalls final : public partition::StallCounts {
  public:
   void OnStall(NodeId follower) override {
@@ -141,8 +142,8 @@ struct BrokerContext {
     return ExponentialBackoff(kMin, std::max(options.fetch_backoff, kMin), std::min(tries, 16));
   }
 
-  // Returns whether an invariant has broken in this thread's current InvariantScope. If so, also logs `where` and tells
-  // the node to stop.
+  // Returns whether an invariant has broken in this thread's current InvariantScope. If so, the function also logs
+  // `where` and tells the node to stop.
   bool StopIfBroken(absl::string_view where) {
     absl::Status broken = InvariantScope::Take();
     if (broken.ok()) return false;

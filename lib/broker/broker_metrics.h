@@ -30,14 +30,15 @@ class BrokerMetrics {
   EventCounter rebalances;
   LatencyHistogram journal_flush;
 
-  // Counts a batch that was rejected with `error`. Returns 0 if this error was logged too recently to log it again.
-  // Otherwise returns the number of batches rejected with this error since it was last logged.
+  // Counts a batch that was rejected with `error`. If the caller should log the error, returns the number of batches
+  // rejected with this error since its last log line. Returns 0 if the error was logged recently.
   uint64_t CountRefusal(wire::ErrorCode error, Instant now);
 
   // Call it when a partition's oldest open transaction changes. `before_ms` and `now_ms` are the start times of the
   // oldest transaction before and after the change; nullopt means that none is open.
   void OnOldestTransaction(const PartitionId& id, std::optional<int64_t> before_ms, std::optional<int64_t> now_ms);
-  // Returns the partitions that have a transaction open since before `wall_ms`. The oldest transaction comes first.
+  // Returns the partitions whose oldest open transaction began before `wall_ms`. The partition with the oldest
+  // transaction comes first.
   [[nodiscard]] std::vector<PartitionId> OpenSince(int64_t wall_ms) const;
 
   void Collect(int64_t wall_ms, MetricsBuilder* out) const;

@@ -78,8 +78,9 @@ void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal:
   context_->journal->RaiseWatermark(known.key, known.end);
 }
 
-// A refused request may have created the Partition without opening its log. Partition::Do opens the log, which also
-// raises the high watermark of a partition with only one replica.
+// Expires the partition's idle producers. The Partition's log may still be unopened, if the only request for it was
+// refused. Partition::Do opens the log in that case. If the partition has only one replica, opening the log also raises
+// its high watermark, which retention and compaction need.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
   partition->Do(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
@@ -139,9 +140,9 @@ void Housekeeping::CompactAll() {
     if (!settings.has_value() || !settings->compact) continue;
     one.partition->Notify([self = shared_from_this(), key = one.partition->key(), settings = *settings](
                               partition::Replica& replica, partition::Effects* /*out*/) {
-      // Compact even if the log is closed: on a full disk, each failed append closes a follower's log again. A closed
-      // replica has no last stable offset, so compaction stops at the stored high watermark, and finds the open
-      // transactions by reading the segments.
+      // Compact even if the log is closed. On a full disk a follower's log is closed most of the time, because every
+      // append fails. A closed replica has no last stable offset. Compaction then stops at the stored high watermark,
+      // and finds the open transactions by reading the segments.
       self->Compact(key, settings, replica.open() ? replica.last_stable() : Offset(INT64_MAX));
     });
   }

@@ -40,8 +40,8 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   void ForgetProducers(Partition* partition, const partition::Settings& settings);
   void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
 
-  // Runs every compaction_check_interval, which a dynamic setting may override. Compacts the partitions that are open.
-  // CheckAll compacts the unopened partitions.
+  // Compacts the partitions that are open; CheckAll compacts the unopened partitions. Runs every
+  // compaction_check_interval, unless log.cleaner.backoff.ms was changed at run time.
   void CheckCompacted();
   void CompactAll();
   void Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable);

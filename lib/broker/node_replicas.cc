@@ -34,8 +34,8 @@ namespace {
 
 // Confirms with the quorum that this broker still leads a partition. A leader that was paused or cut off may have been
 // deposed without knowing it. Some errors make clients give up or reset their position. The broker confirms its
-// leadership before it returns such an error. The MetadataLease can't replace this check, because elections don't wait
-// for the old leader's lease to expire.
+// leadership before it returns such an error. Holding the MetadataLease doesn't prove the leadership, because the
+// controller can elect a new leader while the old leader's lease is still valid.
 //
 // Thread-safe.
 class LeaderCheck {
@@ -134,8 +134,8 @@ class NodeGroups final : public GroupCoordinators {
 };
 
 // Delays the responses to probes while this broker's disk hangs. A probe is an empty ListOffsets request from another
-// broker's failure detector. The delay makes the sender suspect that this broker has failed. This class holds at most
-// one probe per sender.
+// broker's failure detector. The delay is deliberate: it makes the sender suspect that this broker has failed. This
+// class holds at most one probe per sender.
 //
 // Thread-safe.
 class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
@@ -196,9 +196,9 @@ class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
   bool has_ended_ QUORATE_GUARDED_BY(mutex_) = false;
 };
 
-// A node's implementation of Replicas: it assembles the parts that do the work. Some parts may get a callback, for
-// example from the journal, after this object is destroyed. Those parts are held by shared_ptr and own their
-// dependencies.
+// A node's implementation of Replicas. It creates the components that do the work, and forwards each call to them. A
+// component may get a callback, for example from the journal, after this object is destroyed. Such a component is
+// therefore held by a shared_ptr, and keeps its own dependencies alive.
 //
 // Thread-safe.
 class NodeReplicas final : public Replicas {

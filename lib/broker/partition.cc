@@ -26,9 +26,9 @@ constexpr int kOpenRetriesMax = 5;
 constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
 
-// Returns true for errors that depend on the producer state. A deposed leader lacks its successor's batches, so its
-// producer state may be stale. So before a client gets such an error, ConfirmError checks that this replica is still
-// the leader.
+// Returns true for errors that depend on the producer state. A deposed leader lacks the batches that the new leader has
+// accepted, so its producer state may be stale. Before a client gets one of these errors, ConfirmError therefore checks
+// that this replica is still the leader.
 bool FollowsFromProducerState(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kInvalidTxnState || error == wire::kPolicyViolation;
@@ -232,7 +232,8 @@ void Partition::CarryOutChange(const partition::LogChange& change) {
                      written([clock, offset](Replica& r, Effects* out) { r.OnDurable(clock->Now(), offset, out); }));
       return;
     case Kind::kTruncate:
-      // A follower also truncates at its log end, to forget an empty epoch or to reload its producers.
+      // A follower may also truncate at its log end, to forget an empty epoch or to reload its producer state. Such a
+      // truncation drops no records, so it isn't logged.
       if (offset < stored_end_) LogTruncation("this replica drops the records from this offset on", offset);
       state_ = State::kOpening;
       journal->Truncate(key(), offset,

@@ -11,7 +11,8 @@
 // after a backoff.
 //
 // When an invariant of the state machine breaks (base/invariant.h), the current action's effects are dropped. Pending
-// requests fail, the replica is closed for good, and the node gives up leading its partitions and stops.
+// requests fail, and the replica is closed permanently. The node then gives up the leadership of all its partitions,
+// and shuts down.
 //
 // Thread-safe. Actions and callbacks run on the strand: they must not block, and may call this object again. Call
 // Close before the last reference is released, because the destructor doesn't complete pending requests.
@@ -61,8 +62,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] const std::string& topic() const { return topic_; }
   [[nodiscard]] journal::PartitionKey key() const { return {id_.topic.value(), id_.partition}; }
 
-  // Sets the partition's metadata before this object is shared, so that no request finds it unassigned. `proposed` is
-  // the ISR that was proposed while the partition was dormant (not yet opened).
+  // Sets the partition's metadata. Call it before other threads can see this object, so that no request finds the
+  // partition without metadata. `proposed` is an ISR change that this broker sent to the controller before it opened
+  // the partition.
   void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
                std::optional<partition::IsrProposal> proposed = std::nullopt);
 
@@ -98,8 +100,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Call it when a read from the disk has failed. The replica stays open, because the rest of its log may be readable.
   void OnReadFailed(absl::Status why);
 
-  // Writes a batch as this partition's leader. `finish` runs once, with the error and the base offset, when the write
-  // fails or has the acknowledgements that `write` asks for. Append sets `write.token` itself.
+  // Writes a batch as this partition's leader. `finish` runs once, when the write has failed or has all the
+  // acknowledgements that `write.acks` requires. `finish` gets the error code and the base offset. Append sets
+  // `write.token` itself.
   void Append(NewBatch batch, partition::Write write, Finish finish);
   // Like Append, for use inside an action.
   void AppendNow(NewBatch batch, partition::Write write, Finish finish, Effects* out);
@@ -111,9 +114,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void Repair(const partition::FetchPosition& requested, partition::OffsetRange range,
               std::vector<BufferSlice> batches);
 
-  // Call it inside an action. Checks with the quorum that this broker still leads the partition. If so, `done` gets
-  // `error`; otherwise it gets NOT_LEADER_OR_FOLLOWER. Use it before returning a non-retriable error, because a
-  // deposed leader could derive a wrong error from its stale log. `done` runs on any thread.
+  // Call it inside an action, before returning a non-retriable `error` to a client. A deposed leader could derive a
+  // wrong error from its stale log. So this function asks the quorum whether this broker still leads the partition. If
+  // the broker still leads, `done` gets `error`. Otherwise `done` gets NOT_LEADER_OR_FOLLOWER. `done` runs on any
+  // thread.
   void ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done);
 
   // Call these inside an action. Each method registers a callback and returns a token that identifies it. `finish` runs

@@ -314,10 +314,11 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
 }
 
 // A starting broker must not lead until the metadata image shows its new registration. Until then, the broker replays
-// old metadata, which may name it as the leader in an outdated epoch. The partition's log might not reveal the later
-// epochs, because a dormant (unopened) partition writes nothing. Without the wait, the replica would lead in the
-// outdated epoch again (K-R6), and acknowledge writes based on an outdated, smaller ISR. A partition with only one
-// replica also waits if it may have been reassigned while this broker was down.
+// old metadata, which may name it as the leader in an outdated epoch. The replica can't always tell from its own log
+// that the epoch is outdated, because an unopened partition writes no epochs to its log. Without the wait, the replica
+// would lead in the outdated epoch again (K-R6). It could then acknowledge writes based on an outdated, smaller ISR.
+//
+// A partition with only one replica also waits, if it may have been reassigned while this broker was down.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
   const bool waits = !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self &&
@@ -378,8 +379,9 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     std::vector<TopicId> deleted = delta.topics_transient;
     // Drop deleted topics from names_ at once: a new topic may have the name already.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
-      // Until the strays are set aside, this broker may store partitions that the previous image didn't assign to it.
-      // A comparison of the two images would miss those partitions, so RemoveStoredOf looks for them in the journal.
+      // Shortly after startup, this broker may still store strays: partitions that the metadata don't assign to it.
+      // Comparing the old and the new image wouldn't find a deleted topic's strays. So RemoveStoredOf searches the
+      // stored logs for the topic's partitions.
       if (!stored_names_.empty()) {
         deleted.push_back(gone.id);
       } else if (stored_topics_.contains(gone.id)) {
@@ -403,8 +405,9 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
   if (!former_names.empty()) context_->executor->Post([names = std::move(former_names)] {});
 }
 
-// Queues the stored partitions of `transient` topics for removal. A starting broker may replay both the creation and
-// the deletion of a topic in one step. Such a topic is transient: no image lists its partitions.
+// Queues the stored partitions of the `transient` topics for removal. A topic is transient if one metadata update
+// contains both its creation and its deletion. That can happen while a starting broker replays the metadata log. No
+// metadata image ever lists the partitions of a transient topic.
 void PartitionTable::RemoveStoredOf(const std::vector<TopicId>& transient) {
   std::set<TopicId> stored;
   for (const TopicId& topic : transient) {
@@ -487,7 +490,8 @@ bool PartitionTable::UpdateSome() {
   return true;
 }
 
-// Scans for more partitions only when to_update_ is short, so that a new leader doesn't queue behind a long list.
+// Adds the partitions that metadata changes have affected to to_update_. The function adds them only while to_update_
+// is short. Otherwise a partition with a new leader could end up behind a long list of less urgent updates.
 void PartitionTable::TakeAffected() {
   bool check_all_partitions = false;
   {
@@ -537,8 +541,9 @@ void PartitionTable::Update(const PartitionId& id) {
       peers = PeersOf(*info);
     }
   }
-  // Apply a raised min.insync.replicas before the assignment. The eligible leader replicas (ELR) are safe to elect only
-  // if the high watermark doesn't advance while the ISR is below that minimum.
+  // If min.insync.replicas was raised, apply the new value before the new assignment. The high watermark must not
+  // advance while the ISR is below that minimum. Otherwise the eligible leader replicas (ELR) could lack committed
+  // records, and electing one of them would lose data.
   if (is_ours && !info->elr.empty()) UpdateSettings(id.topic);
   if (is_ours) return partition->Assign(*info, std::move(peers));
   if (partition != nullptr) {

@@ -48,7 +48,8 @@ namespace quorate::broker {
 // members (K-R22). So each proposal is kept until newer metadata supersede it. If the partition wakes earlier, its
 // replica takes over the proposal.
 //
-// Not thread-safe: the partition table guards it with the lock under which it creates Partitions.
+// Not thread-safe. PartitionTable calls this class with the table's mutex held. The same mutex is held when a Partition
+// is created.
 class DormantIsrs {
  public:
   using Proposal = partition::IsrProposal;
@@ -90,12 +91,13 @@ class DormantIsrs {
 // The first level of quorate.version at which all brokers store records.
 inline constexpr int16_t kRecordsLevel = 1;
 
-// Background work yields after each slice (batch) of this many partitions, so that the executor can run its timers.
+// The background task updates at most this many partitions in one run, called a slice. Between slices, the executor can
+// run its timers.
 inline constexpr int kPartitionsPerSlice = 100;
 // How many partitions a slice checks for changes. The limit is higher because a check costs about 1% of an update.
 inline constexpr size_t kChecksPerSlice = 2000;
 
-// The settings of a topic that requests need.
+// A topic's settings, in the form that request handlers use.
 struct TopicRules {
   partition::Settings settings;
   wire::BatchRules batch;  // the settings that validate producers' batches
@@ -144,15 +146,15 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // The newest image, if it shows this broker as unfenced in its current broker epoch; otherwise null.
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
 
-  // Claims the partition and returns true if it is a stray: its log is stored here but unused, and this broker never
-  // saw its topic being deleted. The caller then moves that log aside. A claimed partition can't be opened until
-  // ReleaseStrays, even if it is assigned to this broker again.
+  // Returns whether the partition is a stray, and claims the partition if so. A partition is a stray if its log is
+  // stored here but unused, and this broker never saw its topic being deleted. The caller then moves that log aside. A
+  // claimed partition can't be opened until ReleaseStrays, even if it is assigned to this broker again.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
   // Releases the partitions that ClaimStray claimed. `are_set_aside` means that their logs have been moved. A new topic
   // can then be opened even if a stray's topic had the same name.
   void ReleaseStrays(bool are_set_aside);
 
-  // Whether the journal still has the log of a replica that a reassignment has removed (lifecycle/strays.h).
+  // Whether a reassignment has removed this broker's replica, but the replica's log still exists (lifecycle/strays.h).
   [[nodiscard]] bool HasRemoved(const PartitionId& id) const;
   // Deletes the log of a removed replica, unless the partition has changed since `partition_epoch`. Returns whether the
   // log is deleted.
@@ -166,8 +168,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // Runs on the serial executor that applies metadata. The affected partitions are updated later, in the background.
   void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta);
   void OnSettingsChanged();
-  // Sets the epoch of this broker's registration. An image that shows the broker unfenced in this epoch has caught up
-  // with the cluster.
+  // Sets the epoch of this broker's registration. Once the metadata image shows the broker as unfenced in this epoch,
+  // the table knows that the image is up to date.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Fails pending requests. Later lookups return NOT_LEADER_OR_FOLLOWER.
   void Close();

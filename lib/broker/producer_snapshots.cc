@@ -14,7 +14,8 @@ namespace quorate::broker {
 namespace {
 
 constexpr uint64_t kSnapshotIntervalBytes = 1 << 20;
-// A large snapshot is saved less often, so that snapshots add at most an eighth to the bytes written.
+// The log must grow by at least this many times the snapshot's size before the next snapshot is saved. So snapshots add
+// at most an eighth to the bytes written.
 constexpr uint64_t kLogBytesPerSnapshotByte = 8;
 
 // A hole is a range of offsets that was corrupt when the producer state was built, so the snapshot omits its batches.
@@ -106,7 +107,8 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
   }
 
   // Ends each transaction that is open in the snapshot but has no batch left in the log. Retention or compaction may
-  // have removed the transaction's batches and its marker. The transaction would then stay open for ever.
+  // have removed the transaction's batches and its marker. Without this function, such a transaction would stay open
+  // for ever.
   void EndVanishedTransactions() {
     Offset from = snapshot_offset_;
     for (const auto& [id, producer] : unseen_) from = std::min(from, producer.transaction);

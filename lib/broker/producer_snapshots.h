@@ -1,7 +1,8 @@
 // File: broker/producer_snapshots.h
 //
 // Saves a partition's producer state beside its log (docs/internals/formats/producer-note.md), and restores it when the
-// log is opened. A snapshot is saved even when it is empty, because it bounds how much of the log must be replayed.
+// log is opened. A snapshot is saved even if the partition has no producers, because the next open replays only the
+// batches after the snapshot.
 //
 // Use a ProducerSnapshots only on its partition's serial executor. ReadStoredLog is thread-safe.
 #ifndef QUORATE_BROKER_PRODUCER_SNAPSHOTS_H_
@@ -25,9 +26,9 @@ class ProducerSnapshots {
 
   void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
-  // Saves the state if it has changed since the newest snapshot. Without a new snapshot, the state can be rebuilt
-  // only while the later batches exist. So call Flush before the log start offset advances. Also call it before the
-  // replica closes, because retention still runs on a closed log.
+  // Saves the state if it has changed since the newest snapshot. Otherwise the state would have to be rebuilt from the
+  // batches after that snapshot, and those batches may be deleted. So call Flush before the log start offset advances.
+  // Also call it before the replica closes, because retention still runs on a closed log.
   void Flush(const partition::Replica& replica);
 
  private:

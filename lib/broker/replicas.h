@@ -14,9 +14,10 @@
 // serves them all.
 //
 // Threads: every method may be called from any thread. The calling thread does the request's work until the request has
-// to wait. The ResponseCallback runs on the calling thread, or on the thread that completes the request's last wait.
-// The callback runs exactly once, with no lock held, possibly before the call returns. It must not block. If one thread
-// makes several calls for the same partition, the calls take effect in order, so a connection's records stay in order.
+// to wait. If the request doesn't wait, the ResponseCallback runs on the calling thread. Otherwise the callback runs on
+// the thread that completes the request. The callback runs exactly once, with no lock held, possibly before the call
+// returns. It must not block. If one thread makes several calls for the same partition, the calls take effect in order,
+// so a connection's records stay in order.
 #ifndef QUORATE_BROKER_REPLICAS_H_
 #define QUORATE_BROKER_REPLICAS_H_
 
@@ -132,9 +133,9 @@ struct ReplicasDependencies {
   // Creates an empty coordinator for the groups of one partition. It must be thread-safe. If it is null, this node
   // coordinates no groups.
   std::function<std::unique_ptr<groups::Coordinator>()> make_coordinator;
-  // A read barrier. Calls `done` once, on any thread, with an offset of the metadata log. The offset covers all records
-  // that were committed at the time of the call. `done` gets an error if the quorum can't confirm such an offset. If
-  // this function is null, the broker treats the metadata from OnMetadata as current.
+  // A read barrier. Calls `done` once, on any thread, with an offset of the metadata log. Every metadata record that
+  // was committed before the call lies below that offset. `done` gets an error if the quorum can't confirm such an
+  // offset. If this function is null, the broker treats the metadata from OnMetadata as current.
   std::function<void(ChannelDone<Offset> done)> metadata_barrier;
   // Runs when an invariant breaks: this node can't be trusted with records, and has to stop. It may run on any thread,
   // more than once, and must not block. May be null.
@@ -164,8 +165,8 @@ class Replicas {
                                     ResponseCallback<wire::OffsetForLeaderEpochResponse> respond) = 0;
   virtual void DeleteRecords(const CallContext& context, int16_t version, wire::DeleteRecordsRequest request,
                              ResponseCallback<wire::DeleteRecordsResponse> respond) = 0;
-  // Without a transactional id, returns an id for an idempotent producer. Otherwise the transaction coordinator
-  // responds.
+  // If the request has no transactional id, this broker allocates an id for an idempotent producer. If the request has
+  // a transactional id, the transaction coordinator handles the request.
   virtual void InitProducerId(const CallContext& context, int16_t version, wire::InitProducerIdRequest request,
                               ResponseCallback<wire::InitProducerIdResponse> respond) = 0;
   // The group coordinators; null if this node coordinates no groups. Stop shuts them down.
@@ -180,13 +181,14 @@ class Replicas {
   virtual void OnMetadata(MetadataImagePtr image, const MetadataDelta& delta) = 0;
   // Call it when topic settings have changed. The replicas then read them again.
   virtual void OnSettingsChanged() = 0;
-  // Sets this broker's epoch. With kNoBrokerEpoch (unregistered, or shutting down) no ISR change is proposed.
+  // Sets this broker's epoch. Pass kNoBrokerEpoch while the broker is unregistered or shutting down. The broker then
+  // proposes no ISR changes.
   virtual void SetBrokerEpoch(BrokerEpoch epoch) = 0;
   virtual void OnControllerChanged() = 0;
 
-  // Call it after the controller has moved this broker's partitions to other leaders
-  // (Lifecycle::BeginControlledShutdown). This broker's followers keep fetching until Stop is called. Stop completes
-  // all pending requests, accepts no more, and runs `done` once everything is synced.
+  // Completes all pending requests, accepts no more, and runs `done` once everything is synced. Call Stop after the
+  // controller has moved this broker's partitions to other leaders (Lifecycle::BeginControlledShutdown). Until the
+  // call, the follower replicas on this broker keep fetching.
   virtual void Stop(absl::AnyInvocable<void()> done) = 0;
 };
 

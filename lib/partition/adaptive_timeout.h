@@ -21,8 +21,9 @@ struct SilenceBounds {
   absl::Duration max = absl::InfiniteDuration();  // caps the timeout, even if `min` is larger
 
   [[nodiscard]] bool enabled() const { return min != absl::InfiniteDuration(); }
-  // Failure detectors measure time by counting their periodic checks, not by reading the clock. If a detector's own
-  // process pauses, the pause counts as only one interval, so the detector doesn't blame its peers.
+  // Failure detectors measure time by counting their periodic checks, not by reading the clock. If the detector's own
+  // process is paused, the whole pause counts as one check interval. The detector therefore doesn't mistake its own
+  // pause for a failure of its peers.
   [[nodiscard]] absl::Duration check_interval() const {
     return std::clamp(std::min(min, max) / 4, absl::Milliseconds(10), absl::Milliseconds(250));
   }

@@ -11,8 +11,8 @@
 
 namespace quorate::partition {
 
-// A transaction marker is the single record of a control batch, and ends its producer's transaction. kEmptied means
-// that compaction has removed that record.
+// A transaction marker is the single record of a control batch, and ends its producer's transaction. kEmptied stands
+// for a control batch that is empty, because compaction has removed its marker.
 enum class Marker : uint8_t { kNone, kAbort, kCommit, kEmptied };
 
 // Sequence numbers go from 0 to 2^31 - 1 and then begin again.

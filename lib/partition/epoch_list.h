@@ -1,9 +1,8 @@
 // File: partition/epoch_list.h
 //
-// The start offset of each leader epoch in a log, like Kafka's leader epoch cache. Suppose that an epoch starts at the
-// same offset in two logs. The logs then agree until that epoch ends in either log. A follower uses this rule to find
-// where to truncate (KIP-101, KIP-279).
-// Only one thread at a time may use each object.
+// The start offset of each leader epoch in a log, like Kafka's leader epoch cache. If an epoch starts at the same
+// offset in two logs, the logs are identical up to the lower of that epoch's two end offsets. A follower uses this rule
+// to find where to truncate (KIP-101, KIP-279). Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_EPOCH_LIST_H_
 #define QUORATE_PARTITION_EPOCH_LIST_H_
 
@@ -44,8 +43,8 @@ class EpochList {
                       " of=", entries_.size());
   }
 
-  // Begins `epoch` at offset `start`. The epoch must be higher than all known epochs. An older epoch that began at or
-  // after `start` has no records, so it is dropped (K-L27).
+  // Begins `epoch` at offset `start`. The epoch must be higher than all known epochs. If an older epoch began at or
+  // after `start`, that epoch has no records, and Begin drops it from the list (K-L27).
   void Begin(int32_t epoch, Offset start) {
     QUORATE_INVARIANT(epoch > last_epoch(), "epoch=", epoch, " at=", start.value(), " after=", last_epoch());
     while (!entries_.empty() && entries_.back().start >= start) entries_.pop_back();

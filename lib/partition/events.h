@@ -26,11 +26,12 @@ struct ReplicaOptions {
   absl::Duration lag_time_max = absl::Seconds(30);
   int32_t min_insync_replicas = 1;
   SilenceBounds silence = {};
-  bool compacted = false;              // the topic is compacted, so gaps between batches are normal
-  bool knows_lossy_elections = false;  // the metadata keeps PartitionInfo::lossy_leader_epoch
-  bool isolated = false;               // this broker can't reach other brokers or the controller
-  StallCounts* stalls = nullptr;       // must outlive the replica; if null, stalls never shorten a timeout
-  bool disk_hangs = false;             // a write to one of this broker's disks has taken longer than silence.max
+  bool compacted = false;  // the topic is compacted, so gaps between batches are normal
+  // Whether the metadata marks the elections that may have lost records (PartitionInfo::lossy_leader_epoch).
+  bool knows_lossy_elections = false;
+  bool isolated = false;          // this broker can't reach other brokers or the controller
+  StallCounts* stalls = nullptr;  // must outlive the replica; if null, stalls never shorten a timeout
+  bool disk_hangs = false;        // a write to one of this broker's disks has taken longer than silence.max
 };
 
 struct OffsetRange {
@@ -43,8 +44,8 @@ struct OffsetRange {
 // epoch.
 struct Incident {
   enum class Kind : uint8_t {
-    kTruncationRefused,  // leader `peer` lacks committed records from `offset` on, and this follower keeps them
-    kFollowerAhead,      // follower `peer` has committed records from `offset` on that this leader lacks
+    kTruncationRefused,  // leader `peer` lacks committed records from `offset` on; this follower keeps its copy
+    kFollowerAhead,      // this leader lacks committed records from `offset` on, but follower `peer` has them
     kRepairStarted,      // this follower fetches its damaged ranges from `peer`, the first at `offset`
     kRepairImpossible,   // the log of leader `peer` is damaged at `offset`, too
     kGapCopied,          // no replica has the records at `offset`, and follower `peer` gets a gap there
@@ -94,7 +95,7 @@ struct Effects {
   std::vector<Finished> finished;  // writes and deletions of records
   std::vector<uint64_t> wake;      // readers that should check again
   std::vector<Incident> incidents;
-  // The fetched batches fill this damaged range. Store them, and report with OnRepaired.
+  // If set, the fetched batches replace this damaged range. The owner must store the batches, and then call OnRepaired.
   std::optional<OffsetRange> repair;
   bool fetch = false;  // NextFetch may have changed
   bool isr = false;    // ProposeIsr may have a proposal
@@ -132,13 +133,13 @@ struct Verification {
 
 struct Write {
   uint64_t token = 0;
-  int16_t acks = -1;  // 0 and 1: the write waits for no follower
+  int16_t acks = -1;  // with acks 0 or 1, the write doesn't wait for followers
   Instant deadline = Instant::Infinite();
   // The error from validating the batch. The producer gets this error only if this replica leads (K-P8).
   wire::ErrorCode refused = wire::kNone;
   int64_t wall_ms = 0;  // the wall-clock time, used to expire idle producers
-  // A client's timeout (`deadline`) limits only the wait for followers, not the wait for the disk. A write that waits
-  // for no follower therefore times out at the later of `flush_deadline` and `deadline`.
+  // A client's timeout (`deadline`) limits only the wait for followers, not the wait for the disk. So if a write waits
+  // only for the local disk, it times out at `flush_deadline` or `deadline`, whichever is later.
   Instant flush_deadline = {};
   bool follows_refusal = false;  // this broker may just have refused an earlier batch of the producer (K-I5)
   size_t producers_max = Producers::kProducersMax;
@@ -174,8 +175,8 @@ struct ReadPlan {
   Offset last_stable = kNoOffset;
   Offset start = kNoOffset;
   Offset skip_to = kNoOffset;  // if set, the fetch offset is in a damaged range; read from here instead
-  // When a follower's repair fetch is refused, this is the end of the leader's own damaged range. The response carries
-  // this offset in its log start offset field.
+  // Set if a follower asks for a range that is damaged on the leader too. Holds the end of the leader's damaged range.
+  // The Fetch response carries this offset in its log start offset field.
   Offset damage_end = kNoOffset;
 };
 
@@ -187,15 +188,18 @@ struct ClientRead {
   bool from_follower = true;  // a follower may serve the read (Fetch version 11 and later)
 };
 
-// To repair a damaged range, a follower sends this as its last fetched epoch. The fetch's high watermark field then
-// carries the end of that range. Leaders of earlier releases treat such a request as a fetch without an epoch.
+// A follower sends this value as its last fetched epoch when it fetches a damaged range to repair its log. The fetch's
+// high watermark field then carries the end of that range. Leaders of earlier releases treat such a request as a fetch
+// without an epoch.
 inline constexpr int32_t kRepairEpoch = -2;
 
 struct FollowerFetch {
   NodeId replica = kNoNode;
   BrokerEpoch epoch = kNoBrokerEpoch;
   Offset from;
-  Offset start = kNoOffset;  // kNoOffset while the follower checks or repairs its log, and so must not join the ISR
+  // The follower's log start offset. It is kNoOffset while the follower checks or repairs its log. The leader then
+  // keeps the follower from joining the ISR.
+  Offset start = kNoOffset;
   int32_t leader_epoch = -1;
   int32_t last_epoch = -1;
   Offset high_watermark = kNoOffset;  // the follower's high watermark, if the fetch carries it

@@ -39,8 +39,8 @@ void Followers::SetReplicas(const PartitionInfo& partition, NodeId self, Offset 
     const bool was_in_isr = std::exchange(follower.in_isr, Contains(partition.isr, follower.id));
     if (!was_in_isr || follower.in_isr) continue;
     follower.just_left = true;
-    // A lagging follower counts as stalled when it leaves the ISR. Otherwise its recent fetch would make it look
-    // ready to rejoin, and the high watermark would keep waiting for it.
+    // If a follower is behind when it leaves the ISR, mark it as stalled. Otherwise the follower's recent fetch would
+    // make it look ready to rejoin, and the high watermark would keep waiting for that follower.
     if (follower.end < leader_end) follower.stalled = true;
   }
 }

@@ -29,19 +29,21 @@ struct Peer {
 
 struct Follower {
   NodeId id = kNoNode;
-  Offset end = kNoOffset;              // its log end on disk; unknown until it fetches in this leader epoch
-  Offset start = kNoOffset;            // its log start offset
+  // The follower's log end offset on disk. It is kNoOffset until the follower fetches in this leader epoch.
+  Offset end = kNoOffset;
+  Offset start = kNoOffset;            // the follower's log start offset
   BrokerEpoch epoch = kNoBrokerEpoch;  // the broker epoch in its last fetch
-  // When the follower was last caught up. Under steady load a follower may never be at the log end. So if a follower
-  // reaches leader_end_at_last_fetch, it counts as caught up at the time of that earlier fetch (K-R12).
+  // When the follower was last caught up. Under steady load a follower may never be at the log end. So each fetch
+  // records the leader's log end in leader_end_at_last_fetch. If the next fetch reaches that offset, the follower
+  // counts as caught up at the time of the earlier fetch (K-R12).
   std::optional<Instant> caught_up;
   Offset leader_end_at_last_fetch = kNoOffset;
   Instant last_fetch;
   bool in_isr = false;
-  bool just_left = false;  // it has left the ISR, and hasn't fetched since
-  bool stalled = false;    // it held up the other replicas, and has made no progress since
+  bool just_left = false;  // the follower has left the ISR, and hasn't fetched since
+  bool stalled = false;    // the follower held up the high watermark, and has made no progress since
   int stalls = 0;          // number of recent stalls; each doubles the backoff
-  Instant rejoin_at;       // it may not rejoin the ISR before this time
+  Instant rejoin_at;       // the follower must not rejoin the ISR before this time
 
   // A follower signals that it can't append by omitting its log start offset from its fetches. It does so while it
   // checks or repairs its log, and after a failed append.
@@ -53,7 +55,8 @@ struct Follower {
 
 // Counts each follower's stalls across all partitions that this broker leads. A follower stalls when it holds up the
 // high watermark until a timeout expires. A follower with a full disk or a broken link stalls in one partition after
-// another. Each stall therefore shortens the next timeout, so that producers don't wait as long in every partition.
+// another. Each stall therefore shortens the follower's next timeout, so that producers don't wait a full timeout in
+// every partition.
 //
 // Implementations are thread-safe.
 class StallCounts {

@@ -72,8 +72,8 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   }
   if (response.diverging.has_value()) {
     const EpochEnd ours = log_.epochs().EndOf(response.diverging->epoch, log_.end());
-    // If this log has no records of the diverging epoch, keep only the earlier epochs. The next fetch checks those
-    // against the leader (KIP-279).
+    // If this log has no records of the diverging epoch, keep only the earlier epochs. The next fetch then compares the
+    // remaining log with the leader's log (KIP-279).
     Offset common = std::min(ours.epoch < 0 ? response.diverging->end : ours.end, log_.end());
     if (ours.epoch == response.diverging->epoch) common = std::min(common, response.diverging->end);
     Discard(now, common, response.start, out);
@@ -89,9 +89,9 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   return !log_.open() || NextRepair().has_value() ? 0 : AppendBatches(now, response, wall_ms, out);
 }
 
-// Returns whether this log is empty and may start too high. After an unclean election, the leader may still have
-// records below this log's start offset. The usual divergence check can't detect that, because it compares leader
-// epochs and an empty log has none.
+// Returns whether this log is empty, and its start offset may be higher than the leader's. After an unclean election,
+// the leader may still have records below this log's start offset. The usual divergence check can't detect that,
+// because it compares leader epochs and an empty log has none.
 bool Following::MayHideRecords() const {
   const bool is_blank = log_.epochs().last_epoch() < 0 && log_.start() == log_.end();
   return !history_matches_ && is_blank && log_.start() > Offset(0) && !Contains(assignment_.isr, options_.self) &&
@@ -122,7 +122,7 @@ size_t Following::AppendBatches(Instant now, const Fetched& response, int64_t wa
 }
 
 void Following::TakeLeaderStart(Offset leader_start, Effects* out) {
-  // Everything below the leader's log start offset is committed.
+  // Every record below the leader's log start offset is committed, so the high watermark can rise to that offset.
   if (leader_start > log_.high_watermark() && leader_start <= log_.end()) log_.SetWatermark(leader_start, out);
   log_.AdvanceLogStart(leader_start, out);
 }
@@ -188,8 +188,9 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   if (response.batches.empty()) return;
   const Offset end = std::min(response.batches.back().end(), requested.repair_end);
   if (end <= requested.from) return BackOff(now + kBackoff);
-  // If corruption changed the record count of this log's last batch, the log's end offset may lie inside the leader's
-  // copy of that batch. No intact record follows the batch, so truncate the damaged range and fetch it normally.
+  // Corruption may have changed the record count of this log's last batch. This log then ends in the middle of the
+  // leader's copy of that batch. The damaged range is at the end of the log, so no intact record is lost if the
+  // follower truncates the range and fetches it normally.
   const auto holds_end = [this](const BatchInfo& batch) { return batch.base < log_.end() && batch.end() > log_.end(); };
   if (end == log_.end() && std::ranges::any_of(response.batches, holds_end)) {
     // Members of the ISR and eligible leader replicas (ELR) must not truncate. The controller may elect them, so their

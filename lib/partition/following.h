@@ -41,8 +41,8 @@ class Following {
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
   void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
-  // Asks the replica's owner to reopen the log if the producer state doesn't cover the repaired batches. Reopening
-  // rebuilds that state.
+  // After a repair, the producer state may lack the repaired batches. In that case, this function asks the replica's
+  // owner to reopen the log, which rebuilds the producer state.
   void ReloadIfDue(Effects* out);
   void BackOff(Instant until) { backoff_until_ = until; }
   [[nodiscard]] Instant backoff_until() const { return backoff_until_; }
@@ -53,8 +53,8 @@ class Following {
   [[nodiscard]] bool MayHideRecords() const;
   size_t AppendBatches(Instant now, const Fetched& response, int64_t wall_ms, Effects* out);
   void TakeLeaderStart(Offset leader_start, Effects* out);
-  // Drops the records from `offset` on, which the leader lacks. Keeps them if they may be the last copy of committed
-  // data.
+  // The leader lacks the records from `offset` on, so this function drops them from this log. It keeps the records if
+  // they may be the last copy of committed data.
   void Discard(Instant now, Offset offset, Offset leader_start, Effects* out);
 
   // ---- Repair of a damaged log ----

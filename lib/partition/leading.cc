@@ -11,8 +11,8 @@
 namespace quorate::partition {
 namespace {
 
-// After a batch is refused, out-of-order batches get the same error for this long. The time is enough for a producer's
-// in-flight batches to arrive.
+// After the leader has refused a batch with a retriable error, out-of-order batches get the same error for this long.
+// The time is long enough for the producer's other in-flight batches to arrive.
 constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
 
 constexpr int kStallsCountedMax = 8;
@@ -111,9 +111,10 @@ void Leading::CheckInvariants() const {
 // ---- Writing ----
 
 bool Leading::HasMinIsr() const {
-  // min.insync.replicas is capped at the number of replicas (K-P11). Replicas that a reassignment is adding normally
-  // don't count. However, a controller of an older release counts them when it maintains the eligible leader replicas
-  // (ELR). To agree with such a controller, count them while the ELR isn't empty.
+  // min.insync.replicas is capped at the number of replicas (K-P11). Normally that number excludes the replicas that a
+  // reassignment is still adding. However, a controller of an older release includes the added replicas when it
+  // maintains the list of eligible leader replicas (ELR). To agree with such a controller, this function includes the
+  // added replicas if the ELR list has entries.
   const size_t adding = assignment_.elr.empty() ? assignment_.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(options_.min_insync_replicas, 1)),
                               std::max<size_t>(assignment_.replicas.size() - adding, 1));
@@ -131,8 +132,8 @@ Producers::Verdict Leading::CheckProducer(const BatchInfo& batch, const Write& w
   return verdict;
 }
 
-// Whether the verified transaction is still open. A batch appended after its transaction's marker would open a new
-// transaction that no coordinator ever ends (K-T10).
+// Returns whether the transaction that the coordinator has verified is still open. A batch appended after its
+// transaction's marker would open a new transaction that no coordinator ever ends (K-T10).
 bool Leading::StillHolds(const Verification& verification, int64_t producer_id) const {
   return verification.leader_epoch == assignment_.leader_epoch && verification.log_end >= first_end_ &&
          !log_.producers().MayHaveEnded(producer_id, verification.log_end, verification.coordinator_epoch);
@@ -151,10 +152,12 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (write.refused != wire::kNone) return {.error = write.refused};
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
   const Producers::Verdict verdict = CheckProducer(batch, write);
-  // If the producer's previous batch was just refused and will be retried, refuse this batch with a retriable error
-  // too. OUT_OF_ORDER_SEQUENCE_NUMBER might make the client assume that records are lost, and give up. A new producer's
-  // second batch must be refused as well. If it were accepted, the retry of the first batch would be out of order and
-  // would be lost (K-I5).
+  // The producer's previous batch may just have been refused with a retriable error. In that case, refuse this batch
+  // with a retriable error too. OUT_OF_ORDER_SEQUENCE_NUMBER might make the client assume that records are lost, and
+  // give up.
+  //
+  // The same applies to a producer that this partition doesn't know yet. If the leader accepted that producer's second
+  // batch, it would later reject the retry of the first batch as out of order (K-I5).
   const bool is_early = verdict.error == wire::kOutOfOrderSequenceNumber || verdict.begins_late;
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
   if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
@@ -173,9 +176,11 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
     QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
                       " log_end=", log_.end().value());
     if (!round_.has_value() && end > log_.high_watermark()) {
-      last_round_end_ = log_.high_watermark();  // makes TrackRound time the previous leader's batch
+      // The original batch isn't committed yet. Measure how long the replicas take to store it (see TrackRound).
+      last_round_end_ = log_.high_watermark();
       TrackRound(now);
-      TrackRound(now);  // the first call starts the timing; this one counts replicas that already have the batch
+      // The first call started the measurement. The second call counts the replicas that already have the batch.
+      TrackRound(now);
     }
   } else {
     BatchInfo appended = batch;
@@ -223,9 +228,9 @@ bool Leading::CountsForWatermark(const Follower& follower, Instant now) const {
       if (member.id == follower.id) return true;
     }
   }
-  // Wait for a follower that is about to join. Otherwise, under steady load, it would never reach the high watermark.
-  // Don't wait for a follower that has just left the ISR. In an idle partition it looks ready to join, but its broker
-  // may be down.
+  // The high watermark also waits for a follower that is about to join the ISR. Otherwise, under steady load, the
+  // follower would never reach the high watermark. A follower that has just left the ISR is an exception. In an idle
+  // partition that follower still looks caught up, although its broker may be down.
   return !follower.just_left && IsJoining(follower, now);
 }
 
@@ -243,7 +248,8 @@ void Leading::AdvanceWatermark(Instant now, Effects* out) {
 
 // ---- Followers and the ISR ----
 
-// Followers get no records of an epoch until its start is durable on this leader.
+// Returns the offset up to which followers may read. Followers get no records of a new epoch until this leader has
+// written the epoch's start offset to disk.
 Offset Leading::FollowerLimit() const { return epoch_durable_ ? log_.end() : epoch_start_; }
 
 ReadPlan Leading::PlanFollowerRead(const FollowerFetch& fetch) const {
@@ -272,7 +278,8 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   if (shares_damage && DamageEndOf(fetch.replica, fetch.from) < fetch.high_watermark) {
     shared_damage_.push_back({fetch.replica, {fetch.from, fetch.high_watermark}});
   }
-  // If no producer is waiting, a follower restarts the stall timeout whenever it makes progress through its backlog.
+  // A follower that lags for too long is removed from the ISR. But if no producer is waiting, restart that timeout
+  // whenever the follower makes progress.
   const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
   if (gains && committed_writes_.size() == 0 && Contains(assignment_.isr, fetch.replica)) {
     round_->waited = absl::ZeroDuration();
@@ -286,7 +293,7 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   if (Contains(assignment_.isr, fetch.replica)) {
     if (follower->CannotAppend() && round_.has_value() && round_->others_done) ScheduleCheck(now);
     if (fetch.from >= log_.high_watermark()) return;
-    followers_.MarkBehind(fetch.replica);  // it lacks committed records, and must not be elected
+    followers_.MarkBehind(fetch.replica);  // the follower lacks committed records, and must not be elected
     out->isr = true;
   } else if (IsJoining(*follower, now) && follower->end >= log_.high_watermark()) {
     out->isr = true;
@@ -431,8 +438,9 @@ ReplicaList Leading::FollowersToWake() const {
 // ---- Replicas that hold up the high watermark ----
 //
 // The leader detects a stalled replica by timing rounds. A round begins with an append, and ends when every replica
-// that counts for the high watermark has that append. The stall timeout starts only once enough ISR members have the
-// append, so no replica is dropped if all disks are equally slow. An idle partition has no round and no timer.
+// that counts for the high watermark has that append. The timeout for the remaining replicas starts only when enough
+// ISR members have the append. So if all disks are equally slow, no replica is removed from the ISR. An idle partition
+// has no round and no timer.
 
 size_t Leading::EarlyIsrFloor() const { return static_cast<size_t>(std::max(options_.min_insync_replicas, 2)); }
 
@@ -470,21 +478,22 @@ bool Leading::IsCutOff(Instant now) const {
   });
 }
 
-// A leader whose disk hangs refuses writes, so that its producers look for a new leader. Its metadata log may hang too,
-// so it might never learn that it has been replaced. `disk_stalled_` alone can't detect that case: it is set only after
-// a follower has acknowledged the records, and the followers already fetch from the new leader.
+// A leader whose disk hangs refuses writes, so that its producers look for a new leader. The leader's metadata log may
+// hang too, so the leader might never learn that it has been replaced. `disk_stalled_` stays false in that case. The
+// flag is set only after a follower has acknowledged the records, but the followers already fetch from the new leader.
+// So this function also checks `options_.disk_hangs`.
 bool Leading::DoesOwnDiskHang(Instant now) const {
   return disk_stalled_ || (options_.disk_hangs && assignment_.isr.size() > 1 && IsOwnDiskLate(now));
 }
 
-// Returns whether the round waits for this follower, and may go on without it after the timeout.
+// Returns whether this follower holds up the current round, and may be marked as stalled when the timeout expires.
 bool Leading::MayStall(const Follower& follower, Instant now, const RoundProgress& progress) const {
   if (follower.stalled || HasRound(follower) || !CountsForWatermark(follower, now)) return false;
   return !Contains(assignment_.isr, follower.id) || progress.members_done >= EarlyIsrFloor();
 }
 
-// Divides `time` by four for each of the follower's stalls. If the follower stalls in many partitions in turn, all the
-// waits together then take little more than one full timeout.
+// Divides `time` by four for each stall that the follower has had. A broken follower stalls in one partition after
+// another. The timeouts then add up to T + T/4 + T/16 + ..., which is little more than one full timeout T.
 absl::Duration Leading::Shortened(absl::Duration time, const Follower& follower) const {
   if (follower.CannotAppend()) return absl::ZeroDuration();
   const int stalls = options_.stalls == nullptr ? 0 : options_.stalls->StallsOf(follower.id);
@@ -515,8 +524,8 @@ void Leading::TrackRound(Instant now) {
       timeout_.Observe(now, now - round_->began);
     }
     if (progress.leader_lags || progress.follower_lags) return;
-    // The timeout adapts to the durations of rounds. Cap each duration, or a replica that keeps slowing down would keep
-    // raising the timeout and would never be dropped.
+    // The timeout grows when rounds take longer, so cap the duration that is reported. Without the cap, a replica that
+    // keeps slowing down would keep raising the timeout, and would never be removed from the ISR.
     if (!round_->found_stall) timeout_.Observe(now, std::min(now - round_->began, options_.silence.min / 2));
     const bool has_more = log_.end() > round_->end;
     round_.reset();
@@ -537,8 +546,8 @@ void Leading::CheckRound(Instant now, Effects* out) {
   const RoundProgress progress = ProgressOfRound(now);
   const bool is_early_allowed = progress.members_done >= EarlyIsrFloor();
   if (progress.leader_lags && !disk_stalled_ && progress.members_done > 0) {
-    // A leader with a stalled disk resigns. If fewer than EarlyIsrFloor members would remain, it first waits for
-    // replica.lag.time.max.ms.
+    // A leader with a stalled disk resigns. If the ISR would then have fewer than EarlyIsrFloor() members, the leader
+    // first waits for replica.lag.time.max.ms.
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
   }

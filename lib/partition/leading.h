@@ -8,9 +8,10 @@
 // see are on the disks of all in-sync replicas (K-R24).
 //
 // A broker that restarts must not go on leading in the same leader epoch. A crash may lose records that the leader had
-// already sent to followers. If the restarted leader reused their offsets in the same epoch, the lost records could
-// never be told apart from the new ones. So a replica that finds the epoch already in its log waits for the next epoch
-// (K-R6). For the same reason, followers get no records of an epoch until the epoch's start is durable.
+// already sent to followers. If the restarted leader wrote new records with the same offsets and epoch, followers
+// couldn't tell the new records from the lost records. So a replica doesn't lead in an epoch that its log already
+// contains, and waits for the next epoch (K-R6). This check needs the epoch to be on disk. Followers therefore get no
+// records of a new epoch until the leader has stored the epoch's start offset.
 //
 // A follower that holds up the high watermark is removed from the ISR early, before replica.lag.time.max.ms has passed.
 // A leader whose own disk stalls removes itself in the same way.
@@ -84,8 +85,9 @@ class Leading {
     Instant began;
     Instant next_check = {};
     absl::Duration check_interval = {};  // the time from the previous check to next_check
-    bool others_done = false;            // enough replicas have the records to go on without the rest
-    absl::Duration waited = {};          // time since others_done was set; each check adds to it
+    // True once enough replicas have the records. The timeout for the remaining replicas starts then.
+    bool others_done = false;
+    absl::Duration waited = {};  // time since others_done was set; each check adds to it
     bool found_stall = false;
   };
   struct FollowerDamage {
@@ -107,7 +109,8 @@ class Leading {
   [[nodiscard]] std::vector<IsrMember> WantedIsr(Instant now) const;
   [[nodiscard]] std::vector<IsrMember> Successors(Instant now, bool resigns) const;
 
-  // Early removal of a stalled replica never shrinks the ISR below this size. Only Kafka's timeouts shrink it further.
+  // The smallest ISR size that the early removal of a stalled replica may leave. Below this size, a replica is removed
+  // only by Kafka's usual timeouts, such as replica.lag.time.max.ms.
   [[nodiscard]] size_t EarlyIsrFloor() const;
   [[nodiscard]] bool HasRound(const Follower& follower) const;
   [[nodiscard]] bool IsOwnDiskLate(Instant now) const;
@@ -127,10 +130,11 @@ class Leading {
   LastRefusal& refusal_;
 
   Followers followers_;
-  std::vector<FollowerDamage> shared_damage_;  // followers' damaged ranges that begin where this log is damaged too
-  Offset first_end_;                           // the log end when this role began
-  Offset epoch_start_;                         // the log end when this leader epoch began
-  bool epoch_durable_ = true;                  // whether the epoch's start is on disk
+  // The damaged ranges that followers have reported. Holds only ranges whose first offset is damaged in this log too.
+  std::vector<FollowerDamage> shared_damage_;
+  Offset first_end_;           // the log end when this role began
+  Offset epoch_start_;         // the log end when this leader epoch began
+  bool epoch_durable_ = true;  // whether the epoch's start is on disk
   std::optional<IsrProposal> proposal_;
   WaitingWrites committed_writes_;  // acks=all
   WaitingWrites durable_writes_;    // acks=1

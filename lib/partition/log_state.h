@@ -56,8 +56,8 @@ class WaitingWrites {
 
 class WaitingReaders {
  public:
-  // Wakes the reader `token` once, as soon as the offset that `limit` names exceeds `after`. That offset is the log
-  // end, the high watermark or the last stable offset.
+  // Registers the reader `token` for one wake-up. `limit` selects the log end, the high watermark or the last stable
+  // offset. The reader is woken as soon as the selected offset exceeds `after`.
   void Add(uint64_t token, ReadLimit limit, Offset after);
   void Remove(uint64_t token);
   void Reach(ReadLimit limit, Offset reached, std::vector<uint64_t>* out);
@@ -94,17 +94,17 @@ class LogState {
   // The first offset from `offset` on that lies in no damaged range.
   [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
-  // The producer state is built from the log's batches. The state is partial if damaged batches had to be skipped, and
-  // outdated if some of the skipped batches have since been repaired.
+  // The producer state is built from the log's batches. The state is partial if damaged batches had to be skipped. The
+  // state is outdated if some of the skipped batches have since been repaired.
   [[nodiscard]] bool producers_partial() const { return producers_partial_; }
   [[nodiscard]] bool producers_outdated() const { return producers_outdated_; }
   [[nodiscard]] bool IsStillDamaged(const Producers::Hole& hole) const {
     return SkipDamage(std::max(hole.begin, start_)) >= hole.end;
   }
 
-  // Checks a read at offset `from`. If `from` is out of range, or the reader's log diverges from this log before
-  // `from`, returns the response to send. Otherwise returns nullopt. `last_epoch` is the leader epoch of the reader's
-  // previous record (K-R11).
+  // Checks a read at offset `from`, and returns nullopt if the read may go ahead. Returns the response to send if
+  // `from` is out of range, or if the reader's log diverges from this log before `from`. `last_epoch` is the leader
+  // epoch of the reader's previous record (K-R11).
   [[nodiscard]] std::optional<ReadPlan> CheckHistory(Offset from, int32_t last_epoch) const;
   void CheckInvariants() const;
 
@@ -124,7 +124,9 @@ class LogState {
  private:
   bool open_ = false;
   Offset start_;
-  Offset durable_start_;  // start_ as stored on disk; sent to other replicas, because no crash can lower it
+  // The log start offset as stored on disk. Other replicas get this value instead of start_, because a crash can't
+  // lower it.
+  Offset durable_start_;
   Offset high_watermark_;
   Offset durable_;
   Offset end_;

@@ -70,8 +70,9 @@ constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
 constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": with holes or forgotten transactions
 
-// Maps a coordinator epoch to a value below -1, or such a value back to the epoch. In a producer snapshot, a value
-// below -1 signals that the producer's next batch may skip sequence numbers.
+// A producer snapshot has no separate flag to say that a producer's next batch may skip sequence numbers. To set that
+// flag, the snapshot stores the coordinator epoch as a value below -1. For example, epoch 0 becomes -3. This function
+// converts in both directions.
 int32_t MirrorEpoch(int32_t epoch) { return static_cast<int32_t>(std::max<int64_t>(-3 - int64_t{epoch}, INT32_MIN)); }
 
 absl::Status Damaged(absl::string_view what) {
@@ -179,8 +180,8 @@ void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
 
 void Producers::ObserveMarker(const BatchInfo& batch, Producer& producer) {
   producer.coordinator_epoch = std::max(producer.coordinator_epoch, batch.coordinator_epoch);
-  // `last_marker` serves to refuse late batches of the ended transaction. If the marker bumps the epoch, the
-  // epoch check already refuses those batches.
+  // The leader uses `last_marker` to refuse late batches of the ended transaction. If the marker bumps the epoch,
+  // `last_marker` isn't needed, because the late batches fail the epoch check.
   if (!batch.bumps_epoch) producer.last_marker = batch.base;
   if (producer.transaction == kNoOffset || batch.marker == Marker::kEmptied) return;
   EndTransaction(batch.producer_id, producer, batch.base, batch.marker == Marker::kAbort);
@@ -197,8 +198,8 @@ void Producers::EndTransaction(int64_t producer_id, Producer& producer, Offset l
   QUORATE_INVARIANT(closed == 1, "producer=", producer_id, " began_at=", producer.transaction.value());
   producer.transaction = kNoOffset;
   if (aborted_.size() <= aborted_max_) return;
-  // Too many aborted transactions are remembered. Keep the newest ones, which readers near the log end need. Forget at
-  // least half of the older ones, starting with those that span the fewest offsets.
+  // Too many aborted transactions are remembered. Keep the newest transactions, because readers near the log end need
+  // them. Of the older transactions, forget at least half, starting with the transactions that span the fewest offsets.
   std::vector<int64_t> lengths(aborted_.size() - aborted_max_ / 4);
   for (size_t i = 0; i < lengths.size(); ++i) lengths[i] = aborted_[i].last - aborted_[i].first;
   const auto median = lengths.begin() + static_cast<std::ptrdiff_t>(lengths.size() / 2);
@@ -219,8 +220,8 @@ void Producers::ForgetAborted(size_t among, int64_t length_max) {
 
 void Producers::OnHole(Offset begin, Offset end) {
   holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
-  // Abort each open transaction at its own offset in the hole, if the hole has enough offsets. A follower can then
-  // store each transaction's marker at that offset.
+  // A hole is a damaged range of the log. Abort every open transaction, and give each abort a different offset in the
+  // hole if the hole is large enough. A follower can then store an abort marker at each of these offsets.
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;
     EndTransaction(id, producers_[id], last, /*aborts=*/true);

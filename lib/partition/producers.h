@@ -3,10 +3,11 @@
 // The state of a partition's idempotent and transactional producers (KIP-98). It deduplicates retried batches, and
 // tells readers which transactions are open or were aborted.
 //
-// The table keeps each producer's epoch and last five batches, because a client has at most five in flight. All five
-// batches survive a restart and a leader change, because each replica learns them from the log (Observe) and keeps them
-// in a producer snapshot (Encode). The table has a size limit. At that limit a leader refuses new producers instead of
-// forgetting unexpired ones.
+// This class keeps each producer's epoch and last five batches, because a client has at most five batches in flight.
+// Each replica learns these batches from the log (Observe), and saves them in a producer snapshot (Encode). So the
+// information survives a restart and a leader change. The number of producers is limited. At the limit, a leader
+// refuses new producers instead of forgetting producers that haven't expired.
+//
 // Only one thread at a time may use each object.
 #ifndef QUORATE_PARTITION_PRODUCERS_H_
 #define QUORATE_PARTITION_PRODUCERS_H_
@@ -51,12 +52,12 @@ class Producers {
   // Checks the epochs of a batch without sequence numbers: a marker, or a coordinator's records (K-T24).
   [[nodiscard]] wire::ErrorCode CheckEpochs(const BatchInfo& batch) const;
 
-  // Records that `batch` is in the log. Followers accept whatever their leader accepted. The producer's idle time
-  // counts from `now_ms` (see Expire).
+  // Updates the state for a `batch` that is in the log. The batch isn't checked, because a follower must accept every
+  // batch that its leader accepted. The producer's idle time counts from `now_ms` (see Expire).
   void Observe(const BatchInfo& batch, int64_t now_ms);
 
-  // Records that batches are missing before the next batch, because they were deleted, compacted or damaged. Any known
-  // producer may have written some of them, so each producer's next batch may skip sequence numbers.
+  // Call it when the log has a gap before the next batch, because batches were deleted, compacted or damaged. Any known
+  // producer may have written the missing batches. So each producer's next batch is allowed to skip sequence numbers.
   void OnGap() { ++gaps_; }
 
   // Forgets producers that were idle for `after_ms` and have no open transaction. Idle time normally counts from when
@@ -74,17 +75,21 @@ class Producers {
   };
   // A range of the log that was unreadable when this state was built. Any open transaction may have ended there.
   struct Hole {
-    Offset undecided_from;  // first offset of the oldest transaction open at `begin`; `begin` if none was open
+    // The first offset of the oldest transaction that was open where the hole begins. If no transaction was open there,
+    // this field equals `begin`.
+    Offset undecided_from;
     Offset begin;
     Offset end;
   };
-  // At most kAbortedMax aborted transactions are remembered, and the shortest are dropped first. This struct summarizes
-  // the dropped transactions. A reader must search the log for their markers.
+  // At most kAbortedMax aborted transactions are remembered, and the transactions that span the fewest offsets are
+  // forgotten first. This struct summarizes the forgotten transactions. A reader must search the log for their abort
+  // markers.
   struct Forgotten {
-    Offset below = kNoOffset;  // their markers lie below this offset
+    Offset below = kNoOffset;  // the markers of all forgotten transactions lie below this offset
     int64_t length = 0;        // each marker is at most this many offsets after its transaction's first record
   };
-  // Records a damaged range. The open transactions count as aborted, and later batches begin new transactions.
+  // Call it when a damaged range of the log is skipped. The open transactions count as aborted, and later batches begin
+  // new transactions.
   void OnHole(Offset begin, Offset end);
   [[nodiscard]] const std::vector<Hole>& holes() const { return holes_; }
   [[nodiscard]] const Forgotten& forgotten() const { return forgotten_; }
@@ -100,9 +105,9 @@ class Producers {
   }
   // Whether the batch belongs to a transaction that is open here.
   [[nodiscard]] bool ContinuesTransaction(const BatchInfo& batch) const;
-  // Whether the producer's transaction may have ended since the coordinator confirmed that it was open. `log_end` is
-  // the log end offset at the time of that confirmation. True if the producer has a marker at or above `log_end`, or a
-  // marker from a later coordinator epoch.
+  // The coordinator has confirmed that the producer's transaction was open, and the log ended at `log_end` at that
+  // time. Returns whether the transaction may have ended since then. That is the case if the producer has a marker at
+  // or above `log_end`, or a marker from a later coordinator epoch.
   [[nodiscard]] bool MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const;
   // When this replica saw the oldest open transaction begin; nullopt if there is none.
   [[nodiscard]] std::optional<int64_t> OldestOpenSinceMs() const;
@@ -141,8 +146,10 @@ class Producers {
     int64_t timestamp_ms = 0;        // timestamp of its last batch, at most last_seen_ms
     uint64_t gaps = 0;               // value of gaps_ at its last batch
     Offset transaction = kNoOffset;  // first offset of the open transaction
-    int64_t transaction_ms = 0;      // when that transaction began; after Decode, last_seen_ms
-    Offset last_marker = kNoOffset;  // the last marker that didn't bump the epoch; not in snapshots
+    // When the open transaction began. Snapshots don't store this time, so Decode sets it to last_seen_ms.
+    int64_t transaction_ms = 0;
+    // The offset of the producer's last marker that didn't bump the epoch. Snapshots don't store this offset.
+    Offset last_marker = kNoOffset;
     std::array<Sent, kBatchesKept> sent;
   };
   struct Ended {  // a transaction whose marker isn't below the high watermark yet

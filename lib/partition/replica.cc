@@ -39,7 +39,8 @@ void Replica::OnOpened(Instant now, StoredLog log, Effects* out) {
   if (closed_with_ != wire::kNone) return;
   failed_ = false;
   log_.Open(std::move(log), out);
-  // The log also reopens after a follower's truncation. That follower keeps its role state and needs no new role.
+  // OnOpened is also called after a follower has truncated its log. In that case the replica is already a follower, and
+  // keeps that role.
   if (following() == nullptr) BeginRole(now, out);
   out->fetch = out->fetch || following() != nullptr;
   HandOverIfDamaged(now, out);
@@ -240,8 +241,9 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
     for (const NodeId member : assignment().isr) {
       if (member != options_.self) others.isr.push_back({member, kNoBrokerEpoch});
     }
-    // An empty ISR asks the controller to elect an eligible leader replica. Don't ask right after a failure: this log
-    // may reopen in a moment, and may hold acks=1 records that the eligible replicas lack.
+    // By proposing an empty ISR, this replica asks the controller to elect one of the eligible leader replicas (ELR).
+    // Don't propose that right after a failure, because this log may reopen in a moment, and may hold acks=1 records
+    // that the eligible replicas lack.
     const bool has_eligible = std::any_of(placement_.peers.begin(), placement_.peers.end(), [this](const Peer& peer) {
       return peer.active && Contains(assignment().elr, peer.id);
     });
@@ -327,9 +329,9 @@ bool Replica::LeadsWithOutdatedProducers() const {
 
 bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }
 
-// Returns the end of the lost range that starts at `fetch.from`. An offset is lost if no replica on a registered broker
-// has it. A follower is known to lack an offset if the follower fetches from an earlier offset, or asks to repair that
-// offset.
+// Returns the end of the lost range that starts at `fetch.from`. A record is lost if no replica on a registered broker
+// has the record. The leader knows that a follower lacks a record in two cases: the follower's log ends before the
+// record, or the follower has asked to repair the record.
 Offset Replica::LostEverywhereUntil(const FollowerFetch& fetch) const {
   Offset end = log_.SkipDamage(fetch.from);
   for (const Peer& peer : placement_.peers) {
@@ -346,12 +348,13 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   ReadPlan plan = leading()->PlanFollowerRead(fetch);
   const Offset intact = log_.SkipDamage(fetch.from);
   if (plan.error != wire::kNone || plan.diverging.has_value() || intact == fetch.from) return plan;
-  // Return an error to a follower that is only checking its log against this log. Otherwise the follower would mistake
-  // the damage for a compaction gap.
+  // A follower that omits its log start offset is only comparing its log with the leader's log, for example before a
+  // repair. Don't skip the damaged range for that fetch, because the follower would mistake the range for a gap left by
+  // compaction.
   const bool repairs = fetch.last_epoch == kRepairEpoch;
   if (fetch.start == kNoOffset && !repairs) return {.error = wire::kCorruptMessage};
-  // Let the follower skip the damage only where no replica has the records. The skipped range becomes an ordinary gap
-  // in the follower's log, so consumers wouldn't notice the loss.
+  // Let the follower skip a damaged range only if no replica has its records. Skipping must be the last resort, because
+  // the range becomes an ordinary gap in the follower's log. Consumers then can't notice that records are missing.
   const Offset lost_end = LostEverywhereUntil(fetch);
   if (lost_end == fetch.from && repairs) return {.error = wire::kCorruptMessage, .damage_end = intact};
   if (lost_end == fetch.from) return {.error = wire::kKafkaStorageError};
@@ -360,8 +363,8 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   return plan;
 }
 
-// Returns whether the follower holds committed records that this leader lacks. Returns false if an election, such as an
-// unclean one, was allowed to lose those records.
+// Returns whether the follower holds committed records that this leader lacks. Returns false if an election that may
+// lose records, such as an unclean election, explains the difference.
 bool Replica::LacksRecordsOf(const FollowerFetch& fetch, const ReadPlan& plan) const {
   if (!plan.diverging.has_value() || fetch.leader_epoch != assignment().leader_epoch) return false;
   return plan.diverging->end < std::min(fetch.high_watermark, fetch.from) &&

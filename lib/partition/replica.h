@@ -1,9 +1,9 @@
 // File: partition/replica.h
 //
-// One replica of a partition, as a pure state machine: events and the time go in, effects come out. It assigns offsets,
-// and decides when writes are acknowledged, what readers may see, which replicas are in sync, and what a follower
-// appends or truncates. It has no bytes, files, sockets or clock: its owner carries out the effects in order, and
-// reports the results.
+// One replica of a partition, as a pure state machine: events and the time go in, effects come out. The replica assigns
+// offsets, and decides when a write is acknowledged and which records readers may see. It also decides which replicas
+// are in sync, and which batches a follower appends or truncates. The replica uses no files, sockets or clock, and
+// never sees the records' bytes. Its owner carries out the effects in order, and reports the results.
 //
 //   Effects effects;
 //   Admission admission = replica.Append(now, batch, …, &effects);
@@ -55,8 +55,9 @@ class Replica {
   // `damaged` lists all ranges that the store knows to be damaged. A leader resigns, and a follower fetches those
   // ranges (following.h).
   void OnDamage(Instant now, std::vector<OffsetRange> damaged, Effects* out);
-  // Resigns if the ISR has another member, unless this replica resigned recently. Without that backoff, replicas with
-  // the same fault, such as a full disk, would pass the leadership around without end.
+  // Resigns from the leadership if the ISR has another member. After a resignation, further calls do nothing until a
+  // backoff has passed. Without that backoff, replicas with the same fault, such as a full disk, would pass the
+  // leadership around for ever.
   void HandOver(Instant now, Effects* out);
   // Ends the replica for good, for example after its topic was deleted. Pending and later requests fail with `error`.
   void Close(wire::ErrorCode error, Effects* out);
@@ -87,8 +88,8 @@ class Replica {
 
   // ---- The ISR ----
   // Returns the ISR change to request from the controller. From now on, the high watermark also waits for the proposed
-  // members (K-R22). The same proposal is returned until it gets a response or is superseded. Send one request at a
-  // time: when a response arrives, no earlier request may still be in flight.
+  // members (K-R22). The same proposal is returned until it gets a response or is superseded. The caller must send only
+  // one request to the controller at a time.
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is the Kafka error code for this partition.
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
@@ -100,14 +101,14 @@ class Replica {
   // Takes over an ISR proposal that was made while the partition was dormant (not yet opened), and treats it as the
   // replica's own. Call it before the log is open.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
-  // Returns the unfenced followers that might not have opened the partition yet. Such a follower hasn't fetched from
-  // this leader since the follower started. Effects::isr is set when the list grows.
+  // Returns the unfenced followers that might not have opened the partition yet. These followers haven't fetched from
+  // this leader since their broker started. Effects::isr is set when the list grows.
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   // ---- Reading ----
   [[nodiscard]] ReadPlan PlanRead(const ClientRead& read) const;
-  // Returns the offset at which a read_committed read from `from` must stop. Past that offset, damage to the log hides
-  // whether transactions committed or aborted.
+  // Returns the offset at which a read_committed read must stop if it starts at `from`. Later records belong to
+  // transactions whose outcome is unknown, because their markers may lie in a damaged range.
   [[nodiscard]] Offset UndecidedFrom(Offset from) const;
 
   [[nodiscard]] ReadPlan PlanFollowerRead(const FollowerFetch& fetch) const;
@@ -134,8 +135,8 @@ class Replica {
   [[nodiscard]] Instant backoff_until() const;
   [[nodiscard]] bool stands_still() const;
 
-  // Returns how many of the batches the owner must append, after it has applied the effects. `requested` is the result
-  // of NextFetch.
+  // Handles the leader's response to the fetch at `requested`, which NextFetch has returned. The result is the number
+  // of the response's batches that the owner must append. The owner must carry out the effects first.
   size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
@@ -157,7 +158,8 @@ class Replica {
   [[nodiscard]] Offset durable() const { return log_.durable(); }
   [[nodiscard]] const EpochList& epochs() const { return log_.epochs(); }
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
-  // Whether the producer state lacks damaged batches that a repair may restore. If so, don't save it as a snapshot.
+  // Whether the producer state is incomplete because of damaged batches that another replica may still restore. If so,
+  // the caller must not save the producer state as a snapshot.
   [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
   // Whether this leader's producer state lacks batches that were damaged and are now readable again. If so, the owner
   // must reopen the log to rebuild that state.

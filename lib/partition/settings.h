@@ -61,8 +61,8 @@ struct Settings {
   ThrottleSettings leader_throttle;    // leader.replication.throttled.rate and .replicas
   ThrottleSettings follower_throttle;  // follower.replication.throttled.rate and .replicas
 
-  // These two settings are the same for all topics of a broker. If a setting is nullopt, the broker uses the value that
-  // it was started with.
+  // The next two settings are the same for all topics of a broker. If a setting is nullopt, the broker uses the value
+  // from its startup configuration.
   std::optional<absl::Duration> producer_id_expiration;  // producer.id.expiration.ms
   std::optional<absl::Duration> compaction_interval;     // log.cleaner.backoff.ms
 

@@ -17,7 +17,8 @@ constexpr int16_t kEndVersionWithEpochBump = 5;
 // OnTime stops after appending this many bytes of records, and continues in the next event.
 constexpr size_t kSliceBytes = 50'000;
 constexpr absl::Duration kExpiryCheckMin = absl::Milliseconds(10);
-constexpr absl::Duration kExpiryCheckMax = absl::Minutes(10);  // bounded, because the wall clock may jump
+// Expiry is checked at least this often, because the wall clock may jump.
+constexpr absl::Duration kExpiryCheckMax = absl::Minutes(10);
 
 bool IsPreparing(const Transaction& t) { return t.state == State::kPrepareCommit || t.state == State::kPrepareAbort; }
 bool IsComplete(const Transaction& t) { return t.state == State::kCompleteCommit || t.state == State::kCompleteAbort; }
@@ -36,9 +37,9 @@ wire::ErrorCode CheckProducer(const Transaction& t, int64_t id, int16_t epoch) {
   return epoch == current_epoch && epoch != kEpochMax ? wire::kNone : wire::kProducerFenced;
 }
 
-// Returns whether `id` and `epoch` are the producer's values from before the last epoch bump. A producer that sends
-// these values isn't fenced, because it may not have learned the new epoch yet. The bump came from the producer's own
-// request or from a transaction timeout.
+// Returns whether `id` and `epoch` are the values that the producer had before its last epoch bump. The coordinator
+// doesn't fence a producer that sends these values, because the producer may not have learned its new epoch yet. For
+// example, the response to its last request was lost, or its transaction timed out.
 bool IsPredecessor(const Transaction& t, int64_t id, int16_t epoch) {
   const int64_t last_id = t.producer_epoch == 0 ? t.previous_producer_id : t.producer_id;
   return t.last_producer_epoch >= 0 && epoch == t.last_producer_epoch && id == last_id;
@@ -171,8 +172,8 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     if (!id.has_value()) return;
     if (is_full) ExpireOldest(out);
     at = entries_.try_emplace(*request.transactional_id).first;
-    // If the transactional id has expired, the request carries the producer's old id and epoch. Store both, so that a
-    // retry of this request is recognized and isn't fenced.
+    // If the transactional id has expired, the request carries the producer's old id and epoch. Store both values, so
+    // that the coordinator recognizes a retry of this request and doesn't fence the producer.
     at->second.transaction = {.producer_id = *id,
                               .producer_epoch = 0,
                               .previous_producer_id = request.producer_id,

@@ -1,17 +1,17 @@
 // File: transactions/coordinator.h
 //
 // Coordinates the transactional ids of one partition of __transaction_state (KIP-98, KIP-890). Like the group
-// coordinator (groups/coordinator.h), it does no I/O: each call returns Effects for the caller to carry out. The state
-// in memory is ahead of the log. The caller must therefore hold back each response and marker until all earlier records
-// are committed.
+// coordinator (groups/coordinator.h), it does no I/O: each call returns Effects for the caller to carry out. The
+// coordinator changes its state in memory before the records for that change are committed. The caller must therefore
+// hold back each response and marker until all earlier records are committed.
 //
 //   Empty, Complete… → Ongoing     the first partition is added
 //   Ongoing → Prepare…             EndTxn arrives, the transaction times out, or a new producer takes over the id
 //   Prepare… → Complete…           every partition has its marker
 //
-// A request that arrives while the markers are being written waits briefly for them. Kafka refuses such a request at
-// once with CONCURRENT_TRANSACTIONS. Waiting is faster, because the client's backoff before its retry takes longer than
-// a whole transaction.
+// If a request arrives while a transaction's markers are being written, the request waits briefly for the markers.
+// Kafka instead refuses the request at once with CONCURRENT_TRANSACTIONS, and the client retries after a backoff. That
+// backoff is longer than a whole transaction, so waiting here is faster.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_TRANSACTIONS_COORDINATOR_H_
@@ -126,8 +126,8 @@ class Coordinator {
   void EndTransaction(Now now, Call call, Effects* out);
   void EndAgain(Now now, Entries::iterator at, Call call, Effects* out);
   static void WaitForMarkers(Entry* entry, Call call, Effects* out);
-  // Returns the unused producer id that OnProducerId has supplied. If there is none, parks the call until OnProducerId
-  // and returns nullopt.
+  // Returns the spare producer id that OnProducerId has supplied. If there is no spare id, the function returns
+  // nullopt, and `call` waits until OnProducerId supplies an id.
   std::optional<int64_t> TakeProducerId(Call* call, Effects* out);
   static void RespondWithError(const Call& call, wire::ErrorCode error, Effects* out);
 
@@ -151,7 +151,7 @@ class Coordinator {
   const Options options_;
   MetadataImagePtr image_ = MetadataImage::Empty();
   Entries entries_;
-  // The transactional ids in these two sets point into entries_.
+  // The string_views in deadlines_ and idle_ are transactional ids. They point to the keys of entries_.
   std::set<std::pair<Instant, absl::string_view>> deadlines_;
   std::set<std::pair<int64_t, absl::string_view>> idle_;  // ids with no open transaction, oldest update first
   Instant next_expiry_ = Instant::Infinite();

@@ -31,7 +31,8 @@ struct StoredTopic {
 };
 
 struct StoredValue {
-  Transaction transaction;  // its state is encoded as `status`, and its partitions as `topics`
+  // The record stores transaction.state in `status`, and transaction.partitions in `topics`.
+  Transaction transaction;
   int8_t status = 0;
   std::optional<std::vector<StoredTopic>> topics;
   int16_t next_producer_epoch = -1;

@@ -20,7 +20,7 @@ namespace quorate::transactions {
 
 inline constexpr size_t kTransactionalIdBytesMax = INT16_MAX;
 
-// The numbers are Kafka's. Dead and PrepareEpochFence never reach the log.
+// The states have the same numeric values as in Kafka. kDead and kPrepareEpochFence are never written to the log.
 enum class State : int8_t {
   kEmpty = 0,
   kOngoing = 1,
@@ -41,8 +41,8 @@ struct Transaction {
   int16_t producer_epoch = -1;
   int64_t previous_producer_id = -1;  // the former producer_id, replaced because its epochs ran out
   int64_t next_producer_id = -1;      // replaces producer_id once the markers are written
-  // The epoch before the last bump, or -1 if that bump fenced the producer. A producer that still uses this epoch may
-  // have missed a response, so it is allowed to request the current epoch again.
+  // The producer's epoch before the last bump, or -1 if that bump fenced the producer. A producer that still sends the
+  // old epoch may have missed a response. The coordinator lets that producer ask for its current epoch again.
   int16_t last_producer_epoch = -1;
   int32_t timeout_ms = 0;
   State state = State::kEmpty;

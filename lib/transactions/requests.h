@@ -1,9 +1,10 @@
 // File: transactions/requests.h
 //
 // The requests and responses of a transaction coordinator. They are Kafka's own messages, but each covers only one
-// transactional id. If a client's request names several ids, the caller splits it and merges the responses.
-// AddOffsetsToTxn arrives as an AddRequest for a partition of __consumer_offsets. These types only hold data, and do no
-// locking.
+// transactional id. If a client's request names several ids, the caller splits it and merges the responses. The caller
+// also converts AddOffsetsToTxn to an AddRequest for a partition of __consumer_offsets.
+//
+// These types only hold data, and do no locking.
 #ifndef QUORATE_TRANSACTIONS_REQUESTS_H_
 #define QUORATE_TRANSACTIONS_REQUESTS_H_
 
@@ -18,7 +19,8 @@ namespace quorate::transactions {
 
 // At this transaction.version and above, the producer's epoch is bumped at the end of each transaction (K-T11).
 inline constexpr int16_t kBumpsEpochs = 2;
-// Brokers use this and later versions of AddPartitionsToTxn, on a client's behalf. Clients use the earlier versions.
+// The first version of AddPartitionsToTxn that a broker sends on a client's behalf. Clients themselves send only the
+// earlier versions.
 inline constexpr int16_t kAddVersionOfBrokers = 4;
 
 using AddRequest = wire::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction;

@@ -1,9 +1,10 @@
 // File: broker/coordinator/coordinator_loader.h
 //
-// Loads a partition of an internal topic into a new coordinator, by replaying all records from the log start offset to
-// a given end. A transaction's records are applied when it commits. A group coordinator also gets the records of
-// transactions that are still open, as pending offsets. Each chunk of the log is read in a separate task on the
-// journal's reading thread, so that a long load doesn't block other reads.
+// Loads a partition of __consumer_offsets or __transaction_state into a new coordinator. The loader replays all records
+// from the log start offset to a given end offset. It holds back a transaction's records until it reaches the commit
+// marker. If a transaction is still open at the end, a group coordinator gets its records as pending offset commits.
+// Each chunk of the log is read in a separate task on the journal's reading thread, so that a long load doesn't block
+// other reads.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_LOADER_H_

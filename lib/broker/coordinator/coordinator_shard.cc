@@ -32,8 +32,8 @@ constexpr absl::Duration kLoadingWait = absl::Seconds(1);
 constexpr absl::Duration kDropBackoff = absl::Seconds(1);
 constexpr absl::Duration kTimerStep = absl::Milliseconds(1);
 constexpr absl::Duration kLimitLogInterval = absl::Seconds(30);
-// The lower bound for the group coordinator's batch size limit. Even with a tiny max.message.bytes, the coordinator
-// must be able to write the batch that deletes a group.
+// The group coordinator may always write batches of this size, even if max.message.bytes is smaller. Otherwise the
+// coordinator might be unable to write the batch that deletes a group.
 constexpr size_t kGroupBatchBytesMin = 4096;
 
 NewBatch OwnedBatch(std::string built) {
@@ -410,9 +410,9 @@ void CoordinatorShard<Kind>::BeginLoading() {
   CheckLog();
 }
 
-// Waits until two conditions for loading the log hold. First, the Partition must know that it is the leader, which it
-// may learn later than this shard does. Second, the high watermark must have reached the log end, so that all
-// loaded records are committed.
+// Waits until two conditions for loading the log hold. First, the Partition object must have learned that this broker
+// is the leader. This shard may learn of the election before the Partition does. Second, the high watermark must have
+// reached the log end, so that all loaded records are committed.
 template <typename Kind>
 void CoordinatorShard<Kind>::CheckLog() {
   auto again = InThisGeneration([](CoordinatorShard& shard) { shard.CheckLog(); });

@@ -10,14 +10,15 @@
 //        → idle: an append has failed, so the state in memory is ahead of the log and must be loaded again
 //
 // The shard also reloads a coordinator that breaks an invariant (base/invariant.h). The records and responses from the
-// coordinator's last event are dropped, so the log stays correct. The node keeps running. If it stopped, clients would
-// send the same requests to the coordinator on the next broker, and one bug would take down every broker in turn.
+// coordinator's last event are dropped, so the log stays correct. The node keeps running. If the node stopped, clients
+// would send the same requests to the coordinator on the next broker. One bug would then take down every broker in
+// turn.
 //
 // Requests that arrive during loading wait briefly.
 //
 // The shard appends the coordinator's records even while too few replicas are in sync. So the log always matches the
-// coordinator's state, and a slow follower doesn't force a reload. The records commit once enough replicas are back,
-// although the requests that wait for them may time out first.
+// coordinator's state, and a slow follower doesn't force a reload. The records are committed once enough replicas are
+// in sync again. The requests that wait for those records may time out before then.
 //
 // Thread-safe. Response callbacks run on the strand, and may send further requests.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_
@@ -76,8 +77,8 @@ struct OfGroups {
   static Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
   // Whether the request's only purpose is to write to the log. Such a request fails at once while the ISR is too small.
   static bool OnlyWrites(const Request& request);
-  // Whether the response has FENCED_INSTANCE_ID or UNRELEASED_INSTANCE_ID. Both mean that another member has the
-  // caller's group.instance.id, and clients treat both as fatal.
+  // Whether the response has FENCED_INSTANCE_ID or UNRELEASED_INSTANCE_ID. Both errors mean that another member uses
+  // the same group.instance.id as the client. Clients treat both errors as fatal.
   static bool FencesInstance(const Response& response);
 };
 
@@ -110,8 +111,8 @@ struct OfTransactions {
   static bool OnlyWrites(const Request& request);
 };
 
-// Numbers the batches that one coordinator instance appends, and tracks which are committed. A response that depends on
-// batch n goes out once committed() is n or more.
+// Gives a number to each batch that one coordinator instance appends, and tracks which batches are committed. If a
+// response depends on batch n, the shard sends it once committed() has reached n.
 //
 // Not thread-safe.
 class CoordinatorBatches {
@@ -122,8 +123,8 @@ class CoordinatorBatches {
   void Placed(Offset base);
   void CommitUpTo(Offset watermark);
 
-  // Returns the high watermark at which the oldest uncommitted batch is committed. Returns nullopt if there is no such
-  // batch, or if its offsets aren't known yet.
+  // Returns the offset that the high watermark must reach to commit the oldest uncommitted batch. Returns nullopt if
+  // there is no such batch, or if its offsets aren't known yet.
   [[nodiscard]] std::optional<Offset> needed() const;
   [[nodiscard]] uint64_t appended() const { return committed_ + open_.size(); }
   [[nodiscard]] uint64_t committed() const { return committed_; }

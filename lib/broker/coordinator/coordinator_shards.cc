@@ -16,8 +16,8 @@ constexpr absl::Duration kLoadAllInterval = absl::Minutes(10);
 bool TopicsChanged(const MetadataDelta& delta) {
   if (delta.everything || !delta.topics_created.empty() || !delta.topics_deleted.empty()) return true;
   if (delta.base == nullptr) return false;
-  // A new partition has a higher index than the topic's existing partitions. So for each topic, it is enough to check
-  // whether the changed partition with the highest index is new.
+  // A new partition has a higher index than the topic's existing partitions. So for each topic, take the changed
+  // partition with the highest index, and check only whether that partition is new.
   TopicId topic;
   return std::any_of(delta.partitions.rbegin(), delta.partitions.rend(), [&](const PartitionId& id) {
     return std::exchange(topic, id.topic) != id.topic && !delta.base->FindPartition(id.topic, id.partition).has_value();

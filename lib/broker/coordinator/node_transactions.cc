@@ -33,7 +33,8 @@ ShardContext<OfTransactions> MakeShardContext(const std::shared_ptr<BrokerContex
           {std::bind_front(&MarkerWriter::Send, markers), std::bind_front(&ProducerIdPool::Next, producer_ids)}};
 }
 
-// Not every client retries a TxnOffsetCommit after NOT_ENOUGH_REPLICAS, so substitute an error that all clients retry.
+// Some clients don't retry a TxnOffsetCommit after NOT_ENOUGH_REPLICAS. So return COORDINATOR_LOAD_IN_PROGRESS instead,
+// after which all clients retry.
 wire::ErrorCode AsCommitError(wire::ErrorCode error) {
   return error == wire::kNotEnoughReplicas ? wire::kCoordinatorLoadInProgress : error;
 }
@@ -174,9 +175,9 @@ void NodeTransactions::DescribeProducers(const wire::DescribeProducersRequest& r
 
 namespace {
 
-// Markers are sent in rounds until all are written. The first round waits about as long as a leader failover takes.
-// Each further round doubles the timeout, because every retry appends another marker. Retries at a fixed interval could
-// add markers faster than a slow disk writes them.
+// Markers are sent in rounds until all are written. The timeout of the first round is about as long as a leader
+// failover takes. Each further round doubles the timeout, because every retry appends another marker. Retries at a
+// fixed interval could add markers faster than a slow disk writes them.
 constexpr absl::Duration kFirstMarkerTimeout = absl::Seconds(2);
 constexpr int kMarkerTimeoutDoublingsMax = 4;
 constexpr absl::Duration kMarkersLateAfter = absl::Minutes(1);
@@ -223,8 +224,9 @@ void MarkerWriter::SendRound(const std::shared_ptr<Job>& job) {
         markers.commit,         {},
         job->coordinator_epoch, static_cast<int8_t>(markers.bumps_epoch ? transactions::kBumpsEpochs : 0)};
     for (auto& [name, indexes] : markers.partitions) {
-      // This broker's metadata are at least as new as those of the coordinator that added the partition to the
-      // transaction. So a partition that is missing from the metadata must have been deleted, and needs no marker.
+      // The partition existed when a coordinator added it to the transaction. This broker's metadata are at least as
+      // new as that coordinator's were. So if the partition is missing from the metadata, it has been deleted and needs
+      // no marker.
       const std::optional<TopicInfo> topic = image->FindTopic(name);
       indexes.erase(indexes.lower_bound(topic.has_value() ? topic->partition_count : INT32_MIN), indexes.end());
       for (const int32_t index : indexes) {

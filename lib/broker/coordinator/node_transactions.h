@@ -23,10 +23,10 @@ namespace quorate::broker {
 
 // ---- Marker writer --------------------------------------------------------------------------------------------------
 //
-// This class implements both ends of WriteTxnMarkers. On the coordinator's broker, it sends a transaction's commit or
-// abort markers to the leaders of the transaction's partitions. On a leader, it appends the markers. A marker for
-// __consumer_offsets is appended by that partition's group coordinator, because the coordinator must update its state
-// in log order.
+// This class implements both ends of WriteTxnMarkers. On the transaction coordinator's broker, the class sends a
+// transaction's commit or abort markers to the leaders of the transaction's partitions. On a leader's broker, the class
+// appends the markers to the log. A marker for __consumer_offsets is appended by that partition's group coordinator,
+// because the group coordinator must apply markers and offset commits in the order in which they appear in the log.
 //
 // Thread-safe.
 

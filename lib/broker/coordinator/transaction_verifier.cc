@@ -7,8 +7,8 @@
 namespace quorate::broker {
 namespace {
 
-// The coordinator may have moved. A short timeout makes the producer retry soon, and the retry is verified by the new
-// coordinator.
+// The timeout for a request to the transaction coordinator. It is short, because another broker may have become the
+// coordinator. After the timeout the producer retries, and the new coordinator verifies the retry.
 constexpr absl::Duration kVerificationTimeout = absl::Seconds(3);
 
 wire::ErrorCode AsProduceError(wire::ErrorCode error, bool knows_abortable) {

@@ -2,11 +2,11 @@
 //
 // Checks with the transaction coordinator before a partition appends a transaction's first batch (KIP-890). Without
 // this check, a late batch could open a transaction that no marker ever ends. Below transaction.version 2, the
-// coordinator confirms that the producer has added the partition to the transaction (K-T10). With version 2, the
-// coordinator adds the partition itself (K-T11).
+// coordinator confirms that the producer has added the partition to the transaction (K-T10). With transaction.version
+// 2, the coordinator adds the partition to the transaction during this check (K-T11).
 //
-// The producer's later batches wait behind the first batch, so they keep their order. Each connection's limit on
-// requests in flight bounds the number of waiting batches.
+// The producer's later batches wait behind the first batch, so they keep their order. The number of waiting batches is
+// bounded, because each connection can have only a limited number of requests in flight.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_COORDINATOR_TRANSACTION_VERIFIER_H_

@@ -56,8 +56,9 @@ void MetadataLease::OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier
     }
   }
   if (barrier.ok() && CurrentImage() != nullptr) return RunWaiting();
-  // If the barrier succeeded, this broker's metadata haven't reached the barrier's offset yet. Retry after half the
-  // interval. The grant is then still recent enough for Renew to use without sending another barrier.
+  // The barrier is a request to the quorum for the committed offset of the metadata log. If the barrier succeeded, this
+  // broker's metadata just haven't reached that offset yet. In that case, check again after half of kRenewInterval. The
+  // barrier's result is then still recent enough, so Renew can use it without asking the quorum again.
   const absl::Duration backoff = barrier.ok() ? kRenewInterval / 2 : kRenewInterval;
   context_->executor->PostAt(context_->clock->Now() + backoff, [weak = weak_from_this()] {
     if (const std::shared_ptr<MetadataLease> self = weak.lock()) self->Renew();

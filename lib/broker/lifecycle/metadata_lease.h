@@ -1,12 +1,13 @@
 // File: broker/lifecycle/metadata_lease.h
 //
-// Proof that this broker's metadata are current. Retention, compaction, producer expiry and the removal of stray
-// partitions require the lease. Otherwise a broker could delete data according to outdated settings. Its settings may
-// be outdated after it starts from an old snapshot, loses contact with the quorum, or wakes from a pause.
+// The metadata lease is a short-lived proof that this broker's metadata are current. Retention, compaction, producer
+// expiry and the removal of unassigned partitions run only while the broker holds the lease. Otherwise the broker could
+// delete data according to outdated settings. Settings may be outdated after the broker starts from an old snapshot,
+// loses contact with the quorum, or wakes from a pause.
 //
 // To get the lease, the broker sends a read barrier, which asks the quorum for the committed offset of the metadata
-// log. The lease becomes valid when this broker's metadata image reaches that offset, and shows this broker as
-// unfenced under its current registration. The lease expires a few seconds after the barrier was sent.
+// log. The lease becomes valid when this broker's metadata image reaches that offset. The image must also show this
+// broker as unfenced in its current broker epoch. The lease expires a few seconds after the barrier was sent.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_LIFECYCLE_METADATA_LEASE_H_
@@ -44,7 +45,9 @@ class MetadataLease : public std::enable_shared_from_this<MetadataLease> {
  private:
   struct Grant {
     Instant since;
-    absl::Time wall_since;  // `since` by the wall clock, which keeps running while the machine is suspended
+    // The same moment as `since`, but on the wall clock. Unlike the monotonic clock, the wall clock keeps running while
+    // the machine is suspended.
+    absl::Time wall_since;
     Offset barrier;
   };
 

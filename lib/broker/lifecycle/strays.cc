@@ -32,7 +32,8 @@ void Strays::After(absl::Duration delay, void (Strays::*run)()) {
 }
 
 void Strays::SetAside() {
-  // List the stored partitions before reading the metadata. Otherwise a partition created in between would look like a
+  // A stray is a stored partition that the metadata don't assign to this broker. List the stored partitions first, and
+  // read the metadata afterwards. In the opposite order, a partition created between the two steps would look like a
   // stray.
   const std::vector<journal::KnownPartition> stored = context_->journal->Partitions();
   const MetadataImagePtr image = lease_->CurrentImage();

@@ -1,9 +1,9 @@
 // File: broker/lifecycle/strays.h
 //
-// A stray is a stored partition that the metadata don't assign to this broker, although the broker never saw it being
-// deleted. The topic may have been deleted while the broker was down for a long time, or the metadata log may have been
-// reformatted. The broker can't tell these cases apart. So it logs a warning, moves the records to a separate
-// directory, and deletes them only after a delay.
+// A stray is a partition that this broker stores, although the metadata don't assign it to this broker. The broker also
+// never saw the partition being deleted. The topic may have been deleted while the broker was down for a long time, or
+// the metadata log may have been reformatted. The broker can't tell these cases apart. So it logs a warning, moves the
+// records to a separate directory, and deletes them only after a delay.
 //
 // The delay is measured in this process's running time, so a jump of the wall clock can't cause an early deletion.
 //
@@ -54,11 +54,14 @@ class Strays : public std::enable_shared_from_this<Strays> {
 
 // ---- Removed replicas -----------------------------------------------------------------------------------------------
 //
-// Deletes the logs of replicas that a reassignment has removed from this broker. The controller may have completed the
-// reassignment without knowing that one of the remaining replicas had just lost its disk. So the removed replica's log
-// is kept for kDelay, which exceeds the default broker session timeout. After that delay, the log is deleted only when
-// current metadata show all of the partition's replicas in sync. One exception: if an election may have lost records,
-// this log may hold their last copy. The log is then kept, and the broker's next startup sets it aside as a stray.
+// Deletes the logs of replicas that a reassignment has removed from this broker. The log isn't deleted at once, because
+// one of the remaining replicas may have lost its disk just before the reassignment completed. The controller needs up
+// to a broker session timeout to notice that loss. So the log is kept for kDelay, which is longer than the default
+// session timeout. After that delay, the log is deleted only when current metadata show all of the partition's replicas
+// in sync.
+//
+// If an election may have lost records, the removed replica's log may hold the last copy of those records. That log
+// isn't deleted. At its next startup, the broker treats the log as a stray.
 //
 // All methods run on the context's executor.
 

@@ -9,8 +9,8 @@
 namespace quorate::broker {
 namespace {
 
-// Whether both positions request the same records. The log start offsets may differ, provided that both are set or both
-// are unset.
+// Whether both positions request the same records. The values of the two log start offsets don't matter. But the result
+// is false if only one of the positions has a log start offset.
 bool SameRecords(const FetchSessionClient::Position& a, const FetchSessionClient::Position& b) {
   return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from &&
          (a.start == kNoOffset) == (b.start == kNoOffset);

@@ -65,8 +65,8 @@ class FetchSessionClient {
   [[nodiscard]] bool empty() const { return partitions_.empty(); }
   // Whether there are partitions or positions that the leader doesn't know yet.
   [[nodiscard]] bool has_changes() const { return !changed_.empty(); }
-  // Whether an unsent change concerns a partition for which this follower is in the ISR. Clients may be waiting for the
-  // leader to get that change.
+  // Whether a partition has an unsent change while this follower is in that partition's ISR. Producers may be waiting
+  // until the leader gets that change.
   [[nodiscard]] bool has_urgent_changes() const { return is_urgent_; }
   // The number of partitions that the requests in flight have listed. If a new request supersedes those requests, the
   // leader may have to read all these partitions again.

@@ -29,14 +29,14 @@ namespace {
 using partition::Effects;
 using partition::Replica;
 
-// The maximum number of Fetch requests that wait for data at one leader. While one request is waiting there, the
-// follower collects changes for kGatherMin before it sends another. Each additional waiting request multiplies that
-// delay by eight.
+// At most kInFlightMax Fetch requests are in flight to one leader. While a request is in flight, the follower delays
+// its next request to collect more changes. The delay is kGatherMin with one request in flight, 8 times as long with
+// two, and 64 times as long with three.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
-// A new request supersedes the previous one, and the leader discards the records that it has read for the old request.
-// So a follower that is catching up waits before it sends the new request. Otherwise a returning broker would make the
-// leader read the same backlog over and over. The wait is this time multiplied by the number of partitions in flight.
+// When a new request supersedes the previous request, the leader discards the records that it has read for the previous
+// request. A follower that is catching up could thus make the leader read the same backlog over and over. To prevent
+// that, the follower delays its new request by this time for each partition that the requests in flight have listed.
 constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
 // The request after a failure lists every partition, and is costly to build. So the backoff is at least this time
 // multiplied by the number of partitions. Retries to a dead leader then use little CPU time.
@@ -44,9 +44,10 @@ constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
 
-// A turn is the throttle's permission for one fetch. The size of a fetch isn't known in advance, so each turn is first
-// charged a deposit: the bytes that the rate allows in kTurnDeposit. Without the deposit, every waiting follower would
-// get a turn before the throttle has counted the bytes of the first response.
+// A throttled follower needs the throttle's permission, called a turn, for each fetch. The size of a fetch isn't known
+// in advance. So the throttle charges a deposit when it grants a turn. The deposit is the number of bytes that the rate
+// allows within kTurnDeposit. Without the deposit, all waiting followers would get a turn before the first response is
+// counted.
 constexpr absl::Duration kTurnDeposit = absl::Milliseconds(10);
 
 int64_t DepositOf(int64_t rate, const ReplicasOptions& options) {
@@ -68,8 +69,8 @@ bool HasBytes(const wire::Records& records) {
   return std::any_of(records.begin(), records.end(), [](const BufferSlice& slice) { return slice.size() > 0; });
 }
 
-// Splits a leader's records for one partition into batches: the metadata that the replica needs, and the bytes to
-// store. The bytes stay in the response's frame.
+// The batches that a leader has sent for one partition. For each batch, the struct holds the header fields that the
+// replica needs, and the bytes to store. The bytes stay in the response's frame.
 
 struct FetchedBatches {
   std::vector<partition::BatchInfo> infos;
@@ -287,8 +288,8 @@ void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Repli
   }
   if (is_lost) RequestOffsets(leader);
   SendDue(leader);
-  // The next request to a leader waits while a local replica is writing that leader's records. This replica has left
-  // `former_leader`, so a request to `former_leader` may be due now.
+  // A request to a leader is held back while any local replica is writing records from that leader. This replica has
+  // stopped following `former_leader`, so it doesn't hold back a request to that broker any more.
   if (former_leader != leader && former_leader != kNoNode) SendDue(former_leader);
 }
 
@@ -439,8 +440,9 @@ void Fetchers::SendDue(NodeId id) {
       if (!context_->journal->HasQueueSpace()) return WaitForSpace();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
       FetchSessionClient::Limits limits = LimitsOf(context_->options);
-      // Without a session, a new request can't supersede a request that is parked at the leader. Each fetch of a
-      // damaged range must wait until the parked request returns, so keep the leader's wait short.
+      // Without a session, a new request can't supersede a request that is waiting for data at the leader. A replica
+      // that repairs its log needs many fetches, and each fetch is delayed until the waiting request returns. So use a
+      // short wait time during a repair.
       const auto repairs = [id](const auto& entry) { return entry.second.leader == id && entry.second.repairs; };
       if (!leader.session.is_open() && std::any_of(followers_.begin(), followers_.end(), repairs)) {
         limits.wait_ms = std::min(limits.wait_ms, kRepairWaitMs);
@@ -569,16 +571,16 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      // If the replica rejects records or refuses to truncate, the leader sends the same response again. These repeats
-      // need a backoff, just like errors. So `errors` counts all consecutive non-empty responses for the same fetch
-      // offset, even those without an error code.
+      // If the replica rejects records or refuses to truncate, its fetch offset stays the same, and the leader sends
+      // the same response again. The follower must back off in that case, just as after an error. So `errors` counts
+      // every consecutive non-empty response for the same fetch offset, even if the response has no error code.
       const bool is_quiet =
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;
       to.errors = is_quiet ? 0 : to.errors + 1;
       if (data.error_code == wire::kNone) to.leader_watermark = Offset(data.high_watermark);
       if (HasBytes(data.records)) EndTurn(to, data.records);
-      if (HasBytes(data.records)) SetWriting(to, true);  // until the partition reports the outcome
+      if (HasBytes(data.records)) SetWriting(to, true);  // OnChange clears the flag after the write
       deliveries.push_back({to.partition, *requested, &data, context_->BackoffAfter(std::max(to.errors - 1, 0))});
     }
   }

@@ -8,16 +8,17 @@
 //   context->hooks.on_fetch = …                    // OnChange
 //   fetchers->SetBrokerEpoch(epoch);         // nothing is fetched before this incarnation's first registration
 //
-// The leader parks a request until it has data. A response's records are written to disk before the next request is
-// sent, because that request's fetch offsets acknowledge the records. One flush of the journal (the shared write-ahead
-// log) covers all partitions of a response. A new follower replica doesn't wait for a parked request to return.
-// Instead, a new request adds its partition and supersedes the parked request (fetch_session_client.h).
+// The leader parks a request until it has data. The follower writes a response's records to disk before it sends the
+// next request, because the next request's fetch offsets acknowledge those records. One flush of the journal (the
+// shared write-ahead log) covers all partitions of a response. A new follower replica doesn't wait for a parked request
+// to return. Instead, a new request adds its partition and supersedes the parked request (fetch_session_client.h).
 //
 // A request's cost depends on how many partitions have changed since the previous request. Responses are bounded in
 // bytes, and nothing is fetched while the journal's queue is full. After an error, only the affected partition backs
-// off. The backoff doubles from 2 ms up to replica.fetch.backoff.ms (K-R36). It starts low because brokers often need
-// only a moment to learn of an election. An unreachable leader is retried with the same backoff. That backoff ends
-// early when the metadata show that the unreachable broker has just been elected for some partition.
+// off. The backoff doubles from 2 ms up to replica.fetch.backoff.ms (K-R36). The backoff starts low, because a broker
+// often needs only a moment to learn of an election. If a leader is unreachable, the whole session backs off in the
+// same way. The session's backoff ends early if the metadata show that the unreachable broker has just been elected for
+// some partition, which proves that it is alive.
 //
 // A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. All such
 // replicas wait for their turns in one queue, even if they follow different leaders. A waiting replica is

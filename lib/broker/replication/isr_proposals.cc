@@ -36,7 +36,8 @@ bool IsRefusal(wire::ErrorCode error) {
   return error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted;
 }
 
-// Whether the partition has changed, through this proposal or an earlier change. The metadata will show the result.
+// Returns whether `error` means that the partition's state at the controller has changed. The cause may be this
+// proposal or an earlier change. The leader learns the new state from the metadata.
 bool IsOvertaken(wire::ErrorCode error) {
   return error == wire::kNone || error == wire::kInvalidUpdateVersion || error == wire::kFencedLeaderEpoch ||
          error == wire::kUnknownTopicId;
@@ -219,8 +220,8 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
     std::erase_if(round->entries, [&](const Round::Entry& entry) {
       mutex_.AssertHeld();
       const PartitionId& id = entry.partition->id();
-      // Forget a replica that doesn't lead. But if the replica is in due_ again, keep it: it may have become the leader
-      // since it was polled.
+      // Forget a replica that isn't a leader. But keep a replica that was added to due_ again after it was polled,
+      // because it may have become the leader in the meantime.
       if (!entry.leads && !due_.contains(id)) leaders_.erase(id);
       return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
     });

@@ -15,12 +15,12 @@
 //   STALE_BROKER_EPOCH, for the whole request     wait until this broker has registered again
 //   lost, or no controller                        retry after a backoff, which a new controller cuts short
 //
-// A request that got no response may still be in flight, and may add a follower to the ISR later. So if the controller
-// refuses a retry of that proposal, the follower might join nevertheless. This class hides such a refusal from the
-// leader, because the leader's high watermark must keep waiting for that follower.
+// A request that got no response may still reach the controller, which may then add a follower to the ISR. This can
+// happen even after the controller has refused a retry of the same proposal. This class doesn't report such a refusal
+// to the leader, because the leader's high watermark must keep waiting for that follower.
 //
-// Proposals for dormant (unopened) partitions fill the rest of a request, and have the same outcomes
-// (partition_table.h).
+// If a request has space left, it also carries proposals for dormant (unopened) partitions (partition_table.h). The
+// outcomes above apply to those proposals too.
 //
 // A follower that stops fetching triggers no call to this class. To detect such followers, this class also polls every
 // leader twice per replica.lag.time.max.ms.
@@ -60,7 +60,8 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   void OnChange(const std::shared_ptr<Partition>& partition);
   // Call it when the table's dormant partitions may have ISR changes to propose.
   void OnDormantIsrs() { SendDue(); }
-  // Sets this broker's epoch. With kNoBrokerEpoch (unregistered, or shutting down) nothing is proposed.
+  // Sets this broker's epoch. Pass kNoBrokerEpoch while the broker is unregistered or shutting down. This class then
+  // proposes nothing.
   void SetBrokerEpoch(BrokerEpoch epoch);
   void OnControllerChanged();
   void Stop();
@@ -86,7 +87,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   void ArmTimer(Instant when) QUORATE_REQUIRES(mutex_);
   bool HasDormantDue(Instant now) QUORATE_REQUIRES(mutex_);
   void OnDormantOutcomes(const Round& round, const AlterPartitionResponse& reply, Instant now) QUORATE_REQUIRES(mutex_);
-  // Returns false if the proposal already got a response, and it is too early to repeat the proposal.
+  // Returns false if the controller has already responded to this proposal, and the time for a repeat hasn't come yet.
   bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now) QUORATE_REQUIRES(mutex_);
 
   // ---- Without mutex_ ----

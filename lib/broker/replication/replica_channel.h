@@ -66,7 +66,8 @@ class ReplicaChannel {
   using Done = absl::AnyInvocable<void(absl::StatusOr<Received<Response>>) &&>;
 
   virtual ~ReplicaChannel() = default;
-  // Uses the newest version that both sides know. It must be 13 or above, because topics are named by id.
+  // Sends the newest Fetch version that both brokers support. The version must be 13 or above, because the request
+  // names topics by id.
   virtual void Fetch(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                      Done<wire::FetchResponse> done) = 0;
   virtual void ListOffsets(NodeId leader, std::shared_ptr<const wire::ListOffsetsRequest> request,
@@ -90,7 +91,8 @@ class ReplicaChannel {
                                absl::Duration /*timeout*/, Done<wire::WriteTxnMarkersResponse> done) {
     std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "this channel carries no transactions"));
   }
-  // Sends an in-process producer's records to the partitions' `leader`. Don't use acks=0, which has no response.
+  // Sends records to `leader` on behalf of a producer that runs inside this broker's process. Don't use acks=0, which
+  // has no response.
   virtual void Produce(NodeId /*leader*/, std::shared_ptr<const wire::ProduceRequest> /*request*/,
                        absl::Duration /*timeout*/, Done<wire::ProduceResponse> done) {
     std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied, "records can't be sent to other brokers"));
@@ -112,7 +114,8 @@ class ConsumerChannel {
   // kOverloaded if too many requests are parked. Topics are named by id.
   virtual void Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                     ReplicaChannel::Done<wire::FetchResponse> done) = 0;
-  // Commit and Committed each concern one group, and use version 9 (topics by name) or 10 (topics by id).
+  // Commit sends OffsetCommit, and Committed sends OffsetFetch. Each request covers one group, and uses version 9
+  // (topics by name) or 10 (topics by id).
   virtual void Commit(NodeId coordinator, std::shared_ptr<const wire::OffsetCommitRequest> request,
                       absl::Duration timeout, ReplicaChannel::Done<wire::OffsetCommitResponse> done) = 0;
   virtual void Committed(NodeId coordinator, std::shared_ptr<const wire::OffsetFetchRequest> request,

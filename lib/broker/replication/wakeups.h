@@ -1,8 +1,9 @@
 // File: broker/replication/wakeups.h
 //
 // Lets a leader wake up its followers. A follower's replica may be dormant (not opened yet), and a dormant replica
-// doesn't fetch (docs/internals/data-path.md). Any request for a partition opens its replica, which then fetches by
-// itself. So a wake-up is an ordinary ListOffsets, the cheapest request.
+// doesn't fetch (docs/internals/data-path.md). A broker opens a dormant replica when any request for that partition
+// arrives, and the replica then starts to fetch. So the leader wakes a follower by sending it an ordinary ListOffsets
+// request, which is the cheapest kind.
 //
 // A response doesn't prove that the replica is open. The follower may not know the topic yet, or may know an older
 // topic of that name. So the leader repeats the wake-up until it sees a fetch. The backoff starts at 2 ms and doubles
@@ -34,8 +35,8 @@ class Wakeups : public std::enable_shared_from_this<Wakeups> {
 
   // Call it whenever `replica` may have followers to wake. It must run on the partition's strand (serial executor).
   void OnChange(const std::shared_ptr<Partition>& partition, const partition::Replica& replica);
-  // Allows wake-ups to be sent. Call it once this broker is registered and quorate.version is 1 or higher. Below that
-  // level, other brokers may still run an older release that stores no records.
+  // Allows wake-ups to be sent. Call it once this broker is registered and quorate.version is 1 or higher. While
+  // quorate.version is 0, other brokers may still run an older release that can't store records.
   void Start();
   void Stop();
 

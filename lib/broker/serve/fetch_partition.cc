@@ -44,17 +44,17 @@ Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
   return end;
 }
 
-// Builds an empty batch that moves a follower past lost records at the end of the log. A follower normally skips lost
-// records when the next producer batch arrives. But that batch might never come: while the ISR is below
-// min.insync.replicas, nothing can be written until this follower has caught up.
+// Builds an empty batch that ends at `end`. The leader sends this batch if the last records of its log are lost, so
+// that a follower can move past the lost records. Normally the next batch from a producer would move the follower
+// forward. But while the ISR is below min.insync.replicas, producers can't write until this follower has caught up.
 BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   const auto batch =
       std::make_shared<const std::string>(wire::EmptyBatch(end.value() - 1, LeaderEpochAt(replica, end - 1)));
   return {batch, *batch};
 }
 
-// A file slice keeps its file open until it is sent. If the budget has no file descriptor left for a slice, this
-// function reads the slice into memory instead.
+// A slice that refers to a file keeps that file open until the slice is sent. `budget` limits the number of these open
+// files. At the limit, this function reads the slice into memory instead.
 absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* slices) {
   for (BufferSlice& slice : *slices) {
     if (budget == nullptr || slice.file == nullptr) continue;
@@ -103,8 +103,9 @@ void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested,
 }
 
 bool FetchPartition::HasHigherOffsets() const {
-  // Return false for a throttled follower that gets no records, because its offsets stay below the leader's. If that
-  // counted as a change, every fetch without a session would return at once, and the follower would spin.
+  // A throttled follower that gets no records can't advance its offsets, so they stay below the leader's offsets. Don't
+  // count that difference as a change. Otherwise every fetch without a session would return at once, and the follower
+  // would fetch in a busy loop.
   if (throttle_rate_ != partition::kUnthrottled && bytes_ == 0) return false;
   return result_.high_watermark > last_sent_watermark_ || result_.log_start_offset > last_sent_start_;
 }
@@ -174,7 +175,7 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   Offset from(requested_.fetch_offset);
   partition::ReadPlan plan;
   throttle_rate_ = partition::kUnthrottled;
-  // The last read may have found no batch between the fetch offset and a damaged range. If so, plan this read as if it
+  // The last read may have reached a damaged range without finding any batch before it. If so, plan this read as if it
   // began at the damaged range.
   const Offset gap_end = std::exchange(gap_end_, kNoOffset);
   const auto meets_damage = [&] { return gap_end > from && plan.error == wire::kNone && !plan.diverging.has_value(); };
@@ -188,9 +189,9 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (requested_.high_watermark != INT64_MAX) fetch.high_watermark = Offset(requested_.high_watermark);
     if (named_) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
-    // If the replica refused the fetch position, keep named_ set, so that the next read reports the position again. The
-    // follower might not resend the position: a newer request can supersede this one, and then the follower never sees
-    // the error.
+    // If the replica refused the fetch position, keep named_ set, so that the next read passes the position to the
+    // replica again. The follower itself might never resend the position. For example, a newer request may supersede
+    // this request, so that the follower never sees the error.
     named_ = named_ && plan.error != wire::kNone;
     if (meets_damage()) {
       fetch.from = gap_end;
@@ -324,8 +325,9 @@ void FetchPartition::TakeSlices(const FetchParams& params, Budget budget, Offset
     return;
   }
   bytes_ = size;
-  // If some records didn't fit, count the whole budget toward min_bytes. Kafka gets the same effect by sending a
-  // partial batch. Whole batches alone might never reach a min_bytes that is close to the budget.
+  // If some records didn't fit into the byte budget, count the whole budget toward min_bytes. Otherwise the request
+  // could wait in vain, because the whole batches that fit may add up to less than min_bytes. Kafka avoids that wait by
+  // filling the budget with a partial batch.
   is_full_ = params.accumulates && size > 0 && EndOfSlices(slices) < limit;
   available_ = is_full_ ? std::max(size, budget.bytes) : size;
   result_.records = std::move(slices);

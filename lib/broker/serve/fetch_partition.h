@@ -1,10 +1,11 @@
 // File: broker/serve/fetch_partition.h
 //
-// One partition of a fetch session (fetch_session.h): the requested position, the result of the read, and the
-// wake-ups (called waits) that are registered for new records.
+// One partition of a fetch session (fetch_session.h). The object holds the position that the client requested, and the
+// result of the read. It also registers callbacks, called waits, that wake the session when new records arrive.
 //
-// A strand is a serial executor. From Read until OnEntryRead, only the partition's strand may access this object. At
-// all other times, only the session's strand may.
+// The partition and the session each have their own strand (a serial executor). Between a call to Read and the callback
+// Owner::OnEntryRead, only the partition's strand may access this object. At all other times, only the session's strand
+// may access it.
 #ifndef QUORATE_BROKER_SERVE_FETCH_PARTITION_H_
 #define QUORATE_BROKER_SERVE_FETCH_PARTITION_H_
 
@@ -34,7 +35,8 @@ struct FetchParams {
 
 class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
  public:
-  // The session that this partition is an entry of. Its methods are called from any thread.
+  // The fetch session that owns this object. The session calls its partitions entries. The methods below are called
+  // from any thread.
   class Owner {
    public:
     virtual ~Owner() = default;
@@ -62,7 +64,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // Sets the result to `error`. Call it instead of Resolve and Read.
   void Refuse(wire::ErrorCode error);
   void StopWaiting();
-  // Drops the Partition, which may be closed, so that the next read looks it up again.
+  // Drops the reference to the Partition, because the Partition may have been closed. The next read looks the Partition
+  // up again.
   void Release();
 
   [[nodiscard]] const std::string& topic() const { return topic_; }
@@ -135,8 +138,10 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   Instant throttle_wake_at_;
 
   Offset nothing_below_ = kNoOffset;  // no batch lies between the fetch offset and this offset
-  Offset read_from_;                  // the fetch offset, or the end of the damaged range that holds it
-  // If the last read hit damage before it found any batch, this is the damaged offset. The next read resets the field.
+  // Where the read starts: at the fetch offset, or after the damaged range if the fetch offset lies in one.
+  Offset read_from_;
+  // The first damaged offset, if the last read reached a damaged range without finding any batch. The next read resets
+  // this field.
   Offset gap_end_ = kNoOffset;
   std::shared_ptr<Place> place_;  // null if the partition is still to be looked up
 };

@@ -84,9 +84,10 @@ void FetchSession::Begin(Call call) {
   const bool selects = context_->options.rack_aware_reads && params_.follower == kNoNode && !request.rack_id.empty();
   params_.image = selects ? table_->image() : nullptr;
   params_.client_rack = std::move(request.rack_id);
-  // Reread every partition if the isolation level, the kind of client or the ACLs have changed, because the registered
-  // wake-ups are then wrong. Also reread them if the request can't wait. Such a request must see records that were just
-  // acknowledged, even if their wake-up hasn't arrived yet.
+  // Reread every partition if the ACLs, the isolation level or the kind of client (follower or consumer) has changed.
+  // The wake-ups that the partitions have registered are wrong in that case. Also reread every partition if the request
+  // can't wait. Such a request must see records that were just acknowledged, even if the wake-up for those records
+  // hasn't arrived yet.
   const uint64_t acls_version = request_->readable == nullptr ? 0 : request_->readable->version;
   const bool acls_changed = std::exchange(acls_version_, acls_version) != acls_version;
   if (visibility_changed || acls_changed || !may_wait) {
@@ -153,8 +154,8 @@ bool FetchSession::IsComplete() const {
   const wire::FetchRequest& request = request_->request;
   const auto enough = static_cast<uint64_t>(std::max(std::min(request.min_bytes, request.max_bytes), 0));
   if (urgent_ || unknown_ + full_ >= entries_.size() || available_ >= enough) return true;
-  // Respond early when memory is short. The response budget can reclaim the memory of records only after their response
-  // has been handed to a connection, not while the request is parked here.
+  // Respond early when memory is short. The broker can free the memory of these records only after the response has
+  // been handed to a connection. That can't happen while the request waits here.
   if (response_bytes_ > 0 && response_budget() != nullptr && response_budget()->IsUnderPressure()) return true;
   return context_->clock->Now() >= request_->deadline;
 }
@@ -186,8 +187,9 @@ void FetchSession::SendResponse() {
   std::move(request.respond)(std::move(response));
 }
 
-// A partition that had something to report is queued again for the next request, even if its result was sent. If the
-// client misses that response, its fetch offset doesn't change, so its next request doesn't list the partition.
+// Ends the current request. Each partition that had records or changes is queued again for the next request, even if
+// the response included the partition. The reason is that the client may miss the response. The client's next request
+// then wouldn't list the partition, because its fetch offset hasn't changed.
 FetchSession::Call FetchSession::EndRequest() {
   if (timer_ != Executor::kNoTimer) context_->executor->Cancel(std::exchange(timer_, Executor::kNoTimer));
   // Partitions whose records didn't fit go first next time (K-F1).
@@ -195,7 +197,8 @@ FetchSession::Call FetchSession::EndRequest() {
     if (entry != reading_ && entry->has_more() && request_->session_id != 0) Queue(entry);
   }
   for (const EntryPtr& entry : read_) {
-    // Close can end a request during a read. Skip that entry: the partition may still be writing its result.
+    // Close can end a request during a read. Skip the entry that is being read, because another thread may still be
+    // writing its result.
     if (entry == reading_) continue;
     const bool has_changes = entry->HasChanges();
     entry->in_response = false;
@@ -279,7 +282,7 @@ void FetchSession::Read(const EntryPtr& entry) {
   throttled_ = false;
   if (const ResponseBudget* shared = response_budget()) {
     const uint64_t wanted = std::min(budget.bytes, entry->max_bytes());
-    // The grant is for the whole response, however many partitions it has.
+    // `grant` limits the bytes of the whole response, so subtract the bytes that other partitions have already added.
     const uint64_t grant = shared->Grant(response_bytes_);
     budget.bytes = std::min(wanted, grant - std::min(grant, response_bytes_));
     throttled_ = budget.bytes < wanted;
@@ -317,8 +320,8 @@ void FetchSession::OnEntryRead() {
     if (!QUORATE_INVARIANT(entry != nullptr, "request=", number_)) return;
     if (closed_) return entry->StopWaiting();
     OnRead(entry);
-    // Begin every queued request, although only the last one will be served. Each request carries changes to the
-    // session's partitions, and the client won't send those changes again.
+    // Call Begin for every queued request, although only the last request gets records. Each request may add, move or
+    // remove partitions of the session, and the client won't send those changes again.
     for (Call& request : std::exchange(next_, {})) Begin(std::move(request));
     Turn();
   });

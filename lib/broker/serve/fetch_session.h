@@ -3,10 +3,10 @@
 // The leader's side of a fetch session (KIP-227): the partitions that one consumer or follower reads from this node. A
 // Fetch without a session gets a temporary FetchSession that ends with the response.
 //
-// An idle partition is checked once, and isn't read again until it has changes. So a session's cost doesn't depend on
-// the number of idle partitions. Partitions with data or changes are queued. A request takes as many as fit into its
-// response, and leaves the rest for the next request. A partition that was served moves to the end of the queue, so
-// each gets its turn (K-F1).
+// The session reads an idle partition once, and doesn't read it again until the partition changes. So a session's cost
+// doesn't depend on the number of idle partitions. Partitions with new records or offsets wait in a queue. A request
+// takes partitions from the queue until its response is full, and leaves the rest for the next request. A partition
+// that was served moves to the end of the queue, so that every partition gets its turn (K-F1).
 //
 // A request that finds fewer than min_bytes is parked. It completes when there are enough bytes, at its deadline, or
 // when the same client sends its next request. In the last case the parked request gets an empty response, because the
@@ -50,7 +50,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
     std::string listener;
     std::shared_ptr<const TopicFilter> readable;
     Instant deadline;          // when a parked request must complete
-    int32_t session_id = 0;    // for the response; if 0, the session ends with this request
+    int32_t session_id = 0;    // the session id to put in the response; if 0, the session ends with this request
     bool incremental = false;  // request and response hold only changes
     ResponseCallback<wire::FetchResponse> respond;
   };
@@ -73,7 +73,7 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
     using FetchPartition::FetchPartition;
     bool queued = false;       // in `queue_`
     bool in_response = false;  // in `read_`
-    bool removed = false;      // the client has removed it from the session
+    bool removed = false;      // the client has removed the partition from the session
   };
   using EntryPtr = std::shared_ptr<Entry>;
   using Budget = FetchPartition::Budget;
@@ -166,8 +166,8 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
   struct Entry {
     std::shared_ptr<FetchSession> session;
     int32_t next_epoch = 1;
-    bool by_id = false;         // its partitions are named by topic id
-    NodeId follower = kNoNode;  // followers' sessions are evicted last
+    bool by_id = false;         // the session's requests name topics by id
+    NodeId follower = kNoNode;  // the follower that owns the session, or kNoNode for a consumer
     Instant last_used;
     std::string principal;  // only this principal can use or close the session
   };

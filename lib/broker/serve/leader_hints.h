@@ -15,8 +15,8 @@
 
 namespace quorate::broker {
 
-// Adds a hint to each partition with NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH. `listener` names the listener that
-// received the request. The hint gives the leader's endpoint on the listener of that name.
+// Adds a hint to each partition with NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH. `listener` is the name of the
+// listener that received the request. The hint contains the leader's endpoint with the same listener name.
 void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::ProduceResponse* response);
 void AddLeaderHints(const PartitionTable& table, const std::string& listener, wire::FetchResponse* response);
 

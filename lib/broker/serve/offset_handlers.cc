@@ -57,8 +57,8 @@ std::optional<FoundOffset> SearchBatch(const wire::BatchHeader& header, absl::st
   return std::nullopt;
 }
 
-// The state of a search through a log's parts (offset ranges, each with its newest timestamp). The search reads only
-// the parts that may contain the timestamp, one after the other.
+// The state of one search by timestamp. The journal divides a log into parts, which are offset ranges, and knows the
+// newest timestamp of each part. The search reads only the parts that may contain the timestamp, one after the other.
 struct Search {
   journal::Journal* journal;
   journal::PartitionKey key;
@@ -119,8 +119,8 @@ void SearchTime(journal::Journal* journal, journal::PartitionKey key, Offset sta
   SearchNextPart(std::move(search));
 }
 
-// Finds the largest timestamp by reading every batch header, because a part's `newest_ms` may be unknown or belong to a
-// deleted record.
+// Finds the largest timestamp by reading every batch header. This slow path is needed if the journal doesn't know a
+// segment's newest timestamp, or if the record with that timestamp has been deleted.
 void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
                      const OnSkip& on_skip, Done done) {
   auto largest = std::make_shared<int64_t>(-1);
@@ -232,8 +232,8 @@ bool FillFromState(const OffsetQuery& request, const Replica& replica, OffsetSlo
   }
 }
 
-// If a request names a partition more than once, the response has a single error for that partition (K-B6). The map's
-// value becomes true when the error is added to the response.
+// If a request names a partition more than once, the response has a single error for that partition (K-B6). This map
+// holds the repeated partitions. A partition's value is true once its error has been added to the response.
 using Twice = std::map<std::pair<std::string, int32_t>, bool>;
 
 Twice FindTwice(const wire::ListOffsetsRequest& request) {

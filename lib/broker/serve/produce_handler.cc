@@ -126,8 +126,8 @@ void RefusedBatches::Add(Instant now, size_t partition, const wire::BatchHeader&
   active_.store(true, std::memory_order_release);
   const Key key{partition, batch.producer_id, batch.producer_epoch};
   if (refusals_.size() >= kRefusalsMax) {
-    // Too many refusals to track. Until overflow_until_, HasPredecessor assumes a refusal for every producer, so the
-    // entries can be dropped.
+    // There are too many refusals to track individually, so drop all entries. Until overflow_until_, HasPredecessor
+    // instead assumes that every producer has had a batch refused.
     overflow_until_ = until_;
     refusals_.clear();
   }
@@ -163,13 +163,14 @@ struct ProduceHandler::Part {
   void Finish(wire::ErrorCode error, Offset base);
 };
 
-// A request that waits for the slowest of its partitions. The common case of one batch needs a single allocation.
+// A Produce request that waits until all its partitions have finished. `parts` has inline space for one batch, so the
+// most common request needs only one allocation.
 struct ProduceHandler::Pending {
   ProduceResponse response;
   absl::InlinedVector<Part, 1> parts;
   std::atomic<int> expected{1};
   std::shared_ptr<PartitionTable> table;
-  BrokerContext* context = nullptr;  // the table keeps it alive
+  BrokerContext* context = nullptr;  // `table` keeps the context alive
   std::string listener;
   ResponseCallback<ProduceResponse> respond;
 

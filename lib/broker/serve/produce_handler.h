@@ -4,8 +4,8 @@
 // before handing it to the partition's serial executor. So the producers of one partition don't wait for each other's
 // CRC checks. A batch isn't copied out of the request's frame; its offset and leader epoch are set in place.
 //
-// While the disk can't keep up, requests wait here, in order. Their number is bounded by each connection's limit on
-// requests in flight.
+// While the disk can't keep up, requests wait here, in order. The number of waiting requests is bounded, because each
+// connection can have only a limited number of requests in flight.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_SERVE_PRODUCE_HANDLER_H_
@@ -31,9 +31,11 @@
 namespace quorate::broker {
 
 // Remembers idempotent batches that this broker refused before they reached a partition, for example because their
-// topic was still being created. Each refusal is kept for a few seconds. The producer may have later batches in flight,
-// which must be refused too. Otherwise a partition that doesn't know the producer would accept a later batch, and
-// then reject the retry of the refused batch as out of order (K-I5).
+// topic was still being created. Each refusal is kept for a few seconds, so that the producer's later in-flight batches
+// can be refused too (K-I5).
+//
+// For example, batch 1 is refused, and batch 2 arrives just after the topic was created. The new partition doesn't know
+// the producer, so it would accept batch 2. It would then reject the retry of batch 1 as out of order.
 //
 // Thread-safe.
 class RefusedBatches {
@@ -70,8 +72,8 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   // Handles a Produce request for Replicas::Produce. `frame` owns the bytes that the request's records point into.
   void Produce(const CallContext& context, int16_t version, wire::ProduceRequest request,
                std::shared_ptr<const void> frame, ResponseCallback<wire::ProduceResponse> respond);
-  // Fails the requests that wait for the disk. Close the PartitionTable first: Stop processes these requests as usual,
-  // and the closed table refuses them.
+  // Fails the requests that wait for the disk. The caller must close the PartitionTable first. Stop passes the waiting
+  // requests to the table as usual, and relies on the closed table to refuse them.
   void Stop();
 
  private:

@@ -3,7 +3,7 @@
 // Hands out ids to idempotent producers. The controller allocates the ids in blocks, and commits each block before the
 // pool may use it (K-I9). The pool requests the next block early, so that producers hardly ever wait for the
 // controller. If the pool is empty, up to kWaitingMax producers wait for a block. If the request for that block fails,
-// they get COORDINATOR_LOAD_IN_PROGRESS and retry.
+// the waiting producers get COORDINATOR_LOAD_IN_PROGRESS and retry.
 //
 // Thread-safe. The pool doesn't hold its lock when it calls the ProducerIdSource.
 #ifndef QUORATE_BROKER_SERVE_PRODUCER_ID_POOL_H_
