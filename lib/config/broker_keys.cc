@@ -157,7 +157,7 @@ constexpr Key kBrokerRows[] = {
     Long("quorate.queued.max.response.bytes", "268435456", AtLeast(1 << 20),
          "The total memory for responses that clients haven't read yet."),
     Text("replica.selector.class", kNone, "org.apache.kafka.common.replica.RackAwareReplicaSelector",
-         "Sends a consumer to an in-sync replica in its client.rack; without it, the leader serves."),
+         "Lets a consumer fetch from an in-sync replica in its client.rack, not only from the leader."),
     Int("max.incremental.fetch.session.cache.slots", "1000", AtLeast(0),
         "The most fetch sessions that a broker keeps."),
     Long("quorate.broker.silence.min.ms", "750", Bounds{100, kIntMax},

@@ -96,7 +96,7 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value) {
   const std::string lower = absl::AsciiStrToLower(name);
   if (const absl::string_view nearest = NearestName(guarded, lower); !nearest.empty()) {
     return absl::StrCat("is not known; did you mean '", nearest,
-                        "'? That key restricts access, so correct this one or take it out");
+                        "'? That key restricts access, so correct the spelling or remove the line");
   }
   const bool has_wrong_listener_prefix =
       absl::StartsWith(lower, "listener") && (absl::StrContains(lower, ".ssl.") || absl::StrContains(lower, ".sasl."));

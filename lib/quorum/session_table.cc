@@ -16,7 +16,7 @@ namespace {
 constexpr uint8_t kSessionTag = 0;
 constexpr uint8_t kAppliedTag = 1;
 
-// Returns the size of the results. Each result is charged a fixed overhead, so that many empty results also reach the
+// Returns the size of the results. Each result counts a few extra bytes, so that even empty results count towards the
 // memory limit.
 size_t ResultBytesOf(const Proposed& response) {
   constexpr size_t kStringBytes = 32;
@@ -60,9 +60,10 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
     ForgetBelow(&session, id.settled_below);
   }
   if (id.sequence < session.settled_below) {
-    return MakeError(Reason::kRefused, Outcome::kUnknown,
-                     absl::StrCat("sequence ", id.sequence, " is skipped: its session has settled everything below ",
-                                  session.settled_below));
+    return MakeError(
+        Reason::kRefused, Outcome::kUnknown,
+        absl::StrCat("sequence ", id.sequence, " is skipped, because it is below its session's settled_below of ",
+                     session.settled_below));
   }
   const auto applied = session.applied.find(id.sequence);
   if (applied == session.applied.end()) return std::nullopt;
@@ -75,8 +76,8 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
 void SessionTable::Remember(const ProposalId& id, const Proposed& response) {
   const bool fits = ResultBytesOf(response) <= limits::kSessionResultBytesMax;
   Keep(&sessions_.at(id.session.offset), id.sequence, fits ? response : Proposed{response.base_offset, response.epoch});
-  // This loop never expires the proposal's own session, which is the most recently used. One session alone can't exceed
-  // the limit.
+  // This loop never expires the session of the current proposal, because that session is the most recently used. The
+  // loop still gets within the limit, because a single session can't hold that many proposals.
   while (proposals_ > limits::kSessionProposalsMax && sessions_.size() > 1) ExpireOldest();
   while (result_bytes_ > limits::kSessionResultsBytesMax) DropResults(with_results_.begin()->second);
 }
