@@ -258,7 +258,7 @@ class Journal {
   // is already in this list. The list is empty for an unknown partition.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
   // Returns the broker epoch that the journal found on disk when it was opened. Returns nullopt if this directory may
-  // have lost acknowledged data without knowing which offsets. Damage that DamagedRanges lists doesn't cause nullopt.
+  // have lost acknowledged data that DamagedRanges doesn't list.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
   // ---- Changes. Each is on disk once it completes with OK. ----

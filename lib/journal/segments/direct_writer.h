@@ -127,8 +127,8 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // An error from the next three methods is recoverable: the new batches can still go to the journal. Earlier batches
-  // are unaffected by such an error, because these methods never sync them.
+  // If one of the next three methods fails, FallBack may still send the new batches to the journal. The failure can't
+  // have harmed the batches of earlier extents, because these methods never sync those batches.
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);

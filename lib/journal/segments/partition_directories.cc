@@ -171,8 +171,8 @@ absl::Status PartitionDirectories::TruncateSegment(const std::string& directory,
   const absl::StatusOr<uint64_t> size = (*log)->Size();
   if (!size.ok()) return size.status();
   if (*size <= segment.bytes) return absl::OkStatus();
-  // Truncate the indexes first. The log file's excess bytes are the only sign that this work is unfinished. So they
-  // must go last, or a crash could leave the indexes untruncated for good.
+  // Truncate the indexes first. After a crash, the next Sweep repeats this work only if the log file is still too long.
+  // So the log file must be truncated last.
   for (absl::string_view suffix : {kIndexSuffix, kTimeIndexSuffix}) {
     const absl::StatusOr<std::unique_ptr<File>> index =
         files_->Open(JoinPath(directory, OffsetFileName(segment.base, suffix)), OpenMode::kReadWrite);
