@@ -1,14 +1,16 @@
 // File: quorate/client_session.h
 //
-// Client sessions make a proposal apply once, however often it is repeated (Raft thesis, section 6.3).
+// With a client session, a proposal is applied only once, even if the client sends it several times (Raft thesis,
+// section 6.3).
 //
 //   const SessionId session = *OpenSessionAndWait(*node);                  // quorate/blocking.h; once
 //   Proposal proposal{.records = {"+1"}, .id = ProposalId{session, n, n}};  // n = 0, 1, 2 …, one at a time
 //   // Propose it, on whichever node leads, until the outcome is known.
 //
 // A retried proposal doesn't reach the state machine again. The retry gets the offset and the results of the first
-// attempt. Any member may have to supply those results, so they must depend only on the records. A remote client can
-// set ProposalClientOptions::exactly_once, and ProposalClient then manages the session and the retries.
+// attempt. The retry may reach a different member, so the state machine must compute the same results on every member.
+// A remote client can set ProposalClientOptions::exactly_once, and ProposalClient then manages the session and the
+// retries.
 //
 // The quorum keeps its sessions in the log and in snapshots, so all members agree on them. When the quorum holds too
 // many sessions or proposals, the least recently used session expires, and its proposals fail with kSessionExpired. No
@@ -38,7 +40,7 @@ struct ProposalId {
   // forgets the results of those proposals, and never applies them afterwards. Must not exceed `sequence`.
   uint64_t settled_below = 0;
 
-  // A proposal without records and with an empty id opens a session; QuorumNode::OpenSession sends it.
+  // To open a session, QuorumNode::OpenSession sends a proposal that has an empty id and no records.
   [[nodiscard]] bool opens_session() const { return session == SessionId(); }
   friend bool operator==(const ProposalId&, const ProposalId&) = default;
 };

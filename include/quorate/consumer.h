@@ -102,7 +102,8 @@ struct FetchedRecords {
   std::vector<std::shared_ptr<const void>> memory = {};
 };
 
-// The next offset to read, by partition: the offset after the last record that was handled, or FetchedRecords::next.
+// The next offset to read in each partition. Use FetchedRecords::next, or the offset of the last handled record plus
+// one.
 using Positions = std::vector<std::pair<TopicPartition, Offset>>;
 
 // The policy for a position that is out of range, for example because retention has deleted its record.
@@ -131,8 +132,8 @@ struct ConsumerOptions {
 // all partitions are revoked before new ones are assigned.
 struct RebalanceCallbacks {
   using Callback = std::function<void(const std::vector<TopicPartition>&)>;
-  // An assigned partition starts at its committed offset. Without one, offset_reset decides. Call Seek to start
-  // elsewhere.
+  // An assigned partition starts at its committed offset. If no offset is committed, ConsumerOptions::offset_reset
+  // selects the start. Call Seek to start elsewhere.
   Callback on_assigned = {};
   Callback on_revoked = {};  // a Commit made in this callback is stored before another member takes over
   Callback on_lost = {};     // the membership has ended, so it is too late to commit; if null, on_revoked runs
@@ -170,8 +171,8 @@ class Consumer {
 
   // Replaces the set of partitions that Poll reads. A partition that was already assigned also seeks to `from`.
   // Assign and Seek convert End() and Time() to offsets immediately, so that Poll doesn't miss records that are
-  // produced after the call. For this, both methods wait up to two seconds for the partition leaders. They don't wait
-  // if they are called from a node's callback or on the application's own executors.
+  // produced after the call. For this, both methods wait up to two seconds for the partition leaders. They skip the
+  // wait inside a node's callback, and on an executor that the application has supplied to the node.
   virtual absl::Status Assign(std::vector<TopicPartition> partitions, ReadFrom from) = 0;
   // Changes the position of an assigned partition and discards its prefetched records.
   virtual absl::Status Seek(const TopicPartition& partition, ReadFrom from) = 0;
@@ -200,7 +201,8 @@ class Consumer {
     return Unimplemented();
   }
   // Revokes the partitions, completes the pending commits, and leaves the group. The call waits up to five seconds for
-  // these steps. It doesn't wait if it is called from a node's callback or on the application's own executors.
+  // these steps. It skips the wait inside a node's callback, and on an executor that the application has supplied to
+  // the node.
   virtual absl::Status Unsubscribe() { return Unimplemented(); }
   // The partitions that Poll reads, including paused ones, in ascending order.
   [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }

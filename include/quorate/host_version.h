@@ -6,8 +6,8 @@
 // During a rolling upgrade, two releases of your program read the same log. A state machine has to stop at a record
 // that it can't parse. Suppose that an upgraded member wrote the new format as soon as it became leader. Every member
 // that isn't upgraded yet would stop, and the quorum could lose its majority.
-// To prevent this, give your program a version number, called the host version. Raise it with each release that writes
-// a new format, and check the members' versions before you write that format:
+// To prevent this, give your program a version number, called the host version. Raise the number with each release that
+// introduces a new format. Before you write the new format, check the members' versions in one of these two ways:
 //
 //   options.host_version = 2;                      // QuorumOptions: this program reads whatever version 2 writes
 //   node->Propose({.records = {NewForm(x)}, .host_version = 2}, …);       // refused while a voter can't read it; or
@@ -25,7 +25,7 @@
 
 namespace quorate {
 
-// The newest record version that one member's program can read, and how this node learned that version.
+// Holds the newest record version that one member can read. `source` says how this node learned that version.
 struct HostVersion {
   enum class Source : uint8_t {
     kNotHeard,    // the member hasn't connected since this node started, and counts as version 0

@@ -1,6 +1,7 @@
 // File: quorate/metadata_directory.h
 //
-// Finds the directory of a node's metadata log, as Node::Create does, and reads the metadata in it.
+// These functions find the directory that holds a node's metadata log, and read the metadata from that directory.
+// Node::Create finds the directory in the same way.
 //
 // The functions block, and any thread may call them.
 #ifndef QUORATE_METADATA_DIRECTORY_H_

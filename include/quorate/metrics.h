@@ -26,7 +26,7 @@ using MetricLabels = std::vector<std::pair<std::string, std::string>>;
 struct MetricSample {
   struct Bucket {
     double upper_bound = 0;
-    uint64_t count = 0;  // the number of all observations up to upper_bound, including lower buckets
+    uint64_t count = 0;  // the number of observations <= upper_bound, so it includes the lower buckets
   };
   MetricLabels labels = {};
   double value = 0;                  // for a histogram, the sum of its observations

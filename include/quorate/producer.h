@@ -1,7 +1,7 @@
 // File: quorate/producer.h
 //
-// Appends records to topics inside a broker's process, without a socket or a request. Once they reach the partition,
-// the records take the same path as those of a Kafka client.
+// Appends records to topics inside a broker's process, without a socket or a request. The partition's leader handles
+// these records exactly as it handles records from a Kafka client.
 //
 //   auto producer = quorate::Producer::Create(node.get(), {});
 //   if (!producer.ok()) return producer.status();
@@ -86,8 +86,8 @@ struct TransactionOffsets {
 
 struct ProducerRecord {
   absl::string_view topic = {};
-  // If unset, the key selects the same partition that Kafka's clients would choose. Records without a key are spread
-  // over the partitions.
+  // If this field is unset, the producer chooses the partition from the record's key, as Kafka's clients do. Records
+  // without a key are spread over the partitions.
   std::optional<int32_t> partition = {};
   std::optional<absl::string_view> key = {};
   std::optional<absl::string_view> value = {};  // unset for a tombstone in a compacted topic
@@ -113,8 +113,8 @@ class Producer {
   virtual ~Producer() = default;
 
   // Copies the record. `done` may be null. A later record may be stored even if this one is refused with kOverloaded.
-  // The callbacks of refused records wait in a queue. If thousands of these callbacks pile up behind a slow callback,
-  // Send blocks for a millisecond each time it refuses a record.
+  // Send normally doesn't block. The exception is a slow callback that keeps thousands of refused records waiting for
+  // their own callbacks. Each further refusal then blocks Send for a millisecond.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
   // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed. Returns
@@ -126,8 +126,8 @@ class Producer {
   virtual absl::Status TrySend(const ProducerRecord& record, Done&& done) {
     return SendOrWait(record, std::move(done), absl::ZeroDuration());
   }
-  // Like TrySend, but blocks for up to `timeout` while the buffer is full. A call from a callback doesn't wait: space
-  // is freed only when the next callback begins, so the wait couldn't succeed. Don't call it on a simulated clock. The
+  // Like TrySend, but blocks for up to `timeout` while the buffer is full. Inside a callback, SendOrWait never waits,
+  // because no buffer space can be freed until that callback returns. Don't call SendOrWait on a simulated clock. The
   // default implementation calls Send.
   virtual absl::Status SendOrWait(const ProducerRecord& record, Done&& done, absl::Duration /*timeout*/) {
     Send(record, std::move(done));

@@ -6,8 +6,8 @@
 //   ...                                                 // before listener->Start()
 //   (*admin)->Stop();                                   // before destroying the node and the listener
 //
-// The quorate command and AdminClient can then manage this quorum as they manage a cluster's controller quorum. They
-// can describe the leader and the members' progress, change the voters and transfer the leadership:
+// The `quorate` command-line tool and AdminClient can then manage this quorum, just like the controller quorum of a
+// cluster. They can describe the leader and the members' progress, change the voters and transfer the leadership:
 //
 //   quorate metadata-quorum --bootstrap-controller host-1:9093 describe --status
 //
@@ -38,9 +38,9 @@ struct QuorumAdminOptions {
   // Leave this function null if the two endpoints are the same. It is called from several threads.
   std::function<Endpoint(const LeaderHint& leader)> leader_endpoint = {};
   std::unique_ptr<RpcClient> rpc = {};  // null means NewGrpcRpcClient(), which has no TLS
-  // Returns false to refuse the call with CLUSTER_AUTHORIZATION_FAILED. The function must also allow the quorum's
-  // members, because a follower forwards a call under the follower's own principal. It is called from several threads
-  // and must not block. If it is null, every call is allowed.
+  // Returns false to refuse the call with CLUSTER_AUTHORIZATION_FAILED. The function must also accept calls from the
+  // quorum's members, because a forwarded call carries the principal of the forwarding member. The function is called
+  // from several threads and must not block. If it is null, every call is allowed.
   std::function<bool(const RpcRequest& call)> authorize = {};
 };
 

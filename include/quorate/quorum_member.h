@@ -36,9 +36,9 @@ namespace quorate {
 
 struct QuorumMemberOptions {
   FileStorageOptions storage = {};
-  // If the directory is unformatted, Open formats it with this identity. If this field is unset, Open fails with
-  // kNotFormatted instead. Set the field only for experiments, because a member that lost its disk must not return
-  // under its old identity.
+  // The identity with which Open formats an unformatted directory. Without this identity, Open fails with
+  // kNotFormatted. Set the field only for experiments, because a member that lost its disk must not return under its
+  // old identity.
   std::optional<DirectoryIdentity> format_if_empty = {};
   // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. Without
   // `listener.serve_tcp`, they use only gRPC.
@@ -60,7 +60,8 @@ struct QuorumMemberOptions {
 
 class QuorumMember {
  public:
-  // Blocks while the log is recovered. On failure it returns the failing part's error, and leaves nothing open.
+  // Blocks while the log is recovered. If a step fails, Open closes everything that it has opened, and returns that
+  // step's error.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> Open(QuorumMemberOptions options);
   // Like Open, but without gRPC: the port serves no ProposalService, and members of an earlier release can't take part.
   static absl::StatusOr<std::unique_ptr<QuorumMember>> OpenTcp(QuorumMemberOptions options);

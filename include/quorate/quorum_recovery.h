@@ -7,8 +7,8 @@
 //   auto epoch = FormNewQuorum({.path = "/var/lib/counter"});             // on the one with the highest log_end
 //   auto kept = RejoinQuorum({.path = "/var/lib/counter"}, *epoch);       // on each of the others
 //
-// The new quorum has one voter, and grows through AddVoter or auto_join. A member that still has the old quorum's log
-// halts when the new quorum contacts it. That member keeps its files, and can join only after RejoinQuorum.
+// The new quorum has one voter, and grows through AddVoter or auto_join. If the new quorum contacts a member that still
+// has the old log, that member halts. That member keeps its files, and can join only after RejoinQuorum.
 //
 // Link quorate::quorum. The functions block, and need executors with real threads. Each function fails with kInUse
 // while a node is running on the directory. Each function also repairs a torn write at the end of the log, as a
@@ -44,8 +44,9 @@ absl::StatusOr<StoredQuorum> InspectQuorumDirectory(FileStorageOptions storage);
 absl::StatusOr<Epoch> FormNewQuorum(FileStorageOptions storage);
 
 // Empties this replica's log, so that the replica can copy the new quorum's log. `epoch` is the result of
-// FormNewQuorum. Returns the subdirectory that keeps the old log and snapshots. Afterwards, start the member with
-// bootstrap_servers, and it joins as an observer. If the process crashes during the call, repeat the call.
+// FormNewQuorum. The old log and snapshots are saved in a subdirectory, and the function returns that subdirectory.
+// Afterwards, start the member with bootstrap_servers, and it joins as an observer. If the process crashes during the
+// call, repeat the call.
 absl::StatusOr<std::string> RejoinQuorum(FileStorageOptions storage, Epoch epoch);
 
 }  // namespace quorate

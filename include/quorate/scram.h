@@ -1,8 +1,8 @@
 // File: quorate/scram.h
 //
-// The users that log in with SCRAM (RFC 5802, KIP-554). The cluster metadata stores only keys that are derived from the
-// passwords, never the passwords themselves. AdminClient manages the users of a running cluster. FormatScramUsers
-// creates the first users of a new cluster.
+// The users that log in with SCRAM (RFC 5802, KIP-554). The cluster metadata never stores a password. It stores only
+// keys that are derived from the password. AdminClient manages the users of a running cluster. FormatScramUsers creates
+// the first users of a new cluster.
 //
 //   auto admin = quorate::ParseScramUser("SCRAM-SHA-512=[name=admin,password=secret]", quorate::SystemRandom());
 //   absl::Status stored = quorate::FormatScramUsers(files, options.metadata_dir(), {*admin});

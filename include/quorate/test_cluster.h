@@ -147,8 +147,8 @@ class TestCluster {
   // delayed.
   virtual absl::Status DelayResponses(int /*id*/, absl::Duration /*delay*/) { return Unimplemented(); }
 
-  // Makes node `id` the partition's leader, and waits until it leads. If the node has no replica of the partition, the
-  // call first reassigns the partition, and replaces the preferred leader's replica with a replica on node `id`.
+  // Makes node `id` the partition's leader, and waits until it leads. If node `id` has no replica of the partition, the
+  // call first moves the preferred leader's replica to that node.
   virtual absl::Status MoveLeader(const TopicPartition& /*partition*/, int /*id*/) { return Unimplemented(); }
   // Makes node `id` the coordinator of a group or a transactional id. The call moves the leader of the matching
   // partition of __consumer_offsets or __transaction_state. All other groups or transactional ids in that partition
@@ -158,8 +158,9 @@ class TestCluster {
     return Unimplemented();
   }
 
-  // Waits until the running nodes are unfenced, have the same metadata, and form the whole ISR of each partition that
-  // they hold. Isolated nodes don't count. The error names what is still missing.
+  // Waits until the running nodes are unfenced and have the same metadata. Also waits until each partition's ISR
+  // consists of exactly its replicas on running nodes. Isolated nodes don't count. The error names what is still
+  // missing.
   virtual absl::Status WaitUntilInSync() { return Unimplemented(); }
 
  private:

@@ -72,7 +72,8 @@ struct TlsOptions {
   std::shared_ptr<net::TlsContext> context = {};
 };
 
-// Reads the files and keys as a connection would. The error names the cause, and never shows a secret.
+// Checks the options by loading their key and certificate files, just as a real connection does. The error names the
+// cause, and never shows a secret.
 absl::Status ValidateTlsOptions(const TlsOptions& options);
 
 // Reads the ssl.* keys of a Kafka client's properties, in Java's or librdkafka's spelling, and ignores all others. It

@@ -98,7 +98,7 @@ absl::string_view NearestName(absl::Span<const absl::string_view> names, absl::s
   constexpr size_t kNameBytesMax = 128;
   if (name.size() > kNameBytesMax) return {};
   absl::string_view nearest;
-  size_t nearest_distance = 3;  // three or more edits mean a different name, not a typo
+  size_t nearest_distance = 3;  // a name at an edit distance of 3 or more doesn't count as a typo
   for (const absl::string_view known : names) {
     if (const size_t distance = EditDistance(name, known); distance < nearest_distance) {
       nearest = known;

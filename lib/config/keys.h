@@ -1,8 +1,9 @@
 // File: config/keys.h
 //
-// The single table of configuration keys: each one's name, valid values and default, and whether it can change at run
-// time. The file readers, the controller, DescribeConfigs and docs/manual/configuration.md all use it. Names, types,
-// bounds, defaults and error messages follow Kafka. The documentation explains the few defaults that differ.
+// The table of all configuration keys. For each key, the table gives the name, the valid values and the default. It
+// also says whether the key can change at run time. The file readers, the controller, DescribeConfigs and
+// docs/manual/configuration.md all use it. Names, types, bounds, defaults and error messages follow Kafka. The
+// documentation explains the few defaults that differ.
 //
 //   const config::Key* key = config::FindKey(config::Resource::kTopic, "retention.ms");
 //   if (absl::Status bad = config::CheckValue(*key, "abc"); !bad.ok()) …
@@ -75,9 +76,9 @@ const Key* FindKey(Resource resource, absl::string_view name);  // returns null 
 absl::string_view NearestKey(Resource resource, absl::string_view name);
 absl::string_view NearestName(absl::Span<const absl::string_view> names, absl::string_view name);
 
-// BrokerKeysOf lists the broker keys that supply a topic key's value if the topic doesn't set it. The keys are in order
-// of precedence. For retention.ms, the order is log.retention.ms, log.retention.minutes, log.retention.hours. If the
-// list is empty, the topic key's default applies.
+// If a topic doesn't set a key, the value comes from a broker key. BrokerKeysOf lists the broker keys that can supply
+// the value for `topic_key`. The keys are in order of precedence. For retention.ms, the order is log.retention.ms,
+// log.retention.minutes, log.retention.hours. If the list is empty, the topic key's default applies.
 struct BrokerKey {
   absl::string_view name = {};
   int64_t unit = 1;  // the factor that converts this key's value to the topic key's unit

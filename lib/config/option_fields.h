@@ -1,8 +1,8 @@
 // File: config/option_fields.h
 //
-// Maps configuration keys to fields of NodeOptions, for the keys whose value is a single number, flag or string. The
-// mapping is used to read server.properties, to validate an application's options, and to serve DescribeConfigs. The
-// valid values come from the table in keys.h.
+// Maps configuration keys to fields of NodeOptions. Only keys that hold a single number, flag or string are covered.
+// The mapping is used to read server.properties, to validate an application's options, and to serve DescribeConfigs.
+// The valid values come from the table in keys.h.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_CONFIG_OPTION_FIELDS_H_
@@ -38,7 +38,8 @@ std::string TextOf(const Field& field);
 // configuration.
 Values FileValues(const NodeOptions& options);
 
-// Returns a numeric or boolean broker key's value from `values`, or else the key's default. A boolean is 1 or 0.
+// Returns the value of a broker key from `values`, or else the key's default. The key must be numeric or boolean. A
+// boolean is 1 or 0.
 int64_t BrokerNumber(const Values& values, absl::string_view key);
 
 }  // namespace quorate::config

@@ -19,8 +19,8 @@ bool HasOpenPemBlock(absl::string_view value) {
   return begin != absl::string_view::npos && !absl::StrContains(value.substr(begin), "-----END");
 }
 
-// Guesses whether a line is a real setting. A password that has slipped onto its own line also parses as a key, but
-// such a key rarely contains dots and rarely has a value.
+// Guesses whether a line is a real setting. After an accidental line break, a password stands on a line of its own and
+// is parsed as a key. Unlike a real key, a password rarely contains dots and is rarely followed by a value.
 bool LooksLikeKey(const Property& property) {
   const auto is_usual = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; };
   return std::ranges::all_of(property.key, is_usual) &&
@@ -48,7 +48,7 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   for (const PropertyProblem& problem : parsed.problems) AddProblem(problem.line, problem.message);
   bool in_pem = false;
   bool follows_secret = false;
-  bool lacks_secret = false;  // the previous key's value is empty, and may have slipped onto this line
+  bool lacks_secret = false;  // the previous key has an empty value, so this line may hold that key's secret
   for (Property& property : parsed.properties) {
     // If PEM text lacks its continuation backslashes, its lines are parsed as keys. Those lines are secret, so skip
     // them instead of quoting them in a warning. Inside a PEM block, a line counts as PEM text if its key has no dot,
@@ -202,7 +202,8 @@ void PropertiesReader::JudgeTheRest() {
   if (!foreign.empty()) WarnOfForeign(foreign);
 }
 
-// Lists all keys that quorate ignores in a single warning, because some files have dozens.
+// Writes one warning that lists the ignored keys. Some files have dozens of ignored keys, too many for one warning
+// each.
 void PropertiesReader::WarnOfForeign(const std::vector<const Property*>& foreign) {
   constexpr size_t kNamedMax = 30;
   if (foreign.size() == 1) {

@@ -40,8 +40,8 @@ class PropertiesReader {
   [[nodiscard]] bool Has(const std::string& key) const { return properties_.count(key) > 0; }
   // Returns null if the key isn't set.
   const Property* Find(const std::string& key);
-  // Like Find, but also marks the key as used, so that JudgeTheRest skips it. Call it for a key that may be missing
-  // from the key table, such as a key with a listener prefix.
+  // Like Find, but also marks the key as used, so that JudgeTheRest skips it. Use this method for keys that the key
+  // table doesn't list, such as keys with a listener prefix.
   const Property* Use(const std::string& key);
   [[nodiscard]] bool IsRefused(const std::string& key) const { return bad_keys_.contains(key); }
   [[nodiscard]] const std::map<std::string, Property>& all() const { return properties_; }
@@ -79,7 +79,7 @@ class PropertiesReader {
   std::map<std::string, Property> properties_;
   std::set<std::string> bad_keys_;
   std::set<std::string> used_keys_;
-  std::set<std::string> unnamed_keys_;             // key names that may be fragments of a secret; messages omit them
+  std::set<std::string> unnamed_keys_;             // keys that may really be parts of a secret; never shown in messages
   std::map<std::string, std::string> unresolved_;  // the original text of each value that has a ${…} reference
   std::vector<std::pair<int, std::string>> problems_;
 };

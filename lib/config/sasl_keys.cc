@@ -33,8 +33,8 @@ bool IsBound(const NodeOptions& options, const std::string& listener) {
                      [&](const Endpoint& endpoint) { return endpoint.listener == listener; });
 }
 
-// Returns the key that names this node's SASL mechanism for connections to `listener`; null if the node never connects
-// to that listener.
+// This node logs in when it connects to `listener` on another node. Returns the configuration key that selects the SASL
+// mechanism for this login. Returns null if this node never connects to that listener.
 const char* OutgoingMechanismKey(const NodeOptions& options, const std::string& listener) {
   if (options.is_broker && listener == InterBrokerListener(options)) return kInterBrokerMechanism;
   const std::vector<std::string>& controllers = options.controller_listener_names;
@@ -143,8 +143,8 @@ class SaslReader {
       ReadLifetime(listener, mechanism, &sasl);
     }
     const char* const needed = OutgoingMechanismKey(options_, listener);
-    // Every controller listener gets a login. While the cluster migrates from one controller listener to another, this
-    // node may connect through either.
+    // Read this node's outgoing login for every controller listener, not just for the first. While the cluster migrates
+    // from one controller listener to another, this node may connect through either listener.
     const char* const key =
         needed == nullptr && options_.IsControllerListener(listener) ? kControllerMechanism : needed;
     const Property* const property = key == nullptr ? nullptr : Find({ListenerPrefix(listener), ""}, key);
@@ -157,8 +157,8 @@ class SaslReader {
   }
 
  private:
-  // Looks `key` up under each prefix, and returns the first match. Later matches may apply to another listener. They
-  // are therefore marked as used too, so that they cause no warning about unused keys.
+  // Looks `key` up under each prefix, and returns the first match. The other matches are marked as used too, because
+  // another listener may need them. They then cause no warning about unused keys.
   const Property* Find(const std::vector<std::string>& prefixes, absl::string_view key) {
     const Property* first = nullptr;
     for (const std::string& prefix : prefixes) {
@@ -168,7 +168,7 @@ class SaslReader {
     return first;
   }
 
-  // Reports each key only once, although several listeners may read it.
+  // Reports an invalid key. Several listeners may read the same key, but the key is reported only once.
   void Refuse(const Property& property, absl::string_view what) {
     if (!reader_.IsRefused(property.key)) reader_.Refuse(property, what);
   }

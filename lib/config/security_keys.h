@@ -24,10 +24,10 @@ namespace quorate::config {
 
 // ---- Security keys --------------------------------------------------------------------------------------------------
 //
-// Finds keys that are meant to restrict access but would have no effect: misspelt keys, and keys that quorate doesn't
-// enforce. With such a key the node must refuse to start. Otherwise the node would allow more access than the operator
-// intended. SecurityObjection accepts correctly spelt `ssl.*` and `sasl.*` keys, because ReadTls and ReadSasl check
-// them.
+// SecurityObjection finds keys that the operator set to restrict access, but that would have no effect. Such a key is
+// either misspelt, or not enforced by quorate. With such a key the node must refuse to start. Otherwise the node would
+// allow more access than the operator intended. SecurityObjection accepts correctly spelt `ssl.*` and `sasl.*` keys,
+// because ReadTls and ReadSasl check them.
 //
 // The functions keep no state, so any thread may call them.
 

@@ -151,7 +151,8 @@ absl::string_view ShellSyntaxIn(absl::string_view path) {
   return "";
 }
 
-// Shell syntax in a path is only a warning, because a directory with that literal name may already hold records.
+// Shell syntax in a path causes a warning, not an error. The node may already have stored records in a directory with
+// that literal name, such as "~/data".
 void WarnOfShellSyntax(PropertiesReader& reader, const NodeOptions& options) {
   const auto check = [&](const char* key, const std::string& path) {
     const absl::string_view syntax = ShellSyntaxIn(path);

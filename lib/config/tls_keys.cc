@@ -103,8 +103,9 @@ absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsO
   return "";
 }
 
-// `gives_principal` is true if the listener's protocol is SSL, where the client's certificate determines the principal.
-// Other listeners read ssl.client.auth only if the key has the prefix listener.name.NAME.
+// Reads one listener's TLS options. `gives_principal` is true if the listener's protocol is SSL, where the client's
+// certificate determines the principal. Only such a listener uses the plain key ssl.client.auth. Any other listener
+// uses only listener.name.NAME.ssl.client.auth.
 TlsOptions ReadListenerTls(PropertiesReader& reader, const std::string& listener, bool gives_principal) {
   TlsOptions options;
   const auto read = [&](absl::string_view key, bool inherits) {

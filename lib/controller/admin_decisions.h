@@ -34,8 +34,8 @@ RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const Cont
 
 // ---- Reassignments --------------------------------------------------------------------------------------------------
 //
-// Starts and cancels partition reassignments (KIP-455). The code in controller/partition_change.h completes a
-// reassignment.
+// Starts and cancels partition reassignments (KIP-455). A reassignment is completed elsewhere, in
+// controller/partition_change.h.
 //
 // These functions keep no state; they add their records to `draft`.
 

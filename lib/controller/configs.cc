@@ -58,7 +58,8 @@ absl::StatusOr<ConfigMap> PresentConfigs(const ConfigResource& resource, const M
   return *broker == kNoNode ? image.ClusterConfigs() : image.BrokerConfigs(*broker);
 }
 
-// Call this after validating the values. As in Kafka, an invalid value takes precedence over a missing resource.
+// Checks that the topic or broker exists. Call this function after validating the values. If a value is invalid and the
+// resource is missing too, Kafka reports the invalid value.
 absl::Status CheckExists(const ConfigResource& resource, const MetadataImage& image) {
   if (resource.type == ConfigResourceType::kTopic) {
     if (image.FindTopic(resource.name).has_value()) return absl::OkStatus();
@@ -254,8 +255,9 @@ bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& imag
          !image.ClusterConfigs().contains(kMinIsrKey);
 }
 
-// Sets the cluster-wide min.insync.replicas. No eligible leader replicas (ELR) need to be cleared. The affected topics
-// have the value 1 before this change, and a partition with that value has an empty ELR.
+// Sets the cluster-wide min.insync.replicas. Such a change normally requires clearing the lists of eligible leader
+// replicas (ELR), but not here. Until this change, the affected topics have min.insync.replicas=1, so their ELRs are
+// already empty.
 void PublishMinIsr(const ControllerConfig& config, Draft& draft) {
   if (!MustPublishMinIsr(config, draft.image())) return;
   draft.Add(metadata::ConfigRecord{metadata::ResourceOf(kNoNode), std::string(kMinIsrKey),

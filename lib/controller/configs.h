@@ -32,10 +32,10 @@ absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& req
 inline constexpr absl::string_view kCordonKey = "cordoned.log.dirs";
 bool IsCordoned(const MetadataImage& image, NodeId broker);
 
-// The functions below handle min.insync.replicas. Electing an eligible leader replica (ELR) is safe only because the
-// high watermark doesn't advance while the ISR is smaller than this value (KIP-966). The controller and the partition
-// leaders must therefore agree on the value. The controller reads the value from the metadata. A leader uses that value
-// or a higher one.
+// The functions below handle min.insync.replicas. The high watermark doesn't advance while the ISR is smaller than this
+// value. So a replica that leaves such a small ISR still has all committed records, and becomes an eligible leader
+// replica (ELR, KIP-966). This is safe only if the partition's leader never uses a lower value than the controller
+// does. The controller reads the value from the metadata. A leader uses at least that value.
 
 inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 

@@ -62,10 +62,11 @@ int16_t MaxQuorateVersionOf(const BrokerInfo& broker) {
   return 0;  // a broker of release 0.1 doesn't advertise this feature
 }
 
-// Returns true if the broker may have missed an unclean election. Below quorate.version 3, the metadata doesn't say
-// which elections were unclean. A replica that missed an unclean election must truncate its log before the version
-// rises. From version 3 on, a replica truncates committed records only if the metadata marks the election as unclean.
-// A replica that is back in the ISR has already truncated its log.
+// Returns true if a replica on the broker may have missed an unclean election. That replica may still have to truncate
+// committed records. A replica that is in the ISR has nothing left to truncate.
+//
+// quorate.version must not rise to 3 while such a replica exists. From version 3 on, a replica truncates committed
+// records only after an election that the metadata marks as unclean. Elections from before version 3 have no such mark.
 bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
   if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
   bool missed = false;

@@ -98,8 +98,9 @@ ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, cons
 ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const ControllerConfig& config,
                                  const LogReports& reports, Portion& portion, Draft& draft) {
   const auto& all = *request.partitions;
-  // A request that could exceed kRecordsPerOperationMax is processed in a single step. The whole request can then be
-  // refused before any of its elections takes effect.
+  // A request is normally processed in several steps. But a request with more than kRecordsPerOperationMax partitions
+  // may need too many records, and must then fail as a whole. Process it in one step, so that no election takes effect
+  // before the request fails.
   const size_t most = all.size() <= limits::kRecordsPerOperationMax ? config.slice_records : all.size();
   ElectLeadersResponse response;
   absl::btree_set<std::pair<absl::string_view, int32_t>> seen;
@@ -186,7 +187,7 @@ void LeaderBalance::OnTime(Instant now, const Suspicions& suspicions, Draft& dra
     }
     return true;
   });
-  // Schedule another pass, because these records may fail to commit. That pass would then repeat the elections.
+  // Schedule another scan of the partitions. If these records fail to commit, the next scan repeats the elections.
   if (draft.size() > before) changed_ = true;
   at_ = std::move(next);
   due_ = at_.has_value() ? now : now + interval_;

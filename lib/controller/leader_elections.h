@@ -33,8 +33,8 @@ absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& req
 //
 // The class scans all partitions periodically; one scan is called a pass. A pass is skipped if the previous pass found
 // no work and nothing has changed in the meantime. A pass runs in short steps, so that the controller can handle
-// heartbeats in between. A leadership moves only to a preferred replica that is unfenced and in sync. The interval
-// between passes keeps a flapping broker from regaining its leaderships every time it comes back.
+// heartbeats in between. A leadership moves only to a preferred replica that is unfenced and in sync. Because passes
+// are an interval apart, a flapping broker doesn't regain its leaderships every time it comes back.
 //
 // Not thread-safe. The caller supplies the current time.
 class LeaderBalance {
@@ -42,8 +42,8 @@ class LeaderBalance {
   // An infinite interval turns balancing off.
   explicit LeaderBalance(absl::Duration interval) : interval_(interval) {}
 
-  // Call it when this controller becomes active. The first pass runs one interval later. The delay gives brokers time
-  // to come back if they failed together with the previous controller.
+  // Call it when this controller becomes active. The first pass runs one interval later. Some brokers may have failed
+  // together with the previous controller, and the delay gives them time to come back.
   void Begin(Instant now);
   // Call it when partitions or brokers have changed.
   void OnChanged() { changed_ = true; }

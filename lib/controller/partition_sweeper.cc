@@ -45,8 +45,9 @@ bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image
   return changes <= config.slice_records;
 }
 
-// A sweep is a pass over the partitions affected by a change in a broker's state. A Scan runs one bounded step of a
-// sweep. Most partitions need no change, so the scan reads their compact PartitionState without copying it.
+// When a broker's state changes, the controller checks all affected partitions. This check is called a sweep. A Scan
+// runs one bounded step of a sweep. Most partitions need no change, so the scan reads their compact PartitionState
+// without copying it.
 class PartitionSweeper::Scan {
  public:
   Scan(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
@@ -165,8 +166,9 @@ bool PartitionSweeper::Drop(const MetadataImage& image, NodeId broker) {
   return false;
 }
 
-// Queues a sweep, unless the same sweep is already queued. A queued kLeaderless sweep restarts from the beginning,
-// because an already checked partition may now have an electable replica.
+// Queues a sweep, unless the same sweep is already queued. If a kLeaderless sweep is already queued, it restarts from
+// the beginning. The restart is needed because a partition that the sweep has passed may have gained an electable
+// replica.
 void PartitionSweeper::Add(Kind kind, NodeId broker) {
   const auto same = [&](const Sweep& sweep) { return sweep.kind == kind && sweep.broker == broker; };
   const auto known = std::find_if(sweeps_.begin(), sweeps_.end(), same);

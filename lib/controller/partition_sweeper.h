@@ -11,8 +11,8 @@
 // controller stopped. If a slice's records fail to commit, the slice is simply redone. This class only remembers each
 // sweep's position, so that the next slice needn't scan from the beginning.
 //
-// If only a few partitions are affected, registry.h changes them together with the broker's record, and no sweep is
-// needed.
+// If only a few partitions are affected, no sweep is needed. The code in registry.h then changes the partitions and the
+// broker's state in one step.
 //
 // Not thread-safe; owned by the controller.
 #ifndef QUORATE_CONTROLLER_PARTITION_SWEEPER_H_
@@ -33,7 +33,7 @@
 
 namespace quorate::controller {
 
-// Whether these brokers replicate so few partitions that one slice can change them all.
+// Returns true if all partitions on these brokers can be changed in one slice.
 bool FitsOneSlice(const ControllerConfig& config, const MetadataImage& image, const std::vector<NodeId>& brokers);
 
 // Like FitsOneSlice, for removing one broker from its ISRs and from the lists of eligible leader replicas (ELRs).

@@ -70,9 +70,12 @@ absl::Status StartReassignment(const ReassignedPartition& partition, const Repli
   return absl::OkStatus();
 }
 
-// Returns true if an original replica is known to have every committed record, so that the added replicas can be
-// dropped. A leaderless partition must also have no added replica in its ISR or among its eligible leader replicas
-// (ELR). The original replicas might never come back, and only that added replica could then lead.
+// Returns true if the reassignment can be cancelled without losing records. Cancelling drops the added replicas, so one
+// of the original replicas must have every committed record.
+//
+// If the partition has no leader, there is a second condition: no added replica may be in the ISR or among the eligible
+// leader replicas (ELR). If the original replicas never came back, that added replica would be the only possible
+// leader.
 bool OriginalsSuffice(const PartitionInfo& partition, const MetadataImage& image) {
   const auto is_added = [&](NodeId replica) {
     return std::ranges::find(partition.adding_replicas, replica) != partition.adding_replicas.end();

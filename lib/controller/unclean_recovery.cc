@@ -75,8 +75,9 @@ std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& 
     return IsActive(image, replica) && !reports.IsOffline(image, id, replica);
   };
   auto record = BuildPartitionChange(id, partition, target, can_lead, RulesOf(image, id.topic));
-  // Naming the leader in the record bumps the leader epoch. The leader then forgets the failed replica's last fetch,
-  // which could otherwise put that replica back into the ISR.
+  // Put the leader's id into the record even if the leader stays the same, because this bumps the leader epoch. In the
+  // new epoch, the leader forgets the failed replica's last fetch. Otherwise the leader might consider that replica
+  // caught up, and add it to the ISR again.
   if (record.has_value() && !record->leader.has_value()) record->leader = partition.leader;
   return record;
 }

@@ -1,12 +1,13 @@
 // File: controller/unclean_recovery.h
 //
-// Elects a leader for a partition whose ISR is empty and that has no eligible leader replicas (ELR, KIP-966). The
-// election waits until every assigned replica has reported its log under its current broker epoch. The logs are
-// compared by the leader epoch of their last record, then by end offset, and the highest wins. The epoch comes first
-// because a deposed leader's log may be the longest, yet end in records that were never committed.
+// Elects a leader for a partition that has an empty ISR and no eligible leader replicas (ELR, KIP-966). First, every
+// broker with a replica must report where its log ends. A report counts only if it carries the broker's current broker
+// epoch. The replica whose last record has the highest leader epoch wins. Among equal epochs, the longest log wins.
+// Length alone isn't enough, because a deposed leader may have a long log that ends in uncommitted records.
 //
 // If a data directory fails, the broker reports the replicas in that directory as offline. An offline replica loses its
-// leadership and leaves the ISR and the ELR. An offline report doesn't count as a report of the replica's log.
+// leadership and leaves the ISR and the ELR. For the election above, an offline replica counts as not having reported
+// its log.
 //
 // Reports aren't stored in the metadata log. Brokers repeat them while a partition has no leader, so a new controller
 // gets them again.
@@ -40,7 +41,8 @@ class LogReports {
   }
   void AddOffline(NodeId broker, BrokerEpoch epoch, const PartitionId& id) { offline_[{id, broker}] = epoch; }
 
-  // Whether the replica's broker has reported, under its current broker epoch, that the replica's directory has failed.
+  // Whether the broker has reported that this replica's directory has failed. A report from an earlier broker epoch
+  // doesn't count.
   [[nodiscard]] bool IsOffline(const MetadataImage& image, const PartitionId& id, NodeId replica) const;
 
   // Returns the replica's reported log. Returns null unless the report was made under the current broker epoch and the

@@ -25,9 +25,10 @@ struct BrokerRegistrationRequest {
   std::vector<FeatureRange> features;  // the supported features; must include metadata.version
   std::vector<DirectoryId> log_dirs;   // empty if the broker stores no data
   std::optional<std::string> rack;
-  // The broker guarantees that `log_dirs` still holds every write acknowledged in `previous_epoch` or earlier.
-  // Kafka's brokers can give this guarantee only after a clean shutdown. If a broker syncs before it acknowledges, a
-  // crash loses no acknowledged write. Such a broker may set this field to the largest possible epoch.
+  // Tells the controller whether the broker may have lost data. The broker promises that it still has every write that
+  // it acknowledged up to and including this broker epoch. Kafka's brokers can promise that only after a clean
+  // shutdown. A broker that syncs each write before acknowledging it loses nothing in a crash. Such a broker may set
+  // this field to the largest possible epoch.
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
 };
 struct BrokerRegistrationResponse {

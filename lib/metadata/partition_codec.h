@@ -1,8 +1,8 @@
 // File: metadata/partition_codec.h
 //
 // A fast path that encodes and decodes PartitionRecord and PartitionChangeRecord, which make up most of a large
-// metadata log. The encoder produces the same bytes as protobuf (docs/internals/formats/records.md). Building a
-// protobuf object would cost ten times as much. If the fast path can't handle an input, the general code in
+// metadata log. The encoder produces the same bytes as protobuf (docs/internals/formats/records.md). It avoids building
+// a protobuf object, which would take ten times as long. If the fast path can't handle an input, the general code in
 // record_codec.cc takes over and reports any error.
 //
 // The functions keep no state, so any thread may call them.

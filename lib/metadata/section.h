@@ -9,8 +9,9 @@
 //   digest    digest() returns a checksum of the section: the sum of the hashes of its entries.
 //   delta     Apply records each change in a `Changes` object. Changes::Describe fills a MetadataDelta from it.
 //
-// image_state.h lists the sections. It compiles only if each record type is applied by some section. So every new
-// record type must belong to a section. That section then handles the type in snapshots, the digest and deltas.
+// image_state.h lists the sections. That header fails to compile if there is a record type that no section applies. So
+// every new record type must belong to a section. That section then handles the type in snapshots, the digest and
+// deltas.
 //
 // A section may read the other sections of its image, but changes only itself. A record may concern several sections:
 // both the topics section and the configs section apply a topic's deletion.

@@ -40,10 +40,10 @@ bool AclTable::ForEachCovering(AclResourceType type, absl::string_view name, Vis
   if (name != kAclWildcard && !ForEachOfPattern(type, AclPatternType::kLiteral, kAclWildcard, principal, visit)) {
     return false;
   }
-  // Look up the prefixed patterns, starting with the shortest prefix of `name`. Each lookup finds the first stored
-  // pattern that sorts at or after the prefix. Suppose that this pattern shares its first N characters with `name`.
-  // The loop can then skip all prefixes of up to N characters, because no stored pattern sorts between the current
-  // prefix and the pattern found.
+  // Find the prefixed patterns that match `name`, without looking up every prefix of `name`. Each lookup returns the
+  // first stored pattern that sorts at or after the current prefix. That pattern shows which prefixes can be skipped.
+  // For example, let `name` be "orders", and let the lookup of "o" return "ordinal". Then "or" and "ord" can't be
+  // stored either, so the next lookup is for "orde".
   for (size_t length = 1; length <= name.size();) {
     const absl::string_view prefix = name.substr(0, length);
     const AclBinding* next = nullptr;

@@ -48,9 +48,9 @@ class AclTable : public RefCounted {
   [[nodiscard]] bool Contains(const AclBinding& binding) const;
 
   bool ForEach(Visitor visit) const;
-  // Visits the bindings that apply to this resource, whether through its literal name, the wildcard, or a prefix of its
-  // name. If `principal` is given, visits only that principal's bindings. Finding them costs O(log n) per pattern,
-  // regardless of the number of principals.
+  // Visits the bindings that apply to this resource. A binding applies if its pattern is the resource's name, a prefix
+  // of that name, or the wildcard. If `principal` is given, visits only that principal's bindings. Finding them costs
+  // O(log n) per pattern, regardless of the number of principals.
   bool ForEachCovering(AclResourceType type, absl::string_view name, Visitor visit,
                        std::optional<absl::string_view> principal = std::nullopt) const;
   // Visits the bindings that match `filter`. Unless the filter names a resource, this scans the whole table.

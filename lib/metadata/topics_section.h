@@ -19,7 +19,7 @@
 
 namespace quorate::metadata {
 
-// Sorts the list and removes duplicates, as MetadataDelta::partitions promises.
+// Sorts the list and removes duplicates. MetadataDelta::partitions must be in this form.
 void SortUnique(std::vector<PartitionId>& partitions);
 
 class TopicsSection final : public TopicsState {
@@ -40,8 +40,8 @@ class TopicsSection final : public TopicsState {
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);
-    // Like Next, but overwrites `record`, so that the caller can reuse one object. Returns false if the next record
-    // isn't a PartitionRecord.
+    // Like Next, but stores the result in `record`, so that the caller can reuse one object. Returns false if the next
+    // record isn't a PartitionRecord.
     bool NextPartition(const ImageState& image, PartitionRecord& record);
 
    private:

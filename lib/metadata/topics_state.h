@@ -1,18 +1,19 @@
 // File: metadata/topics_state.h
 //
-// All topics and partitions of a metadata image, their indexes, and the operations that change them. Copies share their
-// data, so making a copy only increments a few reference counts. Changing a copy takes time in proportion to the size
-// of the change.
+// All topics and partitions of a metadata image, their indexes, and the operations that change them. Copies of a
+// TopicsState share their data, so making a copy only increments a few reference counts. The cost of changing a copy
+// depends on the size of the change, not on the size of the state.
 //
 // Topics and partitions live in two vectors. A slot is a 4-byte position in one of them, and the indexes refer to
 // entries by slot. Partitions that are created together get consecutive slots (an Extent). The slots of deleted
 // topics are reused, lowest first. Two nodes with equal metadata may number their slots differently. So slot numbers
 // are never sent to another node, and no decision, listing or digest depends on them.
 //
-// Each broker has one index, `replicates`, which lists the partitions that have a replica on that broker. To find the
-// partitions that a broker leads or is in sync for, a query filters this index, which takes nanoseconds per partition.
-// Separate indexes for leaders and ISRs would triple the memory without noticeably speeding up fencing. Each broker's
-// counts of leaderships and ISR memberships are stored, though, because every heartbeat needs them.
+// Each broker has one index, `replicates`, which lists the partitions that have a replica on that broker. There is no
+// index of a broker's leaderships or ISR memberships. A query finds them by filtering `replicates`, which takes
+// nanoseconds per partition. Separate indexes for leaders and ISRs would triple the memory without noticeably speeding
+// up fencing. Only the number of each broker's leaderships and ISR memberships is stored, because every heartbeat needs
+// these numbers.
 //
 // Thread contract: any thread may call the const methods.
 #ifndef QUORATE_METADATA_TOPICS_STATE_H_

@@ -38,8 +38,8 @@ void PendingCalls::Expire(Instant now, const absl::Status& why) {
 }
 
 void PendingCalls::FailAll(const absl::Status& why) {
-  // Fail only the calls that exist now. A callback may try to start another call, but Calls refuses that call before it
-  // reaches this table.
+  // Fail only the calls that exist now. A failed call's callback may try to start a new call. The class Calls refuses
+  // the new call, so it never enters this table.
   const uint64_t last = last_id_;
   while (!calls_.empty() && calls_.begin()->first <= last) Complete(calls_.begin()->first, why);
 }
@@ -146,8 +146,8 @@ absl::Status Calls::Refusal() const {
 
 // Checks that all members run a release that can read the records of client sessions. A voter that hasn't connected yet
 // fails the check. Only the quorum's first session needs the check: once a session exists, the quorum refuses
-// connections from older releases. A follower checks only its leader's release, so that it never forwards a session's
-// proposal to an older leader.
+// connections from older releases. On a follower, only the leader's release is checked. That check keeps the follower
+// from forwarding a session's proposal to a leader that is too old.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;
@@ -271,7 +271,8 @@ bool Calls::AppendProposals() {
   Offset next = base;
   for (ProposalWaiterPtr& waiter : taken) {
     if (waiter->epoch != context_.core->epoch() || (waiter->offset_promised && waiter->base_offset != next)) {
-      // Fail the proposal: another record took its promised offset, or it was accepted in an earlier epoch.
+      // Fail the proposal. Either the proposal was accepted in an earlier epoch, or another record has taken the offset
+      // that was promised to the caller.
       waiter->Complete(MakeError(
           Reason::kEpochMismatch, Outcome::kNotApplied,
           absl::StrCat("the leadership in epoch ", waiter->epoch.value(), " ended before the proposal was appended")));

@@ -4,7 +4,7 @@
 // transfers.
 //
 // Group commit: a proposal is appended at once if no write to the log is in flight. Otherwise the proposal waits for
-// that write, and goes into the next batch with all proposals that arrived meanwhile. There is no linger timer.
+// that write to finish. All waiting proposals then go into the next batch together. There is no linger timer.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_CALLS_H_
@@ -39,8 +39,8 @@ using CallDone = absl::AnyInvocable<void(absl::Status) &&>;
 // Tracks the calls whose outcome the Raft core decides: voter changes and leadership transfers.
 //
 // The core also knows each deadline, and normally fails an overdue call first, with a more precise error. The deadline
-// in this table ensures that every call ends even if the core doesn't respond. An outcome for a call that has already
-// ended is ignored.
+// in this table ensures that every call ends even if the core doesn't respond. If the core reports an outcome after the
+// call has ended, the outcome is ignored.
 //
 // Only the engine's strand may use the table. A call's callback may add further calls.
 class PendingCalls {
@@ -92,8 +92,8 @@ class Calls {
   // Completes a bounded number of the calls that have succeeded or failed by now.
   void EndCalls(Offset applied_end);
   void LeadershipLost();
-  // The node is stopping. Calls that may still take effect fail with an unknown outcome, and `why` goes into their
-  // error message. All other calls fail with `refusal`.
+  // Fails all pending calls, because the node is stopping. A call that may still take effect gets an error with
+  // Outcome::kUnknown, whose message includes `why`. All other calls fail with `refusal`.
   void FailCalls(const absl::Status& refusal, absl::string_view why);
   void OnTime(Instant now);
   [[nodiscard]] Instant NextDeadline() const;

@@ -139,7 +139,8 @@ void CommitFeed::Install(LogPosition snapshot) {
   if (!loading_) LoadNewest();
 }
 
-// Loads one snapshot at a time. A newer one waits until the current load has finished.
+// Loads the newest snapshot into the state machine. If a newer snapshot arrives during the load, that snapshot waits
+// until the load has finished.
 void CommitFeed::LoadNewest() {
   apply_moved_at_ = context_.Now();
   loading_ = true;
@@ -147,7 +148,8 @@ void CommitFeed::LoadNewest() {
   context_.snapshots->OpenRecords(id, [this, id](absl::StatusOr<std::unique_ptr<SnapshotFileReader>> records) {
     context_.RunUnlessStopped([this, id, records = std::move(records)]() mutable {
       if (!records.ok()) {
-        // A newer snapshot may have replaced this one before it could be opened.
+        // The snapshot couldn't be opened. If a newer snapshot has replaced it, load the newer snapshot. Otherwise
+        // halt.
         return load_.has_value() ? LoadNewest() : context_.halt(records.status());
       }
       const int64_t append_time_ms = (*records)->head().append_time_ms;
@@ -159,7 +161,7 @@ void CommitFeed::LoadNewest() {
 
 void CommitFeed::Loaded(LogPosition position) {
   if (context_.stopped) return;
-  // I-23: a snapshot moves the state forward. Moving it back would show readers stale state.
+  // I-23: the snapshot must not be older than the applied state. Otherwise readers would see stale data.
   if (!QUORATE_INVARIANT(position.end >= applied_end_, "loaded=", position.end.value(),
                          " applied=", applied_end_.value())) {
     return;

@@ -50,15 +50,15 @@ class CommitFeed {
   Calls& calls_;
 
   Offset handed_out_;  // all batches below this offset have been passed to the sink
-  // A correct leader never puts the high watermark in the middle of a batch. If a faulty leader does so, this field
-  // holds that high watermark, and the batch doesn't count as committed yet (F-N17).
+  // A correct leader never puts the high watermark in the middle of a batch. If a faulty leader does so, the batch
+  // doesn't count as committed yet (F-N17). This field then holds the faulty high watermark.
   Offset high_watermark_in_batch_ = kNoOffset;
   Offset applied_end_;
   int chunks_in_flight_ = 0;
   Instant apply_moved_at_;      // when the sink last started or finished a piece of work
   bool apply_stalled_ = false;  // the value that was last reported to the core and the sink
   bool reading_committed_ = false;
-  uint64_t feed_generation_ = 0;     // incremented by Install, so that log reads begun earlier are dropped
+  uint64_t feed_generation_ = 0;     // incremented by Install, to discard the results of older log reads
   bool loading_ = false;             // the sink is loading a snapshot
   std::optional<LogPosition> load_;  // the snapshot to load next
 };

@@ -1,7 +1,8 @@
 // File: quorum/engine_context.h
 //
-// The state that all parts of a quorum engine share (engine.h): the application's options and adapters, the strand (a
-// serial executor), the Raft core, and whether the node still runs.
+// The state that all parts of a quorum engine (engine.h) share. It includes the application's options and adapters, the
+// Raft core, and the flags that say whether the node still runs. It also includes the strand, a serial executor on
+// which the engine's code runs.
 //
 // Any thread may call Now, Log and RunUnlessStopped. Mutable fields belong to the strand.
 #ifndef QUORATE_QUORUM_ENGINE_CONTEXT_H_
@@ -33,8 +34,8 @@ namespace quorate::quorum {
 // CommitSink receives the records that an engine commits (engine.h). The engine and the sink exchange the structs
 // below.
 
-// Committed batches and the local proposals that they carry. The sink completes each proposal with
-// ProposalWaiter::Complete, and then calls Engine::Applied.
+// Committed batches, together with this node's pending proposals whose records are in those batches. The sink completes
+// each proposal with ProposalWaiter::Complete, and then calls Engine::Applied.
 struct CommittedChunk {
   std::vector<Batch> batches;  // data and control batches, in order; they directly follow the previous chunk
   std::vector<std::shared_ptr<ProposalWaiter>> proposals;  // in offset order; no proposal spans two batches
@@ -68,7 +69,7 @@ class CommitSink {
   // engine retries it later.
   virtual void Capture(CaptureDone done) { std::move(done)(CapturedState()); }
   // Returns the time until which the sink expects to be busy with urgent work. The engine postpones a scheduled
-  // snapshot until that time, up to a limit.
+  // snapshot until that time, but not indefinitely.
   [[nodiscard]] virtual Instant busy_until() const { return {}; }
   // Starts replacing the state with a snapshot, after all earlier chunks. The sink calls Engine::Loaded on success, or
   // Engine::Halt on failure. No chunk arrives during the load. The next chunk begins at the snapshot's end (I-23).

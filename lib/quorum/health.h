@@ -1,7 +1,7 @@
 // File: quorum/health.h
 //
-// Logs persistent trouble for operators: no leader, a slow disk, a fragile voter set, a refused replica. This class
-// only logs, and never changes the node's behavior.
+// Logs lasting problems for operators. Examples are a missing leader, a slow disk, a quorum of only two voters, and a
+// replica that the leader refuses to serve. This class only logs, and never changes the node's behavior.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_HEALTH_H_

@@ -66,7 +66,7 @@ void LogDriver::ResetLog(LogPosition start, uint64_t generation) {
 
 void LogDriver::AppendToLog(std::vector<Batch> batches, uint64_t generation) {
   ++appends_in_flight_;
-  // M-14: a write in flight doesn't count until it is durable.
+  // M-14: the Raft core counts these batches as stored only after the log reports that they are durable.
   const Instant began = context_.Now();
   context_.dependencies.log->Append(std::move(batches), [this, generation, began](absl::StatusOr<Offset> durable_end) {
     context_.metrics.append_duration.Observe(began, context_.Now());

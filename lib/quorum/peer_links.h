@@ -26,12 +26,12 @@
 namespace quorate::quorum {
 
 // Stores two versions that each peer announces when it connects. One is the peer's highest supported level of the
-// feature quorate.version. The other is the newest version of the application's records that the peer can read
-// (quorate/host_version.h).
+// feature quorate.version. The other is the peer's "host version": the newest format of the application's records that
+// the peer can read (quorate/host_version.h).
 //
 // The cluster may raise quorate.version to a level that all members support. From then on, Introduce() refuses a peer
-// that lacks this level. Such a peer would otherwise halt at the first record that it can't read (fault F-P12). The
-// versions of the application's records ("host versions") are only stored; the application gives them their meaning.
+// that lacks this level. Such a peer would otherwise halt at the first record that it can't read (fault F-P12). This
+// class only stores the host versions. The application decides what they mean.
 //
 // Thread-safe.
 class PeerVersions {

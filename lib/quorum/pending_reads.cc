@@ -41,8 +41,8 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset) {
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
   probes_.erase(found);
-  // This confirmation also covers all earlier reads. So keep an earlier confirmation only if it has a lower offset,
-  // which lets its reads complete sooner.
+  // The new confirmation also covers all earlier reads. An earlier confirmation is still useful only if its offset is
+  // lower, because its reads can then complete sooner. Drop the earlier confirmations that aren't useful.
   while (!confirmed_.empty() && (confirmed_.back().offset >= offset || confirmed_.size() >= kConfirmedMax)) {
     confirmed_.pop_back();
   }

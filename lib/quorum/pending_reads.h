@@ -1,16 +1,17 @@
 // Tracks linearizable reads. Each read waits until the quorum confirms a read offset, and then until the state machine
 // has applied the log up to that offset.
 //
-// All waiting reads share one request to the core, called a *probe*. A probe covers every read that arrived before the
-// probe was sent (M-28). So a probe stores only the id of its newest read, and its cost doesn't grow with the number of
-// callers. Few probes are in flight at a time; at the limit, new reads wait for a probe to end.
+// To get a read offset, this class sends the Raft core a request, called a *probe*. Many reads share one probe. A probe
+// covers every read that arrived before the probe was sent (M-28). So a probe stores only the id of its newest read,
+// and its cost doesn't grow with the number of callers. Few probes are in flight at a time; at the limit, new reads
+// wait for a probe to end.
 //
-// If a probe is refused for lack of a leader, one new probe retries all its reads after retry_backoff. So ten thousand
-// readers that wait out an election cost no more probes than one reader.
+// If a probe is refused for lack of a leader, one new probe retries all its reads after retry_backoff. So during an
+// election, ten thousand waiting reads need no more probes than a single read.
 //
-// Each read completes exactly once: it succeeds, its deadline passes, or the node stops. Reads that become ready
-// together complete a few at a time. Otherwise they would block the engine's strand (its serial executor), which also
-// handles elections.
+// Each read completes exactly once: it succeeds, its deadline passes, or the node stops. If many reads become ready at
+// once, they are completed in small groups. Completing all of them in one go would block the engine's strand (its
+// serial executor), which also handles elections.
 //
 // Only the engine's strand may use this class.
 #ifndef QUORATE_QUORUM_PENDING_READS_H_
@@ -56,7 +57,7 @@ class PendingReads {
   // ---- Completing. Each call completes at most `most` reads, and returns whether more remain. ----
   // Completes the reads that are confirmed and covered by `applied_end`.
   bool CompleteUpTo(Offset applied_end, size_t most = SIZE_MAX);
-  // Fails the overdue reads, with the error of the last probe.
+  // Fails the overdue reads with kDeadlineExceeded. The message includes the error of the last refused probe.
   void Expire(Instant now, size_t most = SIZE_MAX);
   // Marks all current reads as failed; FinishSome completes them.
   void FailAll(const absl::Status& why);
@@ -66,8 +67,9 @@ class PendingReads {
 
  private:
   static constexpr size_t kProbesMax = 32;
-  // The maximum number of confirmed probes that wait for the state machine to catch up. At the limit, a new
-  // confirmation replaces the newest stored one. The reads of the replaced probe then wait longer, but stay correct.
+  // A confirmed probe is stored until the state machine has caught up with it. This constant limits the number of
+  // stored probes. At the limit, a new confirmation replaces the newest stored one. The reads of the replaced probe
+  // then wait longer, but stay correct.
   static constexpr size_t kConfirmedMax = 1024;
 
   struct Read {

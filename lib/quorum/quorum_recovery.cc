@@ -102,8 +102,9 @@ class StoppedReplica {
     return epoch;
   }
 
-  // Makes this replica join the new quorum of `epoch` with an empty log. ResetLog removes the old records in one of
-  // the last steps. After a crash before that step, the replica still has records, so the epoch gap still fences it.
+  // Makes this replica join the new quorum of `epoch` with an empty log. The old records are removed in one of the last
+  // steps (ResetLog). So a crash before that step is safe: the replica still has a non-empty log, and halts when the
+  // new quorum contacts it.
   absl::StatusOr<std::string> Rejoin(Epoch epoch) {
     if (int64_t{epoch.value()} - stored_.epoch.value() < raft::kLeftBehindEpochGap ||
         epoch.value() > raft::kEpochJumpMax) {
@@ -119,7 +120,8 @@ class StoppedReplica {
     kept = storage::JoinPath(options_.path, kept);
     absl::Status status = CopyLog(*names, kept);
     // This replica keeps its directory id but loses the records that it acknowledged, so it must not vote in the old
-    // quorum. Store a log end in the new epoch as "lost". The replica then refuses every candidate with an older log.
+    // quorum. To prevent that, pretend that the replica has lost a record of the new epoch. The replica then refuses
+    // every candidate whose log ends in an older epoch (raft/lost_records.h).
     if (status.ok()) {
       status = storage::RememberLostEnd(files, options_.path, stored_.replica.directory, {epoch, Offset(1)});
     }
@@ -141,7 +143,8 @@ class StoppedReplica {
 
  private:
   // Returns a voter set that has only this replica. The other voters are listed as removed, each by its node id without
-  // a directory id. A voter from controller.quorum.voters can then rejoin with any directory id.
+  // a directory id. Leaving out the directory id lets a voter in controller.quorum.voters rejoin later, even with a new
+  // disk.
   raft::VotersRecord SoleVoter() const {
     raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
     std::erase(record.removed, stored_.replica);

@@ -3,9 +3,10 @@
 // Tracks a quorum's client sessions and their applied proposals, so that a retried proposal isn't applied twice
 // (quorate/client_session.h).
 //
-// Only the log decides which sessions and proposals the table holds (M-30). Otherwise members would disagree about
-// which proposals to apply. The table also keeps the state machine's result for each proposal, and the size of a result
-// may differ between members. So if the results take too much memory, the table drops results, but never a session.
+// The table's sessions and proposals depend only on the log, so they are the same on all members (M-30). Otherwise
+// members would disagree about which proposals to apply. The table also keeps the state machine's result for each
+// proposal. If the results take too much memory, the table drops old results. It never expires a session for that
+// reason, because the results' sizes may differ between members.
 //
 // Only the apply thread uses the table.
 #ifndef QUORATE_QUORUM_SESSION_TABLE_H_
@@ -77,8 +78,8 @@ class SessionTable {
 //
 // The functions keep no state, so any thread may call them.
 
-// A QuorumNode reports this level to its peers, to show that it can read session records. It sends the level in the
-// field in which a full Node sends its quorate.version.
+// A QuorumNode announces this number to its peers, to show that it can read session records. The number travels in the
+// quorate.version field, which a QuorumNode has no other use for.
 inline constexpr int16_t kSessionsLevel = 1;
 
 // Every record has a prefix. A proposal's first record also carries the proposal's id.

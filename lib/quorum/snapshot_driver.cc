@@ -46,14 +46,15 @@ void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState> captured) {
         MakeError(Reason::kRefused, Outcome::kNotApplied, "the state machine of this node takes no snapshots"));
     return;
   }
-  // Skip the write if nothing was applied since the newest snapshot, or if a newer one was installed meanwhile.
+  // Skip the write unless the captured state is newer than the newest snapshot. Either nothing was applied since that
+  // snapshot, or that snapshot was installed during the capture.
   if (captured->position.end <= context_.core->snapshot().end)
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
   const absl::Status sane = CheckCaptured(*captured);
   if (!sane.ok()) return OnSnapshotWritten(sane);
   capture_end_ = captured->position.end;
   SnapshotHead head{captured->position, captured->append_time_ms, {}, captured->session_records};
-  // M-40: the voters as of this position, not the current ones.
+  // M-40: store the voter set that applied at the snapshot's end offset. The current voter set may be newer.
   head.voters = context_.core->VotersAsOf(head.position.end);
   context_.snapshots->Write(std::move(head), std::move(captured->source), [this](absl::StatusOr<SnapshotInfo> written) {
     context_.RunUnlessStopped([this, written = std::move(written)] { OnSnapshotWritten(written); });
@@ -76,7 +77,7 @@ absl::Status SnapshotDriver::CheckCaptured(const CapturedState& captured) const 
 void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   if (!context_.fault.ok()) return;
   if (context_.core->snapshot().end >= capture_end_) {
-    // A newer snapshot came from the leader while this one was being written, so discard this one.
+    // A newer snapshot arrived from the leader during the write. Discard the snapshot that was just written.
     if (written.ok() && written->id != context_.core->snapshot()) context_.snapshots->Remove(written->id);
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
   }
@@ -157,8 +158,9 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   }
 }
 
-// Verifies this node's snapshot after a follower has downloaded all of it and then started over. Starting over means
-// that the follower found its copy corrupt. The cause may be on either node's disk (F-D03).
+// Verifies this node's snapshot file. It is called when a follower downloads the whole snapshot and then starts again,
+// which means that the follower's copy was corrupt. The corruption may come from the follower's disk or from this
+// node's disk (F-D03).
 void SnapshotDriver::CheckSnapshot(LogPosition id) {
   context_.snapshots->Check(id, [this, id](absl::Status found) {
     context_.RunUnlessStopped([this, id, found = std::move(found)] {

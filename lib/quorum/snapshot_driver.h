@@ -1,8 +1,8 @@
 // File: quorum/snapshot_driver.h
 //
-// Takes snapshots of the state machine (the CommitSink), and performs the snapshot reads, writes and installs that the
-// Raft core requests. The file I/O is in snapshot_worker.h. SnapshotSchedule (snapshot_schedule.h) decides when a
-// snapshot is due.
+// Takes snapshots of the state machine (the CommitSink). Also reads, writes and installs snapshots when the Raft core
+// asks for that. The file I/O is in snapshot_worker.h. SnapshotSchedule (snapshot_schedule.h) decides when a snapshot
+// is due.
 //
 // All calls must run on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_SNAPSHOT_DRIVER_H_

@@ -7,8 +7,8 @@ namespace quorate::raft {
 uint8_t Candidacy::Priority() const { return apply_stalled_ ? kPriorityNever : state_.config.priority; }
 
 bool Candidacy::MayLead() const {
-  // M-12: an observer never campaigns, even on request. A voter lets the other voters go first if it has priority 0 or
-  // its state machine is stuck (see IsLastResort). A sole voter always campaigns at once.
+  // M-12: an observer never campaigns, even on request. A voter with priority 0 or a stuck state machine campaigns only
+  // as a last resort (see IsLastResort). A sole voter always campaigns at once.
   const bool willing = Priority() != kPriorityNever || state_.voters_in_force().IsSoleVoter(state_.config.self);
   const bool may = state_.config.may_vote && willing && CountsInQuorum();
   return may && !state_.shutting_down;
@@ -16,9 +16,9 @@ bool Candidacy::MayLead() const {
 
 bool Candidacy::CountsInQuorum() const {
   if (state_.is_voter()) return true;
-  // An uncommitted voter set may have removed this replica. If no other log has that set, only this replica can get the
-  // set committed (Raft thesis, section 4.2.2). So this replica still campaigns and may lead, but doesn't count itself
-  // in majorities (M-07).
+  // This replica isn't in the newest voter set, but its removal may still be uncommitted. This replica may be the only
+  // one that has the record of the removal, and must then lead to commit that record (Raft thesis, section 4.2.2). So
+  // until the removal is committed, this replica may campaign and lead. It doesn't count itself in majorities (M-07).
   const VoterSet* before = state_.log.voters_before(state_.high_watermark);
   return before != nullptr && before->Contains(state_.config.self);
 }

@@ -36,11 +36,12 @@ namespace quorate::raft {
 // Detects a voter that is elected again and again without committing anything. Such a voter yields: for a while, it
 // lets the other voters win the elections.
 //
-// If no follower can fetch from a leader, the leader resigns and names a successor (M-09). But suppose that two voters
-// can't serve fetches. They can keep deposing each other before either resigns. Each election gives the winner the most
-// up-to-date log, because a new leader writes a record. The two faulty voters may also have the highest priorities. So
-// the healthy voters may never win. Voters yield only in a quorum of five or more, because a smaller quorum has no
-// majority without the two faulty voters.
+// If no follower can fetch from a leader, the leader resigns and names a successor (M-09). That rule fails if two
+// voters are both unable to serve fetches. Each of the two can depose the other before the other resigns. The healthy
+// voters may then never win, for two reasons. Every new leader writes a record, so a faulty voter always has the most
+// up-to-date log. The faulty voters may also have the highest priorities.
+//
+// Voters yield only in a quorum of five or more. In a smaller quorum, the healthy voters alone wouldn't be a majority.
 class FutileTerms {
  public:
   // `term` is a duration, not a Raft term. It is the time for one election, plus the time until a leader that gets no
@@ -49,8 +50,8 @@ class FutileTerms {
     const size_t minority = (voters - 1) / 2;
     const bool again = high_watermark == elected_at_;
     elected_at_ = high_watermark;
-    // Up to `minority` voters may be faulty, and each of them may be elected once. So yield for one `term` per faulty
-    // voter, plus one `term` in which the healthy voters elect a leader.
+    // Yield long enough for the healthy voters to get their turn. Up to `minority` faulty voters may be elected first,
+    // and each of them takes one `term`. The healthy voters then need one more `term` to elect a leader.
     yields_until_ = again && minority > 1 ? now + term * (minority + 1) : Instant();
   }
   [[nodiscard]] bool MustYield(Instant now, Offset high_watermark) const {

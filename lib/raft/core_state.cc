@@ -58,9 +58,10 @@ void CoreState::StoreElection() {
   effects.store = StoreElectionState{ElectionState{epoch, voted_for, leader.id()}, sequence};
 }
 
-// The leader is addressed by its node id alone. This replica's voter set may be outdated, and list the directory id of
-// a disk that the leader has replaced (F-D16). The leader would refuse requests with that id, so this replica would
-// never get the newer voter set. Only votes and BeginEpoch requests are bound to a directory id (F-N10).
+// The leader is addressed by its node id alone, without a directory id. If the leader has replaced its disk, this
+// replica's voter set may still list the old directory id (F-D16). The leader would refuse requests with the old id, so
+// this replica would never get the newer voter set. Only votes and BeginEpoch requests are bound to a directory id
+// (F-N10).
 void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
   outbox.Ask(ReplicaKey{leader.id(), DirectoryId()}, request_id, std::move(body));
 }

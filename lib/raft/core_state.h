@@ -57,7 +57,8 @@ struct CoreState {
   // The deadline of the next election step; null if the current role has no such deadline.
   Instant* ElectionDeadline();
   void StoreElection();
-  // While an epoch or a vote is being stored, no new message can be sent, and the election timer is suspended.
+  // Returns true while a new epoch or vote is being written to disk. During that time, no new message can be sent, and
+  // the election timer is suspended.
   bool SaysNothingNew() const { return disk_wait.storing_since().has_value(); }
 
   // ---- The voters ----
@@ -67,9 +68,9 @@ struct CoreState {
   std::vector<ReplicaKey> OtherVoters() const;
   std::vector<Endpoint> EndpointsOf(NodeId id) const;
   bool FetchedLately(const Leader& leading, const ReplicaKey& key) const;
-  // Returns the largest value, such as a log offset, that a majority of the current voters has reached. Replicas that
-  // aren't voters don't count (M-07, I-16). `own` is this replica's value, and `none` is the value for a voter whose
-  // progress is unknown.
+  // Returns the largest value that a majority of the current voters has reached. For example, if three voters are at
+  // the offsets 5, 7 and 9, the result is 7. Replicas that aren't voters don't count (M-07, I-16). `own` is this
+  // replica's value, and `none` is the value for a voter whose progress is unknown.
   template <typename T, typename ValueOf>
   T MajorityReached(const Leader& leading, T own, T none, ValueOf value_of) const;
 

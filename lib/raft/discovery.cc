@@ -40,8 +40,8 @@ void Discovery::Discover(Unattached& role) {
   ++role.asked;
   role.ask_at = state_.now + state_.timing.Discovery(rounds);
   const uint64_t id = state_.outbox.NewRequestId();
-  // This fetch asks for no records. If the target is the leader, this replica first becomes its follower and then
-  // requests data.
+  // This fetch only looks for the leader, and asks for no records. If the target turns out to be the leader, this
+  // replica becomes its follower and requests records with a later fetch.
   state_.outbox.Ask(target, id, link_.FetchFrom(id));
 }
 

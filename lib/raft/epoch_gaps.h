@@ -14,8 +14,8 @@ namespace quorate::raft {
 inline constexpr int64_t kEpochJumpMax = 1 << 24;
 // A quorum recovery with FormNewQuorum skips this many epochs (quorate/quorum_recovery.h).
 inline constexpr int64_t kRecoveryEpochGap = 1 << 19;
-// A replica that is this many epochs behind was a member of the old quorum, before a recovery. It may hold the last
-// copy of records that the new quorum lacks, so it halts instead of truncating its log.
+// If a replica is this many epochs behind, the quorum has been recovered without that replica. The replica's log may
+// hold the only copy of some records. The replica therefore halts instead of truncating its log.
 inline constexpr int64_t kLeftBehindEpochGap = kRecoveryEpochGap / 2;
 
 }  // namespace quorate::raft

@@ -40,8 +40,8 @@ class Following {
   // Returns false if the response contains an invalid batch, which a correct leader of this epoch would never send. The
   // invalid batch and all later batches are dropped.
   bool AppendFetched(Follower& role, const FetchResponse& response);
-  // Halts the node if `why` says that this build can't read the fetched records. Any other error doesn't halt the node,
-  // because a retry may succeed.
+  // Handles fetched records that were rejected with the error `why`. If the error means that this release can't read
+  // the records, the node halts. After any other error the node keeps running, because a retry may succeed.
   void RefuseFetched(const absl::Status& why);
   bool ConflictsBelowHighWatermark(const Batch& batch);
   void RaiseHighWatermark(Offset leader_high_watermark);

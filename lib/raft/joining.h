@@ -5,9 +5,9 @@
 //
 // In a static quorum (controller.quorum.voters), a voter that starts on a new disk asks to replace its old entry.
 //
-// A replica that was removed from the voter set doesn't ask to become a voter again (M-36). Otherwise it would undo its
-// removal at once (KAFKA-19850). The replica learns of its removal from the log's VotersRecord, which also lists the
-// removed voters.
+// A replica that was removed from the voter set doesn't ask to become a voter again (M-36). Otherwise the replica would
+// rejoin right after an operator had removed it (KAFKA-19850). The replica learns of its removal from the log's
+// VotersRecord, which also lists the removed voters.
 #ifndef QUORATE_RAFT_JOINING_H_
 #define QUORATE_RAFT_JOINING_H_
 

@@ -42,7 +42,7 @@ class Leading {
  private:
   void OpenFetch(Leader& role, const Message& message, const FetchRequest& request, Progress& replica);
   // Handles a fetch from an unknown incarnation (process run) of a replica. The fetch may be a delayed message from an
-  // earlier process. So the leader asks the sender to prove that the sender is the replica's current process.
+  // earlier process. So the leader asks for proof that the fetch came from the replica's current process.
   void AskForProof(Leader& role, const Message& message, const FetchRequest& request, const Progress& replica);
   std::optional<FetchResponse> CheckPosition(const FetchRequest& request) const;
   void PushTo(Leader& role, const ReplicaKey& key, Progress& replica);

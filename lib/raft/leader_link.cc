@@ -5,7 +5,8 @@
 namespace quorate::raft {
 
 void LeaderLink::OpenSession(Follower& role) {
-  // Drop the previous session's unsent fetches. They may acknowledge records that have since been truncated.
+  // Drop the previous session's unsent fetches. Such a fetch could acknowledge records that this replica has truncated
+  // in the meantime.
   state_.outbox.WithdrawFetches();
   role.session = FetchSession{.id = state_.outbox.NewRequestId(), .last_sent = state_.now, .reopen_at = std::nullopt};
   SendFetch(role);

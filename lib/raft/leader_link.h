@@ -21,8 +21,8 @@ class LeaderLink {
   FetchRequest FetchFrom(uint64_t session) const;
   void SendFetch(Follower& role);
   void HeardLeader(Follower& role);
-  // Call it when the leader has evidently died or stepped down. A follower then campaigns if it may lead, and otherwise
-  // searches for a new leader.
+  // Call it when the leader has evidently died or stepped down. If this follower is allowed to lead, it then campaigns.
+  // Otherwise it searches for a new leader.
   void LeaderIsGone();
   // Sends a fetch now, unless the session is closed or is scheduled to be reopened.
   void FetchIfOpen(Follower& role);

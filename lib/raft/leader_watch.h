@@ -34,8 +34,9 @@ namespace quorate::raft {
 //
 // A follower that has heard nothing for a heartbeat interval sends a fetch, and a healthy leader responds at once. So
 // the gap between two messages is at most that interval plus the delay that the network, schedulers and event loops
-// add. On an idle machine this delay is negligible, and five missed heartbeats prove a failure. On a busy machine or an
-// unsteady network they prove nothing. A fixed timeout must suit the worst case, and so slows down every failover.
+// add. On an idle machine this delay is negligible, so five missed heartbeats mean that the leader has failed. On a
+// busy machine or an unsteady network, even a healthy leader can miss five heartbeats. A fixed timeout must suit the
+// worst case, and so slows down every failover.
 //
 // This class therefore estimates the delay as TCP estimates round trips (Jacobson 1988; the phi accrual detector of
 // Hayashibara et al., 2004, is similar). The timeout is two intervals, plus the mean delay, plus four mean deviations.
@@ -44,7 +45,8 @@ namespace quorate::raft {
 //
 // The mean covers only the last few seconds, and misses rare delays that recur. For example, a lost packet on an idle
 // connection may cost a quarter of a second every few minutes. So the timeout is also at least two intervals plus twice
-// the worst delay of the last five to ten minutes. If a pause of the same length recurs, it then causes no election.
+// the worst delay of the last five to ten minutes. A delay of the same length then causes no election when it happens
+// again.
 //
 // Details:
 //  - A sample is the longest gap within one interval. If every gap were a sample, the thousands of tiny gaps under load
@@ -59,8 +61,8 @@ namespace quorate::raft {
 //    worst delay, unless the pause reached the upper bound. Ordinary samples miss such a pause, because they are
 //    capped. Without this rule, every pause that is longer than the lower bound would cause an election.
 //
-// Followers needn't agree on the timeout. If a follower times out too early, its pre-vote is refused by the voters that
-// still hear the leader. The follower then keeps following that leader.
+// Followers needn't agree on the timeout. If one follower times out too early, the other voters still hear the leader,
+// and refuse that follower's pre-vote. The follower then keeps following that leader.
 //
 // Single-threaded. It uses no clock and no randomness.
 
@@ -125,10 +127,10 @@ class LeaderWatch {
   // ---- Whether it is alive and still leads. -----------------------------------------------------------
   // Records a message from the given incarnation (process run) of `peer`.
   void Spoke(Instant now, NodeId peer, const IncarnationId& life);
-  // Records a message that only the leader can send. `connected` says whether this replica's own connection to the
-  // leader is up. If that connection is down, the leader still counts as gone(). In that case the message arrived on
-  // a connection that the leader opened, and the leader may have died after sending it. If the leader is alive, this
-  // replica soon reconnects.
+  // Records a message that only the leader can send. `connected` says whether this replica's outgoing connection to the
+  // leader is up. If it is down, the message doesn't clear gone(), because the leader may have died after sending the
+  // message. (The message came over the leader's own outgoing connection.) If the leader is alive, this replica soon
+  // reconnects.
   void Heard(Instant now, bool connected);
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }

@@ -11,8 +11,8 @@ LostRecords::LostRecords(const RecoveredState& recovered)
     : lost_end_(recovered.lost_end),
       blank_(recovered.log.end.end == Offset(0)),
       ran_before_(recovered.election.has_value() && recovered.election->epoch > Epoch(0)) {
-  // An empty log may mean that the disk was replaced. A stored vote shows that the current disk has been in use since
-  // the vote's epoch. So the replica has lost no record of that epoch or a later one.
+  // An empty log may mean that the disk was replaced and records were lost. But if the disk holds a vote, this disk was
+  // already in use in the epoch of that vote. Any lost records must then come from earlier epochs.
   const std::optional<ElectionState>& election = recovered.election;
   if (blank_ && election.has_value() && election->voted_for.id != kNoNode) there_since_ = election->epoch;
 }
@@ -53,7 +53,9 @@ bool LostRecords::OthersHaveNoMore(const VoteTally& tally, const LogPosition& lo
   return all;
 }
 
-// A leader's high watermark is reliable only once it covers a record of the leader's own epoch (M-15).
+// Lifts the voting restriction on a replica that started with an empty log, once the replica has caught up to the high
+// watermark. The last record below the high watermark must be from the leader's own epoch. Until then, a new leader's
+// high watermark may be too low (M-15).
 void LostRecords::Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark) {
   if (!blank_ || high_watermark <= Offset(0) || log.end_offset() < high_watermark) return;
   if (log.epochs().EpochAt(high_watermark - 1) == epoch) blank_ = false;

@@ -1,28 +1,30 @@
 // Tracks records that a replica has lost, or may have lost, and restricts its vote accordingly.
 //
-// Raft relies on voters that remember what they acknowledged: a majority that has a record shares a member with every
-// majority that elects a leader. A voter that has lost records could help to elect a candidate that lacks committed
-// records. Until the risk is gone, such a voter therefore refuses any candidate that may lack the lost records.
+// Raft assumes that a voter keeps every record that it has acknowledged. Then every majority in an election includes at
+// least one voter with each committed record. A voter that has lost records could help to elect a candidate that lacks
+// committed records. Until the risk is gone, such a voter therefore refuses any candidate that may lack the lost
+// records.
 //
 // There are two cases. In the first, the replica's last batch is corrupt, and the replica knows where its log had ended
-// (RecoveredState::lost_end). Until the log is that long again, the replica votes for no candidate whose log ends
-// earlier. It campaigns only if all other voters grant its pre-vote. Their grants show that no voter has the batch, so
-// waiting for the batch is pointless. Grants from a majority aren't enough: a voter in that majority may have lost the
-// same batch, while a voter outside the majority still has it.
+// (RecoveredState::lost_end). Until its log reaches that position again, the replica refuses every candidate whose log
+// ends before that position. The replica itself campaigns only if all other voters grant its pre-vote. Their grants
+// show that no voter has the batch, so waiting for the batch is pointless. Grants from a majority aren't enough: a
+// voter in that majority may have lost the same batch, while a voter outside the majority still has it.
 //
 // In the second case, the replica's disk was replaced, and the new disk was formatted with the old identity. The
 // replica doesn't know what it acknowledged before, and can't distinguish itself from a member of a new cluster. So a
 // replica that starts with an empty log votes only for candidates with empty logs. This restriction ends once the
 // replica has caught up to a high watermark in its leader's epoch. The restriction also ends if the replica restarts
-// while it catches up, because its log then isn't empty at the start.
+// after fetching some records, because it then starts with a non-empty log.
 //
 // A founding member is exempt from the restriction. A founding member is a replica that has voted for a candidate with
-// an empty log. Its disk is therefore older than all records.
+// an empty log. Such a vote shows that the replica's disk was in use before the quorum had any records.
 //
-// Only the newest epoch's vote is stored, so a restarted replica may have forgotten that it is a founding member. A new
-// cluster of two or four voters could then wait for ever, although all its members are alive. So a restarted replica
-// with an empty log collects the log ends from the other voters' vote requests. Once it has them all, it may vote for
-// the voter with the most up-to-date log, since no replica has more records.
+// A restarted replica may have forgotten that it is a founding member, because only the vote of the newest epoch is
+// stored. In a new cluster of two or four voters, its refusal to vote could then block every election. To avoid that, a
+// restarted replica with an empty log notes the log end in each vote request that it receives. Once it knows the log
+// ends of all other voters, it may vote for the voter with the most up-to-date log. That vote is safe, because no other
+// voter has more records.
 //
 // Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_
@@ -46,8 +48,8 @@ class LostRecords {
   explicit LostRecords(const RecoveredState& recovered);
 
   [[nodiscard]] bool Lacks(const LogPosition& log_end) const { return lost_end_.has_value() && log_end < *lost_end_; }
-  // Whether this replica's empty disk may have replaced a disk with records that the candidate lacks. Returns false if
-  // the candidate's log is empty.
+  // Whether this replica must refuse the candidate because this replica started with an empty log (the second case
+  // above). Returns false if the candidate's log is empty.
   [[nodiscard]] bool IsBlankBefore(const LogPosition& asker) const;
   // Whether this replica may have lost records that the candidate lacks. Then it must not vote for that candidate.
   [[nodiscard]] bool MayHaveForgotten(const LogPosition& log_end, const LogPosition& asker) const;

@@ -2,8 +2,8 @@
 //
 // The Raft core decides which peers to reach. The core's driver does the I/O: it connects to the peers, and reports
 // established and broken connections. The core takes a broken connection as a sign that the peer's process has died.
-// Two similar events are no sign of death: a connection attempt fails, or this replica closes a connection because the
-// peer's address has changed.
+// A failed attempt to connect is not such a sign. Neither is a connection that this replica closes because the peer's
+// address has changed.
 //
 // Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_PEERS_H_
@@ -52,8 +52,8 @@ class Peers {
   [[nodiscard]] const Addresses& addresses() const { return addresses_; }
 
   // ---- Connections. -----------------------------------------------------------------------------------
-  // Records a new connection. `matters` is true if the peer is a voter, the leader or a bootstrap server. For any other
-  // peer, Disconnected reports the loss of the connection as a failed attempt.
+  // Records a new connection. `matters` is true if the peer is a voter, the leader or a bootstrap server. If `matters`
+  // is false, the connection isn't tracked, and Disconnected later returns kNeverStood for it.
   void Connected(NodeId peer, bool matters) {
     unreachable_.erase(peer);
     moved_.erase(peer);
@@ -73,7 +73,7 @@ class Peers {
     return stood ? Break::kStood : Break::kNeverStood;
   }
 
-  // Peers whose connection broke or failed, and hasn't been established since.
+  // Returns the peers that are currently unreachable: the connection broke, or the last attempt to connect failed.
   [[nodiscard]] const std::set<NodeId>& unreachable() const { return unreachable_; }
 
  private:

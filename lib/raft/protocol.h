@@ -1,8 +1,8 @@
 // File: raft/protocol.h
 //
 // Assembles the parts of the Raft protocol. Each part is a member of the struct Protocol. A part has some private
-// state, and shares a CoreState (core_state.h) with the other parts. A part calls only the role transitions (roles.h)
-// and the parts that are declared before it in Protocol.
+// state, and shares a CoreState (core_state.h) with the other parts. A part may call the parts that are declared above
+// it in Protocol, but not those below it. Every part may also trigger a role transition (roles.h).
 //
 // Logic that doesn't depend on the role lives in smaller classes, which have their own tests: VoteTally, Progress,
 // ReplicaLog, Outbox, Peers, LeaderWatch, LostRecords and ReadQueue. The functions that rank successors and compute

@@ -4,8 +4,8 @@
 // memory before the event handler returns, so no code sees a new epoch with an old role (M-11). Outgoing messages that
 // depend on the new state wait in the outbox until that state is on disk (M-01).
 //
-// protocol.h lists the protocol's components in order. A component never calls a later component directly. But any
-// component may cause a transition, and the transition then stops or starts work in the other components.
+// A transition may stop or start work in any part of the protocol (protocol.h). This is the only way in which a part
+// affects the parts that are declared after it in the struct Protocol.
 #ifndef QUORATE_RAFT_ROLES_H_
 #define QUORATE_RAFT_ROLES_H_
 
@@ -40,9 +40,9 @@ class Roles {
   // Halt and HaltWith stop this replica permanently. HaltWith also notifies the driver, which does the replica's I/O.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
-  // Detects that the disk of the quorum's sole voter was reformatted: `voter` has the sole voter's node id, but another
-  // directory id. In that case, halts this replica and returns true. The caller must first check that the new directory
-  // id doesn't come from a voter change.
+  // Handles a quorum whose only voter has a reformatted disk. In that case `voter` has the node id of the only voter,
+  // but a different directory id. The method then halts this replica and returns true. A regular voter change can also
+  // change a directory id, so the caller must rule that out first.
   bool HaltIfFormattedAgain(const ReplicaKey& voter);
 
  private:

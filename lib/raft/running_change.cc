@@ -11,8 +11,8 @@ using Phase = PendingVoterChange::Phase;
 bool RunningChange::Join(const VoterChange& same, ChangeAsker asker) {
   change.automatic = change.automatic && same.automatic;
   if (asker.peer.has_value()) {
-    // A retry replaces the peer's earlier request and inherits the original deadline. Otherwise a peer that keeps
-    // retrying would never time out.
+    // If a peer repeats its request for this voter change, the new request replaces the earlier request. The original
+    // deadline stays. Otherwise a peer that keeps retrying would never time out.
     std::erase_if(askers, [&](const ChangeAsker& other) {
       const bool repeats = other.peer.has_value() && other.peer->key == asker.peer->key;
       if (repeats) asker.deadline = other.deadline;

@@ -2,12 +2,13 @@
 //
 // Downloads a snapshot from the leader, and replaces the log with it. docs/internals/snapshots.md has the details.
 //
-// During the download the follower keeps its fetch session open by sending keep-alives. The leader responds to each one
-// with the id of the available snapshot. So neither side times out while the follower writes or verifies the file, and
-// a dead leader is detected as usual.
+// During the download the follower keeps its fetch session open by sending keep-alives. The leader responds to each
+// keep-alive with the id of the available snapshot. So neither side times out while the follower writes or verifies the
+// file, and a dead leader is detected as usual.
 //
-// A download survives a leader change. A role change keeps the partial file, and lets a write or verification
-// finish. Only the request for the next chunk is cancelled, because that request went to the old leader.
+// A download survives a leader change. When this replica changes its role, it keeps the partial file, and any write or
+// verification in flight continues. Only the request for the next chunk is cancelled, because that request went to the
+// old leader.
 #ifndef QUORATE_RAFT_SNAPSHOT_FETCH_H_
 #define QUORATE_RAFT_SNAPSHOT_FETCH_H_
 
@@ -52,7 +53,7 @@ class SnapshotFetch {
   void AbandonIfCommitted();
   // Cancels the request for the next chunk. Called when this replica's Raft role changes.
   void ForgetRequest();
-  // Call it when the leader offers a snapshot, because it has trimmed the records that this replica needs.
+  // Call it when the leader offers a snapshot. The leader does so if its log lacks the records that this replica needs.
   void OnSnapshotOffered(Follower& role, LogPosition id);
   void AskForPiece();
   void On(const Message& message, const SnapshotResponse& response);

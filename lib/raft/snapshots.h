@@ -17,9 +17,10 @@ namespace quorate::raft {
 
 // Limits the rate at which a leader sends snapshots. It is a token bucket that counts time instead of tokens.
 //
-// Each chunk advances `paid_at_` by the time that its bytes take at the configured rate. To allow a short burst,
-// `paid_at_` may run a little ahead of the clock. Sending pauses while `paid_at_` is further ahead. This design needs
-// no refill timer and no fractional tokens, and gives the next send time directly.
+// `paid_at_` is the time at which all chunks so far would have been sent at the configured rate. For example, at 10
+// MB/s a chunk of 1 MB moves `paid_at_` forward by 100 ms. Sending pauses while `paid_at_` is too far ahead of the
+// clock. A small lead is allowed, so that short bursts are possible. This design needs no refill timer and no
+// fractional tokens, and gives the next send time directly.
 //
 // Without a limit, a few downloads of a large snapshot could saturate the leader's network link. New records would then
 // queue behind the chunks.
@@ -30,8 +31,8 @@ class SendBudget {
 
   // The earliest time for the next chunk.
   [[nodiscard]] Instant ready_at() const;
-  // The largest chunk to send. It takes a fraction of a second at the configured rate, so that no follower waits long
-  // for its next chunk.
+  // Returns the maximum size of a chunk. At the configured rate, sending that size takes only a fraction of a second.
+  // So no follower waits long for its next chunk.
   [[nodiscard]] uint32_t PieceBytesMax() const;
   // Charges `bytes` that are sent now. `now` must not be before ready_at().
   void Spend(Instant now, uint64_t bytes);
@@ -51,8 +52,8 @@ class Snapshots {
   LogPosition snapshot() const;
   void SnapshotTaken(const SnapshotInfo& info, LogPosition trim_to);
   void SnapshotDamaged(LogPosition id);
-  // Returns true if the follower needs a snapshot. That is the case when the leader has trimmed the records that the
-  // follower must fetch, or can no longer check that the two logs match.
+  // Returns true if the follower needs a snapshot. That is the case if the leader has trimmed records that the follower
+  // must fetch. It is also the case if the leader has trimmed too much to check that the two logs match.
   bool NeedsSnapshot(const FetchRequest& request) const;
   void On(const Message& message, const SnapshotRequest& request);
   // Starts the chunk reads that are allowed now.

@@ -6,14 +6,14 @@
 // the whole log on disk. Finally the leader resigns, and lists that successor first in its EndQuorumEpoch request. That
 // successor skips the pre-vote (election.cc), so the quorum is without a leader only for two syncs and two round trips.
 //
-// The leader waits because a successor with an incomplete log could lose the election. It could also win, and then drop
-// records that the old leader had accepted. If the successor stops fetching, or the deadline passes before the leader
-// resigns, the leader simply keeps leading.
+// The leader waits because a successor with an incomplete log could lose the election. Such a successor could also win,
+// and the uncommitted records that it lacks would then be lost. If the successor stops fetching, or the deadline passes
+// before the leader resigns, the leader simply keeps leading.
 //
-// A successor has nearly caught up when it has the committed records, or passes the catch-up test that new voters must
-// pass (raft/running_change.h). Until then proposals are accepted as usual, so writes don't stop while a successor
-// loads a snapshot. Proposals are held back for at most an election timeout, which is what a failover would cost
-// (thesis, 3.10).
+// A successor has nearly caught up once it has all committed records. It also qualifies if it passes the catch-up test
+// for new voters (raft/running_change.h). Until then, proposals are accepted as usual, so writes don't stop while a
+// successor loads a snapshot. Proposals are held back for at most an election timeout, which is what a failover would
+// cost (thesis, 3.10).
 #ifndef QUORATE_RAFT_TRANSFER_H_
 #define QUORATE_RAFT_TRANSFER_H_
 
@@ -36,10 +36,10 @@ namespace quorate::raft {
 // RankSuccessors orders the possible successors of a leader. It is used when the leader resigns, when a transfer is
 // requested, and when the leader starts a transfer itself.
 //
-// The configured priority decides between equally suitable replicas. A successor's log matters only if the leader can't
-// wait for the successor to catch up. If the leader resigns at once, the longest logs rank first, because a replica
-// that lacks records can't win. A transfer waits until its target has the whole log, so log length doesn't affect that
-// choice. The functions below have no side effects.
+// The configured priority decides between equally suitable replicas. The length of a replica's log matters mainly if
+// the leader can't wait for that replica to catch up. If the leader resigns at once, the longest logs rank first,
+// because a replica that lacks records can't win. A transfer waits until its target has the whole log, so log length
+// doesn't affect that choice. The functions below have no side effects.
 
 struct Successor {
   ReplicaKey key;

@@ -71,7 +71,8 @@ std::optional<TopicInfo> FindToDelete(const MetadataImage& image, const DeleteTo
   return topic.id.has_value() ? image.FindTopic(*topic.id) : image.FindTopic(topic.name.value_or(""));
 }
 
-// If the request names the topic by id, only a client with DESCRIBE permission gets the topic's name in the result.
+// Authorizes the deletion of one topic. If the request gives only the topic's id, the result reveals the topic's name
+// only to a client with DESCRIBE permission.
 controller::DeleteTopicsResponse::Topic JudgeDeletion(const RuleInput& p, const DeleteTopicsRequest::Topic& topic) {
   controller::DeleteTopicsResponse::Topic result{topic.name.value_or(""), topic.id.value_or(TopicId()), {}};
   if (topic.name.has_value() == topic.id.has_value()) {
@@ -132,8 +133,8 @@ Verdict OnCluster(const RuleInput& p) {
 
 Verdict JudgeDescribeCluster(const RuleInput& p) { return p.on_controller_listener ? OnCluster<kAlter>(p) : Verdict(); }
 
-// Allows every request. The handler filters its own response. The client needs DESCRIBE to see a topic, and
-// DESCRIBE_CONFIGS to see the topic's configs.
+// This rule allows every request, because the request's handler removes the forbidden topics from the response. The
+// client needs DESCRIBE to see a topic, and DESCRIBE_CONFIGS to see the topic's configs.
 Verdict Filtered(const RuleInput& /*p*/) { return {}; }
 
 constexpr std::pair<absl::string_view, Rule> kRules[] = {

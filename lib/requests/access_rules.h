@@ -21,8 +21,9 @@ namespace quorate::requests {
 
 struct Verdict {
   absl::Status refusal = absl::OkStatus();  // not OK if the whole request is refused
-  // Set if individual items are refused. The node then handles only `rest`, and `merge` adds the refused items' errors
-  // to the response. If `rest` is null, `merge` starts from an empty response.
+  // `merge` is set if only some items of the request, such as single topics, are refused. The node then handles only
+  // `rest`, and `merge` adds the refused items' errors to the response. If `rest` is null, `merge` starts from an empty
+  // response.
   std::function<AnyResponse(AnyResponse)> merge = {};
   AnyRequest rest = {};  // if `merge` is set: a request with the allowed items, or null if there are none
 

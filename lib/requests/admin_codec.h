@@ -98,8 +98,8 @@ struct TopicNamesPage : TopicList {
 };
 absl::StatusOr<TopicNamesPage> DecodeTopicNames(absl::string_view bytes);
 
-// Encodes as many topics as fit into one response. `shared` holds the configs that all topics inherit, except for
-// the built-in defaults.
+// Encodes as many topics as fit into one response. `shared` holds the configs that all topics inherit from the broker's
+// configuration. Built-in defaults aren't included.
 std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& call, bool stale,
                          const config::Values& shared = {}, const std::shared_ptr<const TopicFilter>& visible = nullptr,
                          const std::shared_ptr<const TopicFilter>& with_configs = nullptr);

@@ -99,8 +99,8 @@ absl::StatusOr<DescribeTopicsCall> DecodeDescribeTopics(absl::string_view bytes)
 
 namespace {
 
-// Adds the topic's configs to `out`: all of `own`, and each inherited config in `shared` that `own` doesn't override.
-// Returns the total size of the keys and values.
+// Adds the topic's configs to `out`. `own` holds the configs that are set on the topic, and `shared` holds the
+// inherited configs. If a key is in both, `own` wins. Returns the total size of the keys and values.
 size_t ConfigsToWire(const ConfigMap& own, const config::Values& shared, v1::TopicState* out) {
   size_t bytes = 0;
   const auto add = [&](const std::string& key, const std::string& value) {

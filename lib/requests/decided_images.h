@@ -47,8 +47,8 @@ class DecidedImages {
     decisions_.push_back(std::move(decision));
   }
 
-  // Returns the image that results from applying the log's records up to `end` to `base`. Returns nullopt if this class
-  // didn't keep every decision in that range. Drops the decisions that begin below `end`.
+  // Returns `base` updated with all records up to `end`, using the kept images. Returns nullopt if this class didn't
+  // keep every decision in that range. Drops the decisions that begin below `end`.
   std::optional<metadata::BuiltImage> Take(const MetadataImagePtr& base, MetadataProvenance end) {
     metadata::BuiltImage built{base, {}};
     MetadataDelta& delta = built.delta;
@@ -60,7 +60,8 @@ class DecidedImages {
       std::move(next.topics_created.begin(), next.topics_created.end(), std::back_inserter(delta.topics_created));
       delta.partitions.insert(delta.partitions.end(), next.partitions.begin(), next.partitions.end());
     }
-    // By Raft's log matching property, the same end offset and epoch mean that the image has the committed records.
+    // Check that the image ends at the same offset and epoch as the committed log. If so, Raft's log matching property
+    // guarantees that the image was built from exactly the committed records.
     const MetadataProvenance reached = built.image->provenance();
     if (reached.end != end.end || reached.epoch != end.epoch) return std::nullopt;
     metadata::SortUnique(delta.partitions);

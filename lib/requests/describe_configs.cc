@@ -46,8 +46,8 @@ std::vector<ConfigState> OfTopic(const std::vector<std::string>& keys, const con
   return configs;
 }
 
-// Returns `name` and its synonyms of lower precedence, such as log.retention.ms, log.retention.minutes,
-// log.retention.hours.
+// Returns `name`, followed by its synonyms of lower precedence. For example, log.retention.ms is followed by
+// log.retention.minutes and log.retention.hours.
 std::vector<absl::string_view> NamesFrom(absl::string_view name) {
   std::vector<absl::string_view> names;
   for (const config::Key& key : config::Keys(config::Resource::kTopic)) {

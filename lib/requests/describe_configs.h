@@ -52,7 +52,7 @@ struct DescribeConfigsResponse {
   bool stale = false;               // the quorum couldn't confirm that the metadata is current
 };
 
-// `file` is the static configuration of node `self`, under broker-level config names.
+// `file` is the static configuration of node `self`. Its keys are broker keys, such as log.retention.ms.
 DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, const MetadataImage& image, NodeId self,
                                         const config::Values& file);
 
@@ -60,8 +60,8 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
 // topic-level names, such as retention.ms.
 config::Values SharedTopicConfigs(const MetadataImage& image, NodeId self, const config::Values& file);
 
-// If `described` is the description of this broker, appends the configs that the callback `own` returns. These configs
-// are read-only, such as the expiry dates of certificates.
+// If `described` is the description of this broker, appends the configs that the callback `own` returns. These are
+// read-only values, such as the expiry dates of certificates.
 void AddOwnConfigs(absl::FunctionRef<config::Values()> own, const std::vector<std::string>& keys,
                    DescribeConfigsResponse::Resource* described);
 

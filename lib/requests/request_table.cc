@@ -137,7 +137,8 @@ absl::StatusOr<Request> Unmarked(absl::string_view bytes, bool* forwarded) {
   *forwarded = false;
   return kDecode(bytes);
 }
-// Adapts an encoder that doesn't need the request.
+// A row passes both the response and the request to its response encoder. This adapter wraps an encoder that takes only
+// the response.
 template <typename Request, std::string (*kEncode)(const ResponseTo<Request>&)>
 std::string Alone(const ResponseTo<Request>& response, const Request&) {
   return kEncode(response);
@@ -220,7 +221,7 @@ std::vector<Row> TopicRows() {
       {&EncodeAlterReassignments, &DecodeAlterReassignments, &Alone<Reassign, &EncodeReassigned>, &DecodeReassigned},
       &Controller::AlterReassignments));
   rows.back().level = [](const void*) { return metadata::kQuorateVersionReassignments; };
-  // A cancellation isn't retried, because it would fail if the first attempt succeeded.
+  // A request that cancels a reassignment isn't retried. If the first attempt succeeded, the retry would fail.
   rows.back().repeatable = [](const void* request) {
     return std::ranges::all_of(static_cast<const Reassign*>(request)->partitions,
                                [](const Reassign::Partition& partition) { return partition.replicas.has_value(); });
@@ -251,7 +252,8 @@ std::vector<Row> ConfigRows() {
                                          &Alone<Features, &EncodeFeaturesUpdated>, &DecodeFeaturesUpdated},
                                         &Controller::UpdateFeatures)),
   };
-  // An append to a list isn't safe to retry: it could restore a value that another client removed in between.
+  // An APPEND to a list-valued config isn't retried. Another client may have removed the value after the first attempt,
+  // and the retry would add the value again.
   rows[0].repeatable = [](const void* request) {
     for (const Alter::Resource& resource : static_cast<const Alter*>(request)->resources) {
       for (const Alter::Change& change : resource.changes) {

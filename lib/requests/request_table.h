@@ -1,8 +1,9 @@
 // File: requests/request_table.h
 //
 // A table with one Row for each request type that nodes serve. A row gives the RPC name and the encoding of its type.
-// It also says which node handles the request, and whether the request may be retried. Service (service.h) uses these
-// rows for RPCs, Kafka's protocol and in-process calls alike. docs/internals/contributing.md says how to add a row.
+// It also says which node handles the request, and whether the request may be retried. The class Service (service.h)
+// uses the same row whether a request arrives as an RPC, over Kafka's protocol or in-process.
+// docs/internals/contributing.md says how to add a row.
 //
 // The rows are constant, so any thread may read them.
 #ifndef QUORATE_REQUESTS_REQUEST_TABLE_H_
@@ -67,8 +68,8 @@ struct Row {
   std::function<std::string(const void* response, const void* request)> encode_response;
   std::function<absl::StatusOr<AnyResponse>(absl::string_view bytes)> decode_response;
 
-  // Either `decide` or `serve` is set. `decide` runs on the node that is believed to lead. The controller or the
-  // engine then verifies that the node really leads. `timeout` is the time left until the request's deadline.
+  // Either `decide` or `serve` is set. `decide` runs on a node that believes itself to be the leader. The controller or
+  // the engine then verifies that the node really leads. `timeout` is the time left until the request's deadline.
   std::function<void(const Deciders& deciders, const AnyRequest& request, absl::Duration timeout,
                      Done<AnyResponse> done)>
       decide;

@@ -3,8 +3,8 @@
 // The interface through which a protocol handler executes a request. The handler fills the request's struct and passes
 // the struct to Call. Each request type has a row in a table (requests/request_table.cc). The row names the node that
 // handles the request: this node, the active controller or the quorum's leader. The row also says what happens while
-// there is no leader, and whether the request may be retried. Kafka's protocol, gRPC and in-process calls share the
-// rows.
+// there is no leader, and whether the request may be retried. The same row applies whether the request arrives over
+// Kafka's protocol, over gRPC or as an in-process call.
 //
 //   controller::CreateTopicsRequest request = …;
 //   requests->Call(std::move(request), context, [](absl::StatusOr<controller::CreateTopicsResponse> response) {
@@ -124,7 +124,7 @@ struct ResponseTypeOf<TransferLeadershipRequest> : Is<Nothing> {};
 template <typename Request>
 using ResponseTo = typename ResponseTypeOf<Request>::type;
 
-// Returns an address that is unique to the request type, and serves as the key of its row.
+// Returns an address that is unique to the request type. The table of request types uses this address as its key.
 template <typename Request>
 const void* TagOf() {
   static constexpr char kTag = 0;
@@ -133,8 +133,8 @@ const void* TagOf() {
 
 // ---- Calls --------------------------------------------------------------------------------------------------
 
-// A view of the metadata that includes every change that was committed before the call. If `stale` is set, the quorum
-// didn't confirm in time that `image` is current, so `image` may lack recent changes.
+// The result of Requests::FreshImage: a view of the metadata with all changes committed before that call. If `stale` is
+// set, the quorum didn't confirm in time that `image` is current, so `image` may lack recent changes.
 struct FreshImage {
   MetadataImagePtr image;
   bool stale = false;

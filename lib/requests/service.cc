@@ -14,8 +14,8 @@
 namespace quorate::requests {
 namespace {
 
-// How long a metadata read waits for the quorum to confirm that this node's metadata image is current. The wait is long
-// enough for an election to finish.
+// Before serving a metadata read, this node asks the quorum to confirm that its metadata is current. This constant
+// limits the wait for that confirmation. The wait is long enough for an election to finish.
 constexpr absl::Duration kFreshnessWaitMax = absl::Seconds(2);
 // The timeout for a caller without a deadline.
 constexpr absl::Duration kTimeoutDefault = absl::Seconds(30);
@@ -169,7 +169,8 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
   if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
   call.payload = [this, &row, request, client = call.client] {
     // The envelope is a prefix that identifies the original client. A controller of an earlier release refuses any
-    // request with an envelope. The refusal is safer than running the request with this node's permissions.
+    // request with an envelope. If this node has an authorizer, it sends the envelope anyway. Without the envelope, the
+    // client's request would run with this node's permissions.
     const bool wraps =
         client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
     return wraps ? EncodeEnvelope(*client) + row.encode(request.get()) : row.encode(request.get());
@@ -236,7 +237,7 @@ void Service::Decide(ControllerCall call, ControllerReply reply) {
   row.decide({parts_.controller, engine_}, call.request, call.timeout, std::move(done));
 }
 
-// As in Kafka, the request that exceeds the quota is still accepted, and the client's next request has to wait (Q48).
+// As in Kafka, the request that exceeds the quota is still accepted, and the client's next request has to wait.
 absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call, Done<AnyResponse>* done) {
   if (parts_.quotas == nullptr || !parts_.quotas->Has(security::QuotaKind::kMutations)) return absl::OkStatus();
   if (call.client == nullptr || call.client->as_node) return absl::OkStatus();
@@ -244,8 +245,9 @@ absl::Status Service::ChargeMutations(const Row& row, const ControllerCall& call
   const double taken = CountMutations(row, call.request.get(), nullptr, *image, parts_.file);
   if (taken == 0) return absl::OkStatus();
   if (const absl::Duration wait = parts_.quotas->TakeMutations(*call.client, taken); wait > absl::ZeroDuration()) {
-    // Cap the wait, because the client may be back within its quota much sooner. A huge but invalid request may still
-    // be in flight, and its charge is refunded when it fails.
+    // Tell the client to retry after a minute at most, because the computed wait may be far too long. The wait may
+    // include the charge for a huge, invalid request that is still in flight. That charge is refunded when the request
+    // fails.
     const StatusDetail detail{.reason = Reason::kRefused,
                               .outcome = Outcome::kNotApplied,
                               .retry_after = std::min(wait, absl::Minutes(1)),

@@ -7,10 +7,10 @@
 // Forwarder then routes the request to the leader. If this node leads, the request runs locally and returns a struct.
 // Otherwise the request goes over RPC and returns encoded bytes.
 //
-// The receiving node serves metadata reads itself. It first catches up with everything that was committed when the
-// request arrived (Raft thesis, 6.4). So a client that creates a topic through one node finds it through another.
-// Kafka's brokers, in contrast, respond from metadata that may lag. quorate uses lagging metadata only while there is
-// no quorum, and then marks the response "stale".
+// A request that only reads metadata isn't forwarded. The node that receives the request first applies all records
+// committed up to that moment, and then responds (Raft thesis, 6.4). So a client that creates a topic through one node
+// finds it through another. Kafka's brokers, in contrast, respond from metadata that may lag. quorate uses lagging
+// metadata only while there is no quorum, and then marks the response "stale".
 //
 // Thread-safe, except Attach. It never blocks.
 #ifndef QUORATE_REQUESTS_SERVICE_H_
@@ -105,8 +105,8 @@ class Service final : public Requests {
                  ControllerReply reply);
   void Execute(const Row& row, AnyRequest request, absl::Duration timeout, const CallContext& client,
                ControllerReply reply);
-  // Sends the call for a client that is too old to understand THROTTLING_QUOTA_EXCEEDED. If the controller returns that
-  // error, this method waits and then retries the call.
+  // Sends the call to the controller on behalf of an old client, which doesn't understand THROTTLING_QUOTA_EXCEEDED. If
+  // the controller returns that error, this method waits and then retries the call.
   void SendWithinQuota(ControllerCall call, ControllerReply reply);
   // A forwarded request may begin with an envelope, which identifies the original client. If `bytes` has an envelope,
   // this method removes it and sets `caller` to that client.
@@ -121,8 +121,8 @@ class Service final : public Requests {
   void ServeFromImage(const Row& row, AnyRequest request, absl::Duration timeout, ControllerReply reply);
   // Runs Row::decide for the call. The forwarder calls this method if this node appears to lead.
   void Decide(ControllerCall call, ControllerReply reply);
-  // Charges the call to the client's controller_mutation_rate quota. Wraps `done`, so that the charge for each failed
-  // item is refunded.
+  // Charges the call to the client's controller_mutation_rate quota. Replaces `done` with a callback that also refunds
+  // the charge for each failed item.
   absl::Status ChargeMutations(const Row& row, const ControllerCall& call, Done<AnyResponse>* done);
   [[nodiscard]] ImageView View(const requests::FreshImage& now, const security::Access& access) const;
   void ReadFresh(absl::Duration timeout, Done<requests::FreshImage> done);

@@ -114,8 +114,8 @@ Operations Access::OperationsOn(Resource resource) const {
 }
 
 bool Access::AllowsOnSome(AclOperation operation, AclResourceType type) const {
-  // Only a wildcard ACL matches the empty name. That name therefore stands for all resources without an ACL of their
-  // own.
+  // First test a resource that has no ACL of its own. The empty name serves as that resource, because only a wildcard
+  // ACL matches it.
   if (Allows(operation, {type, ""})) return true;
   return acls_->is_ready && acls_->index().AllowsOnSome(principal_, host_, operation, type);
 }
@@ -225,7 +225,7 @@ Operations OperationsOf(const AclBinding& acl) {
 
 }  // namespace
 
-// Combines the ACL entries of all matching patterns into one client's allowed operations.
+// Computes the operations that one client may perform on a resource, from the ACLs of all patterns that match.
 class AclIndex::Tally {
  public:
   Tally(absl::string_view principal, absl::string_view host) : principal_(principal), host_(host) {}
@@ -307,8 +307,8 @@ bool AclIndex::AllowsOnSome(absl::string_view principal, absl::string_view host,
   const auto concerns = [&](const Pattern& pattern) {
     return !pattern.for_everyone.empty() || pattern.by_principal.contains(principal);
   };
-  // To test a prefix, append kOtherName to it and look the resulting name up. In practice no literal ACL or longer
-  // prefix matches that name, so such ACLs can't affect the result.
+  // To test the prefix "orders", look up the made-up name "orders\x01". In practice, no literal ACL and no longer
+  // prefix matches this name. So the lookup shows what "orders" and any shorter prefixes or wildcards allow.
   constexpr absl::string_view kOtherName = "\x01";
   const OfType& patterns = types_[static_cast<size_t>(type)];
   return allows(kOtherName) ||

@@ -6,7 +6,7 @@
 //   const Access access = authorizer->AccessOf(context, "Fetch");
 //   if (!access.Demand(AclOperation::kRead, Resource::Topic(name))) …   // refused, and logged
 //
-// The rules that say which API needs which right are in kafka/access_rules.cc and requests/access_rules.cc.
+// The permissions that each API requires are defined in kafka/access_rules.cc and requests/access_rules.cc.
 //
 // Thread-safe.
 #ifndef QUORATE_SECURITY_AUTHORIZER_H_
@@ -117,8 +117,8 @@ class Access {
   // Returns a retriable error until the node has applied the committed metadata log. Nothing is allowed until then.
   [[nodiscard]] absl::Status readiness() const;
 
-  // The next three methods don't log a refusal. Use them to filter results, as Kafka does. Also use them if a second
-  // check may still authorize the request.
+  // The next three methods don't log a refusal. Use them to filter results, as Kafka does. Also use them if a refusal
+  // isn't final, because another permission may still allow the request.
   [[nodiscard]] bool Allows(AclOperation operation, Resource resource) const {
     return (OperationsOn(resource) & BitOf(operation)) != 0;
   }
@@ -153,12 +153,12 @@ class Authorizer {
 
   // Replaces the ACLs. The call takes constant time, because the AclIndex is built later, on first use.
   void SetAcls(AclSource source);
-  // Call it once the node has applied every record that was committed before the node started. Until then, the
-  // authorizer refuses every client that isn't a super user (Q41).
+  // Call it once the node has caught up with the metadata log after its start. Until then, the authorizer refuses every
+  // client that isn't a super user.
   void SetReady();
 
-  // Returns a counter that grows whenever a client's permissions may have changed. Any Access that is created after
-  // this call uses at least the returned version.
+  // Returns a counter that grows whenever a client's permissions may have changed. An Access that is created after this
+  // call reflects all changes up to the returned value.
   [[nodiscard]] uint64_t version() const { return version_; }
   // `api` names the request in the audit log. The Access keeps a view of it, so pass a constant.
   [[nodiscard]] Access AccessOf(const CallContext& context, absl::string_view api) const;

@@ -120,7 +120,8 @@ Quotas::Found Quotas::BudgetLocked(QuotaKind kind, size_t key, double limit, Ins
   }
   if (budgets_.size() >= kBudgetsMax && !budgets_.contains(key)) key = BudgetKey(kind, limit);
   Budget& budget = budgets_.try_emplace(key).first->second;
-  // Reset an idle budget here, so that results don't depend on when the sweep runs.
+  // A periodic sweep deletes idle budgets. Reset an idle budget here too, so that the result is the same whether or not
+  // the sweep has run yet.
   if (budget.idle_at <= now) budget = Budget{.origin = now, .idle_at = now};
   return {&budget, limit};
 }
@@ -140,8 +141,8 @@ absl::Duration Quotas::Record(QuotaKind kind, const CallContext& client, double 
   if (found.budget == nullptr) return absl::ZeroDuration();
   const absl::Duration wait = found.budget->Add(now, amount, found.limit);
   if (kind != QuotaKind::kRequestTime) return Counted(kind, wait);
-  // A request's processing time is known only when the request has finished. Recording that time therefore returns no
-  // wait, and the client's next request is throttled instead.
+  // A request's processing time is known only when the request has finished. That is too late to throttle this request.
+  // So return zero when time is recorded, and throttle the client's next request instead.
   return amount > 0 ? absl::ZeroDuration() : Counted(kind, std::min(wait, kRequestThrottleMax));
 }
 

@@ -1,8 +1,8 @@
 // File: security/quotas.h
 //
-// Enforces the client quotas on one node, with Kafka's lookup order and arithmetic (Q45 to Q48). A Budget tracks the
-// usage under one quota. The functions return the throttle time: how long the client has to wait. Checking a QuotaKind
-// costs only one atomic load if no quota of that kind is set.
+// Enforces the client quotas on one node, with Kafka's lookup order and arithmetic. A Budget tracks the usage under one
+// quota. The functions return the throttle time: how long the client has to wait. If no quota of some kind is set,
+// checking that kind costs only one atomic load.
 //
 // Thread-safe.
 #ifndef QUORATE_SECURITY_QUOTAS_H_
@@ -38,8 +38,8 @@ enum class QuotaKind : uint8_t { kProduce, kFetch, kRequestTime, kMutations, kCo
 
 class Quotas {
  public:
-  // Limits memory use. Once this many budgets exist, new clients get no budget of their own. They share one budget for
-  // each combination of quota kind and limit.
+  // Limits memory use. Once this many budgets exist, new clients get no budget of their own. Instead, all new clients
+  // with the same kind of quota and the same limit share one budget.
   static constexpr size_t kBudgetsMax = 50'000;
 
   // `connection_rate_max` is the value of max.connection.creation.rate, or nullopt for no limit.
@@ -81,8 +81,8 @@ class Quotas {
   static constexpr size_t kKinds = 5;
   static constexpr int64_t kSamples = 11;  // each sample covers one second
 
-  // Bytes, time and connections are summed over a sliding window. Mutations are added to a debt, which is repaid at the
-  // quota's rate.
+  // The usage under one quota. Bytes, request time and connections are summed over a sliding window. Controller
+  // mutations instead increase `debt`, which shrinks over time at the quota's rate.
   struct Budget {
     Instant origin = {};  // when the sliding window began, or when the debt was last updated
     int64_t second = 0;   // the newest sample's second, counted from `origin`

@@ -65,9 +65,9 @@ using ScramLookup = std::function<std::optional<ScramCredential>(SaslMechanism, 
 // The users of one listener.
 class SaslAccounts : public std::enable_shared_from_this<SaslAccounts> {
  public:
-  // `lookup` may be null. An unknown user gets a fake salt, derived from the user name and `salt_key`. `salt_key`
-  // should be the same on all nodes and after a restart. Otherwise the changing salt would reveal that the user doesn't
-  // exist.
+  // `lookup` may be null. To hide that a user doesn't exist, the server sends a fake salt, derived from the user name
+  // and `salt_key`. Use the same `salt_key` on all nodes and after every restart. A real user's salt stays the same, so
+  // a salt that changes would be recognized as fake.
   SaslAccounts(SaslServerOptions options, ScramLookup lookup, std::string salt_key);
 
   // Fails with UNSUPPORTED_SASL_MECHANISM if the mechanism isn't enabled. `nonce` is a fresh RandomSecret().

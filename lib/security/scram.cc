@@ -191,8 +191,8 @@ class ScramServer final : public SaslServer {
     rest = token.substr(proof_at + 1);
     const std::optional<std::string> proof = TakeBase64("p=", &rest);
     if (!binding.has_value() || !nonce.has_value() || !proof.has_value() || !rest.empty()) return Malformed();
-    // The channel binding should repeat the first message's header. Also accept "n,,", because Kafka's Java client
-    // always sends that.
+    // The channel-binding attribute (c=) should repeat the header of the client's first message. Also accept "n,,",
+    // because Kafka's Java client always sends that.
     if (*binding != header_ && (*binding != "n,," || header_.front() != 'n')) return Malformed();
     // Before version 2.6.1, librdkafka sends the client nonce twice in this message. Accepting that form is safe,
     // because the proof still covers the server's first message, and thus the server nonce.
@@ -203,9 +203,9 @@ class ScramServer final : public SaslServer {
     const std::string client_key = ExclusiveOr(*proof, ScramHmac(digest, credential_.stored_key, transcript_));
     const bool matches = SecretsEqual(ScramHash(digest, client_key), credential_.stored_key);
     if (!matches || client_key.empty() || credential_.stored_key.empty()) return WrongCredentials();
-    // Refuse a user who was deleted since the first message. Accept a user whose keys have only changed. Keys can
-    // change during a login when a new cluster starts, because the metadata log's credentials then replace the initial
-    // credentials from `storage format`.
+    // Refuse the login if the user was deleted after the client's first message. If the user's keys have merely changed
+    // since that message, accept the login. Such a change is normal in a new cluster, where the credentials in the
+    // metadata log replace those from `storage format`.
     if (accounts_->CredentialOf(mechanism_, user_).stored_key.empty()) return WrongCredentials();
     state_ = State::kDone;
     return absl::StrCat("v=", absl::Base64Escape(ScramHmac(digest, credential_.server_key, transcript_)));
@@ -346,8 +346,8 @@ ScramCredential MakeScramCredential(SaslMechanism mechanism, absl::string_view s
   ScramCredential credential;
   credential.salt = std::move(salt);
   credential.iterations = iterations;
-  // A failed SaltPassword returns an empty string. In that case leave the keys empty, because anyone could derive keys
-  // from "".
+  // SaltPassword returns an empty string if it fails. In that case leave the keys empty, so that no login matches them.
+  // Keys derived from an empty string would be known to everyone.
   if (salted_password.empty()) return credential;
   const EVP_MD* const digest = security::DigestOf(mechanism);
   credential.stored_key = security::ScramHash(digest, security::ScramHmac(digest, salted_password, "Client Key"));

@@ -32,7 +32,8 @@ class SimDirectIo final : public DirectIo {
     return file->ZeroFill(offset, length);
   }
 
-  // All writes come before the first sync, so a power loss can tear any of them.
+  // Performs all writes first, and only then syncs the files. A simulated power loss can therefore tear any of the
+  // writes.
   absl::Status WriteAndSync(absl::Span<const Write> writes) override {
     for (const Write& write : writes) {
       if (absl::Status status = WriteChangedBytes(write); !status.ok()) return status;
@@ -46,8 +47,9 @@ class SimDirectIo final : public DirectIo {
  private:
   static absl::Status Misuse() { return ErrnoError("direct I/O", "on a simulated disk", EINVAL); }
 
-  // A direct append rewrites the file's last block, as an append through the page cache does. The simulation assumes
-  // that a torn write never damages the unchanged bytes at the start of that block. So this method skips those bytes.
+  // Performs one write, but skips its leading bytes if the file already holds them. An append rewrites the file's last
+  // block, so the write begins with old data. The simulation assumes that a torn write never damages this old data.
+  // Skipping the old data keeps the simulated disk from tearing it.
   absl::Status WriteChangedBytes(const Write& write) const {
     const auto position = static_cast<uint64_t>(write.bytes.data() - buffer_.get());
     const bool is_aligned = (position | write.offset | write.bytes.size()) % kBlockBytes == 0;

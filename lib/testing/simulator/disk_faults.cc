@@ -75,7 +75,7 @@ bool DiskFaults::MayLose(int index) {
     // same node id would be mistaken for the original voter.
     const auto* voters = referee.history().VotersAsOf(referee.history().committed_end());
     if (voters == nullptr) return false;
-    lost = 0;  // a static voter that has rejoined no longer counts as lost
+    lost = 0;  // count again below, because a static voter may have rejoined after losing its disk
     for (int i = 0; i < target_.plan.config.voters; ++i) {
       const Cluster::Node& node = target_.cluster->At(i);
       const Voter* seat = voters->second.FindById(node.key.id);
@@ -90,8 +90,8 @@ bool DiskFaults::MayLose(int index) {
     return false;
   }
   const Replica& replica = referee.At(index);
-  // The disk must hold no uncommitted records: the leader could count them towards a commit before it learns of the
-  // loss.
+  // The disk must hold no uncommitted records. The replica may already have acknowledged them. Unaware of the loss, the
+  // leader would count that acknowledgement and commit records that a majority doesn't have.
   return replica.durable <= referee.history().committed_end() && referee.CommittedIsSafeWithout({replica.key});
 }
 

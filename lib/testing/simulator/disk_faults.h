@@ -2,9 +2,10 @@
 //
 // Injects disk faults. A disk may stall, fail, fill up, corrupt data, roll back to an earlier state, or be replaced.
 //
-// This class injects only faults that the library promises to survive, like TigerBeetle's "fault atlas".
+// This class injects only faults that the library promises to survive. TigerBeetle's "fault atlas" follows the same
+// idea.
 // Data is corrupted only where recovery can distinguish the corruption from a torn write. A disk is rolled back or
-// replaced only while a majority of the voters would still hold every committed record without that disk.
+// replaced only if that is safe: a majority of the voters must still hold every committed record afterwards.
 #ifndef QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 #define QUORATE_TESTING_SIMULATOR_DISK_FAULTS_H_
 

@@ -73,7 +73,8 @@ void LeaderChecks::CheckHeardMajority(Replica* replica) {
   }
 }
 
-// F-P11: records the offsets that a disk had acknowledged to each leader, just before the disk is rolled back.
+// F-P11: called just before the disk of replica `key` is rolled back. For each leader, stores the offset that the
+// replica had acknowledged to that leader.
 void LeaderChecks::NoteLoss(const ReplicaKey& key) {
   for (auto& [own, leader] : evidence_.replicas) {
     if (!leader->alive || leader->core == nullptr || leader->core->role() != ReplicaRole::kLeader) continue;
@@ -97,7 +98,8 @@ void LeaderChecks::CheckFenced(const Replica& leader, const Message& message) {
   const auto lost = leader.lost_acknowledged.find(message.to);
   const Replica* replica = evidence_.Find(message.to);
   if (lost == leader.lost_acknowledged.end() || replica == nullptr || leader.leads != answer.epoch) return;
-  // A response without records is allowed, because it may only ask the replica to prove its incarnation.
+  // A response without records is allowed. The leader may send such a response to check that the fetch came from the
+  // replica's current process.
   if (answer.error != PeerError::kNone || answer.batches.empty() || replica->durable >= lost->second ||
       !replica->alive || message.request_incarnation != replica->incarnation) {
     return;
@@ -332,7 +334,8 @@ void CommitChecks::CheckHighWatermark(Replica* replica, const raft::Core& core) 
                              high.value(), ", its log ends at ", core.log_end().end.value()));
   }
   replica->high_watermark = high;
-  // A leader that commits its own removal has stepped down by the end of the step (M-35).
+  // Also check a node that was the leader when this simulation step began. A leader that commits its own removal
+  // resigns within the same step (M-35).
   const bool led = replica->role == ReplicaRole::kLeader && core.epoch() == replica->leads;
   if (core.role() == ReplicaRole::kLeader || led) {
     CheckBacking(*replica, high);
@@ -466,8 +469,8 @@ void MembershipChecks::CheckNewVoters(const Replica& leader, const raft::Core& c
   }
 }
 
-// I-15: if two nodes could both become leader, every majority of one node's voter set must overlap every majority of
-// the other's. A node could become leader only if it has all committed records.
+// I-15: two nodes must never be able to win elections with disjoint majorities. The check compares the voter sets of
+// each pair of nodes that could become leader. A node could become leader only if it has all committed records.
 void MembershipChecks::CheckMajoritiesIntersect() {
   std::vector<const Replica*> able;
   for (const auto& [key, replica] : evidence_.replicas) {

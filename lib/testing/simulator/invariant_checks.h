@@ -45,7 +45,7 @@ struct Replica {
   int node = 0;
   ShadowLog log;
   Offset durable;   // the durable end of `log`, as its store reported
-  Offset on_disk;   // the log end on disk; a truncation lowers it only when the truncation completes
+  Offset on_disk;   // the log end on disk; unchanged while a truncation is still in flight
   Offset reset_to;  // a snapshot replaced the log up to here, so a crash may lose earlier records
   std::optional<ElectionState> persisted;
   std::map<Epoch, ReplicaKey> votes;  // the votes that the replica has sent, by epoch
@@ -109,7 +109,8 @@ struct Evidence {
 //
 // The invariant checks on votes, epochs and messages: I-01, I-02, I-03, I-06, I-12, I-16, I-29.
 
-// The invariant checks on leaders, and on the leaders that other replicas follow: I-01, I-12, I-16, I-26.
+// Checks the behavior of leaders, and checks that each follower follows the real leader of its epoch: I-01, I-12, I-16,
+// I-26.
 class LeaderChecks {
  public:
   explicit LeaderChecks(Evidence& evidence) : evidence_(evidence) {}
