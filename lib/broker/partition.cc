@@ -48,9 +48,9 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
                   "the leader lacks committed records from this offset on; this replica keeps them and doesn't follow");
     case Kind::kFollowerAhead:
       return line("leader_lacks_records", "follower",
-                  "the follower has committed records from this offset on that this replica lacks, so it stops "
-                  "leading; if no other replica takes over, stop this broker and run an unclean election, which gives "
-                  "up this replica's newer records");
+                  "this replica stops leading, because it lacks committed records that the follower has from this "
+                  "offset on; if no other replica takes over, stop this broker and run an unclean election, which "
+                  "gives up this replica's newer records");
     case Kind::kRepairStarted:
       return line("replica_repair_started", "leader", "this replica fetches its damaged ranges, and keeps the rest");
     case Kind::kRepairImpossible:
@@ -72,8 +72,8 @@ std::string DescribeDamage(absl::string_view topic, int32_t partition, const par
       " first_offset=", ranges.front().begin.value(), " last_offset=", ranges.back().end.value() - 1, " effect=\"",
       replica.assignment().replicas.size() <= 1
           ? "no other replica exists; the damaged records are lost, and consumers skip them"
-          : "consumers wait at the damaged records until another replica leads; followers that lack them "
-            "wait until every registered replica has reported whether it has them",
+          : "consumers wait at the damaged records until another replica leads; followers that lack these "
+            "records wait until every registered replica has reported whether it has a copy",
       "\"");
 }
 

@@ -377,7 +377,7 @@ absl::StatusOr<Producers> Producers::Decode(absl::string_view snapshot) {
   ByteReader bytes(body);
   const auto magic = bytes.Take<uint32_t>();
   if (magic != kFixedMagic && magic != kVarintMagic && magic != kPartialMagic)
-    return Damaged("has another format than this build reads");
+    return Damaged("has a format that this build can't read");
   SnapshotFieldReader in(magic != kFixedMagic, &bytes);
   PreviousFields previous;
   Producers table;
@@ -394,7 +394,7 @@ absl::StatusOr<Producers> Producers::Decode(absl::string_view snapshot) {
     producer.gaps = may_skip ? 0 : table.gaps_;
     producer.transaction_ms = producer.timestamp_ms = producer.last_seen_ms = in.Take<int64_t>(&previous.time);
     producer.transaction = Offset(in.Take<int64_t>());
-    if (producer.batches > kBatchesKept) return Damaged("has more batches of a producer than are kept");
+    if (producer.batches > kBatchesKept) return Damaged("lists too many batches for one producer");
     for (size_t batch = 0; batch < producer.batches; ++batch) {
       Sent& sent = producer.sent[batch];
       sent.first_sequence = in.Take<int32_t>();
@@ -425,7 +425,7 @@ absl::StatusOr<Producers> Producers::Decode(absl::string_view snapshot) {
       for (Offset* offset : {&hole.undecided_from, &hole.begin, &hole.end}) *offset = Offset(in.Take<int64_t>());
     }
   }
-  if (!bytes.AtEnd()) return Damaged("ends early or late");
+  if (!bytes.AtEnd()) return Damaged("is truncated or has extra bytes");
   return table;
 }
 

@@ -86,7 +86,7 @@ absl::Status CoordinatorLoad<Coordinator>::ReplayBatch(const wire::BatchHeader& 
   }
   if (reader.ok()) return absl::OkStatus();
   return MakeError(Reason::kCorruption, Outcome::kNotApplied,
-                   absl::StrCat("the batch at offset ", header.base_offset, " has a record that isn't whole"));
+                   absl::StrCat("the batch at offset ", header.base_offset, " has an incomplete record"));
 }
 
 template <typename Coordinator>
