@@ -12,5 +12,5 @@ quorate_room(client
           admin/reassignments.cc admin/security.cc admin/transactions.cc
   DEPENDS quorate::client_core quorate::requests)
 quorate_optimize_lightly(quorate_client)
-# Applications of releases 0.1 and 0.2 link quorate::requests for AdminClient.
+# Applications written for releases 0.1 and 0.2 get AdminClient by linking quorate::requests. This keeps them working.
 target_link_libraries(quorate_requests INTERFACE quorate::client)

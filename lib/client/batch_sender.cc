@@ -25,9 +25,9 @@ struct ProducerStamp {
   bool transactional = false;
 };
 
-// A batch of one partition's records. It encodes each record on arrival, and compresses the records once, before the
-// first attempt. Each retry sends a new copy of the bytes, because a broker in this process keeps the buffer and
-// modifies it in place.
+// A batch of one partition's records. Each record is encoded when it is added. The batch is compressed once, before the
+// first attempt to send it. Each retry sends a new copy of the bytes, because a broker in the same process keeps the
+// buffer and modifies it in place.
 class OutgoingBatch {
  public:
   OutgoingBatch(wire::Compression compression, Instant deadline)
@@ -55,8 +55,8 @@ class OutgoingBatch {
 
   // Returns the encoded batch for one attempt. No record can be added afterwards.
   std::shared_ptr<std::string> Encode(const ProducerStamp& stamp);
-  // Divides the records into batches of about `size` bytes. Two or more records always yield at least two batches. This
-  // batch can't be used afterwards.
+  // Divides the records into new batches of about `size` bytes. If there are at least two records, the result has at
+  // least two batches, even if all records would fit in `size`. This batch can't be used afterwards.
   std::vector<std::shared_ptr<OutgoingBatch>> Split(size_t size);
   // The records' callbacks, in their order.
   std::vector<Producer::Done>& callbacks() { return done_; }
@@ -93,8 +93,8 @@ std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
     header_.base_sequence = stamp.sequence;
     header_.crc = wire::CrcOf(header_, absl::string_view(*encoded_).substr(wire::kBatchHeaderBytes));
   }
-  // Rewrite the whole header. During an earlier attempt, a broker in this process may have changed more fields than
-  // just the base offset and leader epoch.
+  // Always rewrite the whole header. The bytes were copied from the previous attempt, and a broker in the same process
+  // may have changed any header field in them.
   wire::WriteBatchHeader(header_, encoded_->data());
   return encoded_;
 }
@@ -102,7 +102,7 @@ std::shared_ptr<std::string> OutgoingBatch::Encode(const ProducerStamp& stamp) {
 std::vector<std::shared_ptr<OutgoingBatch>> OutgoingBatch::Split(size_t size) {
   std::vector<std::shared_ptr<OutgoingBatch>> parts;
   std::string records = encoded_->substr(wire::kBatchHeaderBytes);
-  // This can't fail, because this batch compressed the records itself and knows their size.
+  // Decompression can't fail, because this object compressed the records itself and knows their original size.
   if (compression_ != wire::Compression::kNone) records = *wire::Decompress(compression_, records, size_);
   wire::RecordReader reader(records);
   for (size_t i = 0; i < done_.size(); ++i) {
@@ -125,20 +125,20 @@ std::vector<std::shared_ptr<OutgoingBatch>> OutgoingBatch::Split(size_t size) {
 struct BatchSender::Partition {
   std::string topic;
   int32_t index = 0;
-  std::deque<BatchPtr> waiting;  // the last batch accepts records while it has space
+  std::deque<BatchPtr> waiting;  // batches not yet sent; new records go into the last batch while it has space
   BatchPtr in_flight;
-  uint64_t turn = 0;           // numbers the batch in flight; a response with an older number is ignored
+  uint64_t turn = 0;           // incremented for each new batch in flight, so that late responses can be ignored
   ProducerStamp stamp;         // the producer id, epoch and sequence number for the next batch
   size_t batch_bytes_max = 0;  // halved when the topic refuses a batch as too large
 };
 
 namespace {
 
-constexpr absl::Duration kProduceTimeoutMax = absl::Seconds(30);  // request.timeout.ms
+constexpr absl::Duration kProduceTimeoutMax = absl::Seconds(30);  // Kafka's default request.timeout.ms
 constexpr size_t kBatchBytesMin = 1024;
 
-// Whether `error` means that the leader expected a different producer id, epoch or sequence. These errors prove that
-// the current leader doesn't have the batch, even if a former leader stored an earlier attempt.
+// Whether `error` means that the leader expected a different producer id, epoch or sequence. After such an error, the
+// current leader certainly doesn't have the batch. That is true even if a former leader stored an earlier attempt.
 bool IsProducerStateMismatch(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kUnknownProducerId;
@@ -191,7 +191,8 @@ BatchSender::Turn BatchSender::Append(const PartitionPtr& partition, const wire:
 }
 
 BatchSender::Turn BatchSender::StartNextLocked(const PartitionPtr& partition) {
-  ++partition->turn;  // ignore late responses to the previous batch, even if no other batch is waiting
+  // Increment the number even if no batch is waiting, so that late responses to the previous batch are ignored.
+  ++partition->turn;
   if (partition->waiting.empty()) return {};
   partition->in_flight = std::move(partition->waiting.front());
   partition->waiting.pop_front();
@@ -353,7 +354,8 @@ void BatchSender::OnResponse(const Turn& turn, const absl::StatusOr<wire::Produc
 
 void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
                           const wire::ProduceResponse::PartitionProduceResponse& result) {
-  // If an error response includes an offset, the leader did append the batch. The next leader may have the batch too.
+  // An error response with an offset means that the leader appended the batch before the error occurred. The batch may
+  // then survive, even if the leader changes.
   batch->may_be_stored |= result.base_offset >= 0;
   if (IsProducerStateMismatch(result.error_code) && options_.idempotence && options_.transactional_id.empty()) {
     batch->may_be_stored = false;
@@ -373,7 +375,8 @@ void BatchSender::OnError(const Turn& turn, OutgoingBatch* batch,
   Complete(turn, RecordError(result.error_code, batch->outcome(), message));
 }
 
-// Splits a batch after the leader has refused it as too large or partly invalid, so that the valid records get stored.
+// Splits a batch that the leader has refused, either for its size or because some records are invalid. The parts are
+// sent separately, so that the valid records still get stored.
 void BatchSender::Split(const Turn& turn, bool is_too_large) {
   Turn next;
   {
@@ -434,7 +437,7 @@ void BatchSender::ExpireLateBatches(Instant watched) {
   std::vector<Turn> late;
   {
     const MutexLock lock(mutex_);
-    if (watched != watched_) return;  // this timer is obsolete; WatchLocked has since set a timer that fires earlier
+    if (watched != watched_) return;  // a newer timer has replaced this timer
     watched_ = Instant::Infinite();
     Instant earliest = Instant::Infinite();
     for (const PartitionPtr& partition : partitions_) {

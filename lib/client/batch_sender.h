@@ -1,19 +1,20 @@
 // File: client/batch_sender.h
 //
-// Collects a producer's records in batches, and sends each batch to its partition's leader. A partition has one batch
-// in flight at a time, so retries keep the order. Records that arrive meanwhile form the next batch, without a linger
-// time.
+// Collects a producer's records in batches, and sends each batch to its partition's leader. A partition has only one
+// batch in flight at a time, so a retry can't reorder records. Records that arrive while a batch is in flight form the
+// next batch. There is no linger.ms.
 //
-// A retry carries the same producer id, epoch and sequence, so that the leader can detect duplicates. If a batch's
-// outcome is unknown, or the leader expects another sequence or epoch, the producer bumps its epoch for that partition
-// and restarts the sequence at 0 (KIP-360).
+// A retry carries the same producer id, epoch and sequence, so that the leader can detect duplicates. The producer
+// bumps a partition's epoch, and restarts its sequence at 0, in two cases (KIP-360). Either a batch has failed with an
+// unknown outcome, or the leader has rejected the batch's sequence or epoch.
 //
-// If a partition has no batch in flight, the thread that appends a record also compresses and sends the batch. The
-// node's worker thread compresses and sends the following batches. The thread that delivers the responses must not
-// spend time on compression, because it also writes the journal (the broker's write-ahead log).
+// If a partition has no batch in flight, the thread that appends a record also compresses and sends the batch. Batches
+// that had to wait are compressed and sent by the node's worker thread. They aren't sent directly from the response
+// callback, because that callback's thread also writes the journal (the broker's write-ahead log).
 //
-// Thread-safe. Only the thread that holds a batch's Turn (the permission to send it) may touch that batch's bytes. The
-// lock guards everything else. The lock is never held while the application is called or a request is sent.
+// Thread-safe. A Turn is the permission to send one batch, and only the thread that holds the Turn may touch the
+// batch's bytes. The mutex guards everything else. The mutex is never held while calling the application or sending a
+// request.
 #ifndef QUORATE_CLIENT_BATCH_SENDER_H_
 #define QUORATE_CLIENT_BATCH_SENDER_H_
 
@@ -43,8 +44,8 @@ class BufferBudget {
   [[nodiscard]] bool Fits(size_t bytes) const { return used_.load() + bytes <= max_; }
   void Charge(size_t bytes) { used_.fetch_add(bytes); }
   void Release(size_t bytes);
-  // Waits up to `timeout` until `bytes` fit and at least an eighth of the buffer is free. Without the second condition,
-  // every released record would cause a wake-up and a context switch.
+  // Waits up to `timeout` until there is space for `bytes`. It also waits until at least an eighth of the buffer is
+  // free. Otherwise every released record would wake the waiting thread, and cause a context switch.
   void AwaitSpace(size_t bytes, absl::Duration timeout);
 
  private:
@@ -89,8 +90,8 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   BufferBudget& budget() { return budget_; }
 
   PartitionPtr AddPartition(absl::string_view topic, int32_t index) QUORATE_EXCLUDES(mutex_);
-  // Encodes the record into the partition's newest batch. `bytes` is the record's charge against the budget. `deadline`
-  // is called only if the record starts a new batch.
+  // Encodes the record into the partition's newest batch. `bytes` is the amount that the caller has charged to the
+  // budget for this record. The function `deadline` is called only if the record starts a new batch.
   Turn Append(const PartitionPtr& partition, const wire::NewRecord& record, size_t bytes,
               absl::FunctionRef<Instant()> deadline, Producer::Done&& done) QUORATE_EXCLUDES(mutex_);
   void Send(const Turn& turn) QUORATE_EXCLUDES(mutex_);
@@ -98,10 +99,10 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   // Sets the producer id and epoch for a new transaction, and restarts all sequences. No record may be in flight.
   void SetTransactionalProducer(int64_t id, int16_t epoch) QUORATE_EXCLUDES(mutex_);
 
-  // Visits the callback of each partition's newest record, under the lock.
+  // Calls `visit` once per partition, with the callback of the partition's newest record. `visit` runs under the mutex.
   void ForEachLastCallback(absl::FunctionRef<void(Producer::Done*)> visit) QUORATE_EXCLUDES(mutex_);
-  // Fails all pending records with `cause`. It only queues their callbacks, so the caller must call
-  // CallbackQueue::Schedule. Nothing may be appended afterwards.
+  // Fails all pending records with `cause`. The records' callbacks are only queued, so the caller must then call
+  // CallbackQueue::Schedule to run them. Don't call Append after Close.
   void Close(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
 
  private:
@@ -115,8 +116,8 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   void SendOnWorker(const Turn& turn);
   void RetryLater(const Turn& turn);
   void Produce(const Turn& turn, const BatchPtr& batch, const TopicId& topic, NodeId leader, Instant now);
-  // Returns false if the producer has no id yet. In that case it requests an id, and queues the turn until the response
-  // arrives.
+  // Returns false if the producer has no producer id yet. In that case, it requests an id, and the turn's batch is sent
+  // once the id has arrived.
   bool HasProducerId(const Turn& turn);
   void OnProducerId(int64_t id);
   void BumpEpochLocked(Partition* partition) QUORATE_REQUIRES(mutex_);
@@ -137,7 +138,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<PartitionPtr> partitions_ QUORATE_GUARDED_BY(mutex_);
   int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;  // given to each partition that has no producer id yet
-  int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // a partition's epoch when it gets producer_id_
+  int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // the initial epoch of each partition
   bool requests_id_ QUORATE_GUARDED_BY(mutex_) = false;
   std::vector<Turn> waiting_for_id_ QUORATE_GUARDED_BY(mutex_);
   Instant watched_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();  // the deadline for which a timer is set

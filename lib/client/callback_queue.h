@@ -1,8 +1,10 @@
 // File: client/callback_queue.h
 //
-// A queue of application callbacks that are ready to run. They run one at a time, on the thread that the node uses for
-// application code. A producer or consumer that is being destroyed calls Drain. Drain runs the queued callbacks
-// immediately, while the objects that the callbacks use still exist.
+// A queue of application callbacks that are ready to run. The callbacks run one at a time, on the node's thread for
+// application code.
+//
+// The destructor of a producer or consumer calls Drain, which runs all queued callbacks immediately. No callback can
+// therefore run after the producer or consumer is gone.
 //
 //   struct Callback { void operator()() &&; };   // movable; runs the application's function
 //   auto callbacks = std::make_shared<CallbackQueue<Callback>>(node);
@@ -73,7 +75,7 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
     const absl::Status status = application_.Run(name, [this] {
       absl::Status failed;
       while (std::optional<Callback> callback = Next()) {
-        // A callback that throws doesn't keep the others from running.
+        // Catch each callback's exception separately, so that the remaining callbacks still run.
         failed.Update(quorum::Guarded("", [&] {
           std::move (*callback)();
           return absl::OkStatus();

@@ -27,20 +27,22 @@ namespace quorate::client {
 namespace {
 
 constexpr size_t kWaitingCallsMax = 1024;
-// A dying process may accept and reset connections for a while. So after a connection breaks, the client reconnects at
-// short intervals until kFastAttemptsAfterLoss has passed, and then with the normal backoff. The client stops trying
-// once an attempt succeeds, the peer refuses the connection, or kAttemptsAfterLoss has passed.
+// After a connection breaks, the client reconnects to find out whether the peer is down. A dying process may still
+// accept and reset connections for a while, so this can take several attempts. For the first kFastAttemptsAfterLoss,
+// the attempts follow each other quickly. Later attempts use the normal backoff. The attempts end when the client
+// connects, when the peer refuses the connection, or after kAttemptsAfterLoss.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
-// Every broker from Kafka 2.4 on supports this version.
+// The version of the first ApiVersions request. Every broker from Kafka 2.4 on supports it.
 constexpr int16_t kApiVersionsVersion = 3;
-// A TLS server responds to plaintext with an alert, whose first bytes look like a huge frame length. This limit rejects
-// that length. A valid first response (ApiVersions) is much smaller than the limit.
+// The size limit for a connection's first response. If a plaintext client connects to a TLS port, the server responds
+// with a TLS alert. The alert's first bytes look like a huge frame length, which this limit rejects. A valid first
+// response (ApiVersions) is much smaller than the limit.
 constexpr size_t kFirstResponseBytesMax = 1u << 20;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
-// Once this fraction of a SASL session's lifetime has passed, the next call logs in again.
+// The connection logs in again at the first call after this fraction of the SASL session's lifetime has passed.
 constexpr double kSessionUsedMax = 0.8;
 
 absl::Status Unreachable(Outcome outcome, absl::string_view why) {
@@ -56,7 +58,7 @@ absl::Status TlsFailure(absl::string_view why) {
 // ---- SASL login ----------------------------------------------------------------------------------------------
 
 constexpr int16_t kSaslHandshakeVersion = 1;
-// Login requests use correlation id 0, because the connection numbers ordinary requests from 1.
+// Login requests use correlation id 0. This can't collide with ordinary requests, whose ids start at 1.
 constexpr int32_t kLoginCorrelationId = 0;
 constexpr absl::Duration kSessionLifetimeMax = absl::Hours(24 * 365);
 
@@ -189,8 +191,8 @@ class ConnectionImpl final : public ClientConnection,
   void AwaitSetupResponseLocked() QUORATE_REQUIRES(mutex_);
   void ConnectLocked() QUORATE_REQUIRES(mutex_);
   void BackOffLocked() QUORATE_REQUIRES(mutex_);
-  // Sends the request. On an error, it moves `pending` into `*back`. The caller must then release the lock, and
-  // call `back->call.done` with the error.
+  // Sends the request in `pending`. If the request can't be sent, returns the error and moves `pending` into `*back`.
+  // The caller must then release the lock, and pass the error to `back->call.done`.
   absl::Status SendLocked(Pending pending, Pending* back) QUORATE_REQUIRES(mutex_);
   void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);
   static void Fail(Calls calls, const absl::Status& why);
@@ -213,7 +215,8 @@ class ConnectionImpl final : public ClientConnection,
   Instant login_due_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
   absl::Status login_failure_ QUORATE_GUARDED_BY(mutex_);  // set if stream_ is closing because the login failed
   Instant ready_since_ QUORATE_GUARDED_BY(mutex_);
-  // True while the connection is finding out whether the peer is down, after a disconnect or a call to CheckAlive.
+  // True while the client is reconnecting to find out whether the peer is down. A disconnect or a call to CheckAlive
+  // starts this check.
   bool lost_ QUORATE_GUARDED_BY(mutex_) = false;
   Instant lost_at_ QUORATE_GUARDED_BY(mutex_);
   bool gone_ QUORATE_GUARDED_BY(mutex_) = false;  // the peer refused the last connection attempt
@@ -279,7 +282,8 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
   absl::StatusOr<wire::ResponseFrame> response = absl::InternalError("");
   {
     const MutexLock lock(mutex_);
-    // During reauthentication, the calls that were already in flight get their responses before the login does.
+    // During reauthentication, responses still arrive in request order. So a frame is a login response only if no
+    // ordinary call is in flight.
     if (state_ == State::kReady && (login_ == nullptr || !in_flight_.empty())) {
       if (!in_flight_.empty()) {
         const Pending& first = in_flight_.front();
@@ -516,8 +520,8 @@ void ConnectionImpl::OnClosed(absl::Status why) {
 
 // ---- Deadlines -----------------------------------------------------------------------------------------------
 
-// All calls share one timer, which is set for the earliest deadline. Under load, the timer is thus rearmed once per
-// timeout period instead of once per call.
+// All calls share one timer, which is set for the earliest deadline. A new call rarely has the earliest deadline, so
+// most calls don't need to touch the timer.
 void ConnectionImpl::WatchLocked(Instant deadline) {
   if (stopped_ || deadline >= check_at_) return;
   thread_->Cancel(check_timer_);
@@ -565,7 +569,8 @@ void ConnectionImpl::Stop() {
   if (dial_ != nullptr) dial_->Cancel();
   if (stream_ != nullptr) stream_->Close(absl::CancelledError("this node is stopping"));
   while (dial_ != nullptr || stream_ != nullptr) closed_.Wait(mutex_);
-  // A callback may still be running on the I/O thread. Post a task behind that callback, and wait for the task.
+  // A callback may still be running on the I/O thread. To wait for the callback, post a task to the same thread and
+  // wait until the task has run.
   bool through = false;
   thread_->Post([this, &through] {
     const MutexLock inner(mutex_);

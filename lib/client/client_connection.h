@@ -4,13 +4,16 @@
 // pipelines calls. Responses arrive in the order of the calls. The connection logs in again before its SASL session
 // expires.
 //
-// A broken connection fails all its calls and reconnects at once. If the reconnect is refused, the broker is considered
-// down, and `on_gone` runs. Later attempts use a growing backoff. A call waits for the next attempt, and fails if that
-// attempt fails or the call's deadline passes. If a sent request times out, the connection closes, because the missing
-// response blocks all later responses.
+// When the connection breaks, it fails its calls in flight and reconnects at once. If the broker refuses the new
+// connection, the broker is considered down, and the callback `on_gone` runs. Later connection attempts use a growing
+// backoff.
 //
-// Thread-safe. The calling thread writes the request. `done` runs exactly once, mostly on the I/O thread, never with a
-// lock held.
+// A call that finds no open connection waits for the next connection attempt. The call fails if that attempt fails, or
+// if the call's deadline passes first. If a request times out after it was sent, the whole connection closes, because
+// the missing response would block all later responses.
+//
+// Thread-safe. The calling thread writes the request to the socket. A call's `done` callback runs exactly once, usually
+// on the I/O thread, and never while the connection's lock is held.
 #ifndef QUORATE_CLIENT_CLIENT_CONNECTION_H_
 #define QUORATE_CLIENT_CLIENT_CONNECTION_H_
 
@@ -45,7 +48,7 @@ struct Credentials {
 struct ClientConnectionOptions {
   // Returns the broker's current endpoint, or nullopt if it is unknown. Thread-safe; called before each attempt.
   std::function<std::optional<Endpoint>()> locate;
-  std::function<void()> on_gone;  // may be null
+  std::function<void()> on_gone;  // runs when the broker is found to be down; may be null
   std::string client_id;
   Credentials credentials = {};
   absl::Duration connect_timeout = absl::Seconds(2);
@@ -58,10 +61,11 @@ struct ClientConnectionOptions {
 
 struct ClientCall {
   const wire::Api* api = nullptr;
-  int16_t oldest = 0;          // the peer must support this version or a newer one
-  int16_t newest = INT16_MAX;  // the highest version to use; lower it if later versions change the request's meaning
+  int16_t oldest = 0;  // the peer must support this version or a newer one
+  // The highest version to use. Set it if newer versions of the API give the request another meaning.
+  int16_t newest = INT16_MAX;
   absl::Duration timeout;
-  // Encodes the whole frame, in the version that the header names. Runs once, unless the call fails first.
+  // Encodes the whole request frame, in the API version that the header specifies. It runs at most once.
   absl::AnyInvocable<std::vector<BufferSlice>(const wire::RequestHeader&) &&> encode;
 
   struct Response {
@@ -74,7 +78,8 @@ struct ClientCall {
 
 // Whether a call failed in the handshake: the peer accepted the connection, but didn't respond like a Kafka server.
 [[nodiscard]] bool IsHandshakeFailure(const absl::Status& status);
-// Whether a call failed because either side refused the other's certificate or login. A retry won't help.
+// Whether a call failed because a certificate or the login was refused, by the client or by the server. A retry won't
+// help.
 [[nodiscard]] bool IsSecurityFailure(const absl::Status& status);
 
 class ClientConnection {
@@ -82,8 +87,9 @@ class ClientConnection {
   static std::shared_ptr<ClientConnection> Make(net::IoThread* thread, ClientConnectionOptions options);
   virtual ~ClientConnection() = default;  // call Stop first
   virtual void Call(ClientCall call) = 0;
-  // Connects after the delay, unless already connected. Even an idle connection is useful, because it detects the
-  // broker's death. If `on_gone` has already run and the broker still refuses connections, `on_gone` runs again.
+  // Connects after the delay, unless already connected. A connection is useful even without calls, because it breaks
+  // when the broker dies and so reveals the failure. If the broker was down earlier and still refuses the connection,
+  // `on_gone` runs again.
   virtual void Connect(absl::Duration after) = 0;
   // Checks whether the broker is up by connecting to it, unless already connected. `on_gone` runs if the broker refuses
   // the connection.

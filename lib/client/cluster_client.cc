@@ -19,15 +19,15 @@ namespace quorate::client {
 namespace {
 
 constexpr absl::Duration kConnectTimeoutMax = absl::Seconds(4);
-// With several bootstrap servers, the client waits this long for a server's response before it tries the next server.
-// The limit doubles whenever all servers have been tried without a response. A slow server's connection setup continues
-// in the background, so a later attempt doesn't start from scratch.
+// If there are several bootstrap servers, the client at first waits only this long for each of them to respond. If none
+// responds, the client doubles the limit and tries them all again. A connection to a slow server continues to be set up
+// in the background, so the next attempt doesn't start from scratch.
 constexpr absl::Duration kFirstProbeMax = absl::Seconds(1);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
-constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // retry.backoff.ms
+constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // Kafka's default retry.backoff.ms
 constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps the backoff that a server suggests
-// After an error, the client retries only if at least this much time is left. With less time, the retry would only time
-// out. The threshold is capped at a quarter of the call's timeout.
+// After an error, the client retries only if at least this much time is left, because a later retry would just time
+// out. For a call with a short timeout, a quarter of that timeout is enough.
 constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
 // If a partition stays leaderless for this long, the client treats it as offline and returns the other partitions'
 // results. An ordinary leader election takes less time.
@@ -45,7 +45,7 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
     return condition == kOtherNode || condition == kPendingOperation || code == wire::kNotController;
   }
   if (MayTryAgain(error, effect != Effect::kOnce, {kOtherNode, kNeverThisNode, kQueueSpace})) return true;
-  // A read or a validate-only request reports any other error at once, even a temporary one.
+  // For a read or a validate-only request, all remaining errors go to the caller at once, even if they are temporary.
   if (effect == Effect::kNone) return false;
   if (MayTryAgain(error, effect == Effect::kIdempotent, {kPendingOperation})) return true;
   // An idempotent change is retried after a timeout, because it may need more time than a single attempt allows.
@@ -60,15 +60,16 @@ absl::Status Explain(const Endpoint& server, const absl::Status& error) {
   return MakeError(DetailOf(error).value_or(StatusDetail()), absl::StrCat(error.message(), hint));
 }
 
-// ClientConnection reports a refused certificate as kUnreachable. Return kRefused instead, because the server is up.
+// Builds the error for a refused login or certificate. ClientConnection reports a refused certificate as kUnreachable.
+// This function changes the reason to kRefused, because the server is up.
 absl::Status ExplainRefusal(const Endpoint& server, const absl::Status& error) {
   if (security::IsLoginFailure(error)) return WithContext(server.Address(), error);
   const absl::Status refusal = MakeError(Reason::kRefused, Outcome::kNotApplied, error.message());
   return absl::StrContains(error.message(), server.Address()) ? refusal : WithContext(server.Address(), refusal);
 }
 
-// Combines the servers' errors into one. Errors from servers that responded come first, because they say more than
-// "unreachable".
+// Combines the errors from all servers into one error. "Unreachable" errors are listed last, because they are the least
+// informative.
 absl::Status GiveUp(const std::vector<absl::Status>& errors, const Deadline& deadline, bool retried) {
   std::vector<absl::Status> distinct;
   for (const absl::Status& error : errors) {
@@ -112,7 +113,7 @@ std::map<NodeId, Server> BrokersOf(const wire::MetadataResponse& metadata, Insta
   return brokers;
 }
 
-// Maps each partition of the response's only topic to its leader and leader epoch.
+// Maps each partition index to the partition's leader and leader epoch. `metadata` must describe a single topic.
 std::map<int32_t, std::pair<int32_t, int32_t>> LeadersOf(const wire::MetadataResponse& metadata) {
   std::map<int32_t, std::pair<int32_t, int32_t>> leaders;
   for (const wire::MetadataResponse::Topic& topic : metadata.topics) {
@@ -123,7 +124,8 @@ std::map<int32_t, std::pair<int32_t, int32_t>> LeadersOf(const wire::MetadataRes
   return leaders;
 }
 
-// Returns false only if the response proves that `broker` leads no partition of the response's only topic.
+// Whether `broker` may lead a partition of the topic in `metadata`, which must describe a single topic. If in doubt,
+// returns true: for example, if a partition has no leader.
 bool MayLead(const wire::MetadataResponse& metadata, NodeId broker) {
   if (metadata.topics.empty()) return true;
   const wire::MetadataResponse::Topic& topic = metadata.topics.front();
@@ -288,7 +290,8 @@ absl::StatusOr<ClusterClient::Statuses<Key>> ClusterClient::Scatter(const std::v
     for (const auto& [id, batch] : batches) {
       if (!batch.second.empty()) send_batch(batch.first, batch.second);
     }
-    // This error only makes Retry run another attempt. Each key's real status is in `statuses`.
+    // If keys remain, return an arbitrary retriable error, so that Retry() runs another attempt. Each key's real status
+    // is in `statuses`.
     return pending.empty() ? absl::OkStatus() : KafkaStatus(wire::kLeaderNotAvailable);
   };
   if (pending.empty()) return statuses;
@@ -324,9 +327,11 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
     return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
   };
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
-    // Give each broker only a part of the timeout. A hung broker stays in this list until it is fenced, but its
-    // partitions move to other brokers much sooner. Also query a broker that seems to lead no partition, because the
-    // bootstrap server's metadata may lag.
+    // Give each broker only a part of the timeout, so that a hung broker doesn't use up all of it. A hung broker loses
+    // its partitions long before it is fenced and disappears from this list.
+    //
+    // A broker that seems to lead no partition is queried too, because the bootstrap server's metadata may be out of
+    // date.
     const bool may_lead = MayLead(*before, id);
     Server limited = broker;
     const absl::Duration share = may_lead ? timeout_ / 3 : std::min(timeout_ / 3, kFirstProbeMax);

@@ -1,13 +1,13 @@
 // File: client/cluster_client.h
 //
-// Sends admin requests to a cluster. It finds the server that the request's Route selects, such as the controller or a
-// partition's leader. If a failed request is safe to repeat, the client retries with backoff until the deadline.
+// Sends admin requests to a cluster. Each request has a Route, which names its destination, such as the controller or a
+// partition's leader. If a request fails and is safe to repeat, the client retries it with backoff until the deadline.
 //
 //   auto response = cluster->Send<wire::UpdateFeaturesResponse>(request, Route::Controller(), Effect::kIdempotent);
 //
-// Each attempt looks up the request's destination on a bootstrap server. The first attempt uses the server that
-// responded last, and each retry uses the next server. The client caches no metadata, so a retry notices when a leader
-// has moved.
+// Each attempt asks a bootstrap server where the destination is. The first attempt asks the bootstrap server that
+// responded most recently, and each retry asks the next server in the list. The client caches no metadata, so a retry
+// notices when a leader has moved.
 //
 // Thread-safe. Calls block.
 #ifndef QUORATE_CLIENT_CLUSTER_CLIENT_H_
@@ -59,7 +59,7 @@ struct Route {
     accepts_rpc = true;
     return std::move(*this);
   }
-  // Tries each server once.
+  // Makes the client give up after it has tried each server once.
   [[nodiscard]] Route Once() && {
     retries = false;
     return std::move(*this);
@@ -87,7 +87,8 @@ class ClusterClient {
  public:
   template <typename Key>
   using Statuses = std::map<Key, absl::Status>;
-  // Sends one request about these keys, and returns the outcome for each.
+  // A function that sends one request about several keys, and returns a status for each key. A key is a partition, a
+  // group id or a transactional id.
   template <typename Key>
   using SendBatch = absl::FunctionRef<absl::StatusOr<Statuses<Key>>(const Server&, const std::vector<Key>&)>;
 
@@ -106,8 +107,8 @@ class ClusterClient {
     });
   }
 
-  // Retry and Run call `attempt` with the same routing and retries as Send. The function `attempt` may send several
-  // requests or check nested error codes.
+  // Retry() and Run() choose a server and retry in the same way as Send(), but they call `attempt` instead of sending a
+  // fixed request. Use them if one attempt consists of several requests, or must check error codes inside the response.
   absl::Status Retry(const Route& route, Effect effect, const Deadline& deadline,
                      absl::FunctionRef<absl::Status(const Server&)> attempt);
   template <typename Result>
@@ -122,17 +123,17 @@ class ClusterClient {
     return result;
   }
 
-  // These two functions group the keys (partitions or ids) by leader or coordinator, and call `send` for each group.
-  // They retry the keys that had a transient error. The result has a status for every key. The call as a whole fails
-  // only if no bootstrap server responds.
+  // These two functions group the partitions by leader, or the ids by coordinator. They then call `send` for each
+  // leader or coordinator. Partitions and ids that get a transient error are sent again. The result has a status for
+  // every partition or id. The call as a whole fails only if no bootstrap server responds.
   absl::StatusOr<Statuses<TopicPartition>> SendToLeaders(const std::vector<TopicPartition>& partitions, Effect effect,
                                                          SendBatch<TopicPartition> send);
   absl::StatusOr<Statuses<std::string>> SendToCoordinators(CoordinatorType type, const std::vector<std::string>& keys,
                                                            Effect effect, SendBatch<std::string> send);
 
-  // Calls `list` for each unfenced broker. `list` fetches the groups or transactions that the broker coordinates. If a
-  // partition of __consumer_offsets or __transaction_state changes its leader meanwhile, the listing may miss that
-  // partition's entries. In that case this function returns a retriable error.
+  // Calls `list` once for each unfenced broker. The function `list` is expected to fetch the groups or transactions
+  // that the broker coordinates. If a partition of __consumer_offsets or __transaction_state gets a new leader between
+  // those calls, the combined result may be incomplete. ForEachCoordinator detects this, and returns a retriable error.
   absl::Status ForEachCoordinator(const Server& bootstrap, CoordinatorType type,
                                   absl::FunctionRef<absl::Status(const Server&)> list);
 

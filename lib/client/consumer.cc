@@ -1,7 +1,8 @@
-// The implementation of Consumer. Read() sends one fetch, and decodes the response on the thread that runs the
-// application's callbacks. Poll() takes records from the Prefetcher. If the consumer has subscribed, Poll() first
-// applies the rebalances that GroupMember has reported. The assignment therefore never changes while the application is
-// processing records.
+// The implementation of Consumer. Read() sends one fetch, and decodes the response on the node's thread for application
+// callbacks. Poll() takes records from the Prefetcher.
+//
+// If the consumer has subscribed to topics, GroupMember takes part in the group's rebalances in the background. A new
+// assignment takes effect only inside Poll(), so it never changes while the application is processing records.
 #include "quorate/consumer.h"
 
 #include <algorithm>
@@ -105,8 +106,8 @@ class ConsumerCore final : public LocalNode::Client, public std::enable_shared_f
   Mutex mutex_;                                     // lock it before the prefetcher's mutex
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the consumer is closed
   SubscriptionPtr subscription_ QUORATE_GUARDED_BY(mutex_);
-  // The member id and generation under which the application got its latest partitions. Each commit includes both
-  // values, so that the coordinator can refuse a stale commit after a rebalance.
+  // The consumer's member id and generation at the time of its latest assignment. Each commit includes both values, so
+  // that the coordinator can refuse a stale commit after a rebalance.
   Membership membership_ QUORATE_GUARDED_BY(mutex_);
   bool owns_partitions_ QUORATE_GUARDED_BY(mutex_) = false;  // true from on_assigned until on_revoked begins
   bool serves_group_ QUORATE_GUARDED_BY(mutex_) = false;     // a thread is inside ServeGroup
@@ -217,8 +218,8 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
     membership_ = {};
     prefetcher_->Assign({});
   }
-  // The wait below ends when `token` is destroyed. That happens when LeaveGroup completes, or when the node stops and
-  // drops the task that holds the token.
+  // Wait until the member has left the group, which the deleter of `token` signals. The token is destroyed when
+  // LeaveGroup completes. It is also destroyed if the node stops and drops its tasks.
   const auto left = std::make_shared<std::promise<void>>();
   const std::future<void> future = left->get_future();
   std::shared_ptr<void> token(nullptr, [left](void*) { left->set_value(); });
@@ -324,7 +325,7 @@ absl::Status ConsumerCore::OnRevoked(const SubscriptionPtr& subscription, bool l
 }
 
 void ConsumerCore::Close(const absl::Status& cause) {
-  SubscriptionPtr subscription;  // holds the application's callbacks, so that they are destroyed after unlocking
+  SubscriptionPtr subscription;  // keeps the application's callbacks alive until the mutex is released
   {
     const MutexLock lock(mutex_);
     closed_.Update(cause);

@@ -13,7 +13,8 @@ namespace {
 
 constexpr absl::Duration kCoordinatorRetryInterval = absl::Milliseconds(10);
 constexpr absl::Duration kCoordinatorAttemptMax = absl::Seconds(10);
-constexpr absl::Duration kLastAttemptMax = absl::Seconds(15);  // how far the last attempt may overrun the deadline
+// A call may take this much longer than commit_timeout, so that its last attempt has time to finish.
+constexpr absl::Duration kLastAttemptMax = absl::Seconds(15);
 
 template <typename Topics>
 wire::ErrorCode FirstPartitionError(const Topics& topics) {
@@ -35,8 +36,8 @@ wire::ErrorCode FirstError(const wire::OffsetFetchResponse& response) {
   return response.error_code;
 }
 
-// Whether this node's metadata has every topic in the commit. If so, UNKNOWN_TOPIC_ID only means that the coordinator's
-// metadata is out of date.
+// Whether this node's metadata has every topic in the commit request. If it does, an UNKNOWN_TOPIC_ID error from the
+// coordinator only means that the coordinator's metadata is out of date.
 bool KnowsTopics(LocalNode& node, const wire::OffsetCommitRequest& request) {
   const std::optional<NodeView> view = node.View();
   return view.has_value() && std::all_of(request.topics.begin(), request.topics.end(), [&](const auto& topic) {
@@ -89,7 +90,8 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Requ
   LocalNode::Done<Response> done_;
 };
 
-// Maps each topic name to the indexes at which the topic appears in the application's list of partitions.
+// Maps each topic name to the positions of that topic's entries in a list of partitions. For example, the list [a-0,
+// b-0, a-1] gives {a: [0, 2], b: [1]}.
 using IndexesByTopic = std::map<std::string, std::vector<size_t>>;
 
 IndexesByTopic IndexByTopic(const std::vector<TopicPartition>& partitions) {
@@ -181,7 +183,7 @@ void ConsumerOffsets::AutoCommit(const Positions& positions, const Membership& m
 void ConsumerOffsets::Enqueue(QueuedCommit commit, const Positions& positions, const Membership& member,
                               const TopicIds& topics) {
   const std::optional<NodeView> view = node_->View();
-  if (!view.has_value()) return;  // the stopping node has already failed the call
+  if (!view.has_value()) return;  // the node has stopped, and has already failed the call
   commit.deadline = view->now + options_.commit_timeout;
   commit.request.group_id = options_.group_id;
   commit.request.generation_id_or_member_epoch = member.generation;

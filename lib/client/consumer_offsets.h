@@ -1,9 +1,8 @@
 // File: client/consumer_offsets.h
 //
 // Sends a consumer's OffsetCommit and OffsetFetch requests to the group coordinator. Commits run one at a time, so a
-// retried commit never overwrites a later commit. Transient errors are retried until commit_timeout. For example,
-// __consumer_offsets may not exist yet, the partition that stores the group's offsets may have no leader, or the
-// coordinator may still be loading.
+// retried commit never overwrites a later commit. Transient errors are retried until commit_timeout has passed. They
+// occur, for example, while __consumer_offsets is being created, or while the coordinator is moving or loading.
 //
 // Thread-safe.
 #ifndef QUORATE_CLIENT_CONSUMER_OFFSETS_H_
@@ -39,15 +38,15 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
       : node_(std::move(node)), options_(std::move(options)), calls_(std::move(calls)) {}
 
   void Commit(const Positions& positions, const Membership& member, const TopicIds& topics, Consumer::CommitDone done);
-  // Commits without a callback, and continues even after Close. A failure is ignored, because the next commit carries
-  // newer offsets anyway.
+  // Commits without a callback. The commit is still sent if the consumer is closed in the meantime. A failure is
+  // ignored, because the next commit carries newer offsets anyway.
   void AutoCommit(const Positions& positions, const Membership& member, const TopicIds& topics);
   // Runs `task` after all earlier commits have ended. The task may run on any thread, and is dropped if the node stops
   // first.
   void AfterCommits(Task task);
   [[nodiscard]] bool IsCommitting();
   void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
-  // Drops the application's queued commits. Call it after PendingCalls::Close.
+  // Drops the queued commits that came from Commit(). Call PendingCalls::Close first, which fails their callbacks.
   void Close() { StartNextCommit(); }
 
  private:

@@ -87,8 +87,9 @@ LocalNode::Done<Result> GroupMember::Then(void (GroupMember::*handle)(const absl
   return [self = shared_from_this(), attempt = attempt_, handle](absl::StatusOr<Result> result) {
     self->node_->Post([self, attempt, handle, result = std::move(result)] {
       if (self->attempt_ == attempt) return ((*self).*handle)(result);
-      // If Leave was called while JoinGroup was in flight, the coordinator may have just assigned a new member id. Send
-      // LeaveGroup for that id, or the next rebalance would wait for a member that is gone.
+      // Leave may have been called while this JoinGroup was in flight. The coordinator may then have assigned a member
+      // id that Leave didn't know about. Send LeaveGroup for that id, so that the next rebalance doesn't wait for this
+      // member.
       if constexpr (std::is_same_v<Result, wire::JoinGroupResponse>) {
         if (self->has_left_ && result.ok()) self->SendLeave(result->member_id, Instant(), nullptr);
       }
@@ -271,8 +272,8 @@ void GroupMember::SendLeave(const std::string& member_id, Instant deadline, std:
 
 namespace {
 
-// The version of the subscription and assignment formats. Later versions only append fields that eager rebalancing
-// doesn't need.
+// The version of the subscription and assignment formats. Version 0 is enough, because eager rebalancing needs none of
+// the fields that later versions add.
 constexpr int16_t kConsumerProtocolVersion = 0;
 constexpr int32_t kNoUserData = -1;
 

@@ -1,7 +1,8 @@
 // File: client/group_member.h
 //
-// A consumer's membership in a classic group, with eager rebalances. The member joins, assigns the partitions if it is
-// the leader, fetches the committed offsets, and sends heartbeats. The consumer polls for the results with TakeEvent:
+// A consumer's membership in a classic group, with eager rebalances. The member joins the group, and computes the
+// assignment if it is the group's leader. It then fetches the committed offsets, and sends heartbeats. The consumer
+// learns of the results by calling TakeEvent:
 //
 //   Join → JoinGroup → SyncGroup → OffsetFetch → kAssigned … kRevoked or kLost → Join …
 //
@@ -41,7 +42,7 @@ struct GroupEvent {
 
 class GroupMember : public std::enable_shared_from_this<GroupMember> {
  public:
-  // `on_event` runs on the worker whenever there is a new event.
+  // `on_event` runs on the node's worker thread whenever a new event is ready for TakeEvent.
   GroupMember(std::shared_ptr<LocalNode> node, ConsumerOptions options, const std::vector<std::string>& topics,
               std::function<void()> on_event)
       : node_(std::move(node)),
@@ -51,10 +52,10 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
 
   // Call it once at the start, and once after each kRevoked or kLost.
   void Join();
-  // Leaves the group permanently. The member releases `token` when the coordinator responds or the member gives up. To
-  // wait for that moment, the caller waits for the token's destruction.
+  // Leaves the group permanently. The member holds `token` until the coordinator has responded to LeaveGroup, or until
+  // the member stops retrying. The caller can therefore use the token's deleter to learn when the member has left.
   void Leave(std::shared_ptr<void> token);
-  // Call it whenever the application polls. It restarts max_poll_interval.
+  // Call it whenever the application polls. If max_poll_interval passes without a call, the member leaves the group.
   void OnPoll();
   std::optional<GroupEvent> TakeEvent();
 
@@ -63,8 +64,9 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   using TopicShapes = std::map<std::string, std::pair<TopicId, int32_t>>;
   using Step = void (GroupMember::*)();
 
-  // After, Then and Send arrange for `step` or `handle` to run later on the worker thread. The call is skipped if
-  // `attempt_` has changed by then.
+  // After() runs `step` after a delay. Then() wraps `handle` in a callback. Send() sends a request, and passes the
+  // response to `handle`. In all three cases, the function runs on the worker thread, and only if `attempt_` has not
+  // changed in the meantime.
   void After(absl::Duration delay, Step step);
   template <typename Result>
   LocalNode::Done<Result> Then(void (GroupMember::*handle)(const absl::StatusOr<Result>&));
@@ -93,10 +95,12 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   bool has_left_ = false;
   Membership membership_;
   std::vector<TopicPartition> partitions_;
-  bool owns_ = false;          // kAssigned was reported, and Join hasn't been called since
-  bool revokes_ = false;       // kRevoked or kLost was reported since the last Join
-  TopicShapes assigned_from_;  // the topics at the time of the last assignment; empty unless this member is the leader
-  Instant last_response_;      // the time of the last response that kept the session alive
+  bool owns_ = false;     // kAssigned was reported, and Join hasn't been called since
+  bool revokes_ = false;  // kRevoked or kLost was reported since the last Join
+  // The topics' ids and partition counts when this member last computed the group's assignment. Empty unless this
+  // member is the group's leader.
+  TopicShapes assigned_from_;
+  Instant last_response_;  // the time of the last response that kept the session alive
 
   Mutex mutex_;
   std::deque<GroupEvent> events_ QUORATE_GUARDED_BY(mutex_);  // at most one of each kind

@@ -1,13 +1,14 @@
 // File: client/local_node.h
 //
-// The interface through which Producer and Consumer use the quorate node in their own process. A request for this
-// node's own broker is a function call, without a socket or an encoding. A request for another broker goes over the
-// node's connection to that broker.
+// The interface through which Producer and Consumer use the quorate node in their own process. A request to this node's
+// own broker is a plain function call, so it is neither serialized nor sent over a socket. A request to another broker
+// goes over the node's connection to that broker.
 //
 // A producer or consumer may outlive its node. When the node stops, it closes all its producers and consumers. From
 // then on, View and Now return nullopt, tasks are dropped, and requests fail with kShuttingDown.
 //
-// Thread-safe. A request's `done` runs once, on any thread, perhaps inside the call, and must not block.
+// Thread-safe. A request's `done` callback runs once, and must not block. It may run on any thread, even before the
+// method that sent the request has returned.
 #ifndef QUORATE_CLIENT_LOCAL_NODE_H_
 #define QUORATE_CLIENT_LOCAL_NODE_H_
 
@@ -31,7 +32,7 @@
 
 namespace quorate::client {
 
-// A client waits this much longer for a response than the timeout that it has put in the request.
+// Extra time that a client waits for a response, beyond the timeout that the request gives to the broker.
 inline constexpr absl::Duration kResponseGrace = absl::Seconds(5);
 
 // The node's time and metadata at one moment.
@@ -65,17 +66,19 @@ class LocalNode {
   [[nodiscard]] virtual bool auto_creates_topics() const = 0;
   virtual std::optional<NodeView> View() = 0;
   virtual std::optional<Instant> Now() = 0;
-  // clock() and image() (the current metadata) are cheaper than View, so they can be called for every record. The node
-  // may be destroyed once Client::Close returns. Close must therefore wait until no thread uses clock() or image().
+  // clock() returns the node's clock, and image() returns the current metadata. Both are cheaper than View, so a client
+  // can call them for every record. Unlike View, they are valid only while the node exists, and the node may be
+  // destroyed as soon as Client::Close returns. Client::Close must therefore wait until no thread is using either of
+  // them.
   virtual Clock& clock() = 0;
   virtual MetadataImagePtr image() = 0;
 
-  // These run a task on the node's worker thread. That keeps the work off the application's thread, and off the thread
-  // that writes the journal (the write-ahead log).
+  // These three methods run a task on the node's worker thread. Clients use them to keep work off the application's
+  // thread, and off the thread that writes the journal (the write-ahead log).
   virtual void Post(Task task) = 0;
   virtual void PostAt(Instant when, Task task) = 0;
   virtual void PostAfter(absl::Duration delay, Task task) = 0;
-  // Runs `call` on the thread for application code, or on the calling thread once the node has stopped.
+  // Runs `call` on the node's thread for application code. If the node has stopped, runs `call` on the calling thread.
   virtual void CallApplication(Task call) = 0;
   [[nodiscard]] virtual bool IsInApplication() = 0;
   // Whether the calling thread can safely wait for the node. Returns true if the node has threads of its own, and the
@@ -86,7 +89,8 @@ class LocalNode {
   // Auto-creates a topic, just as when a Kafka client requests a topic that doesn't exist.
   virtual void CreateTopic(std::string name, absl::AnyInvocable<void(absl::Status) &&> done) = 0;
   virtual void InitProducerId(wire::InitProducerIdRequest request, Done<wire::InitProducerIdResponse> done) = 0;
-  // `records` owns the bytes that the request points into. A request with acks=0 gets a response, too.
+  // `request` doesn't own its record bytes, so `records` keeps them alive. Unlike in Kafka's protocol, a request with
+  // acks=0 also gets a response.
   virtual void Produce(NodeId broker, wire::ProduceRequest request, std::shared_ptr<const void> records,
                        Instant deadline, Done<wire::ProduceResponse> done) = 0;
   virtual void Fetch(NodeId broker, wire::FetchRequest request, Done<wire::FetchResponse> done) = 0;

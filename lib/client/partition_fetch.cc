@@ -20,7 +20,9 @@ namespace {
 constexpr absl::Duration kFetchWaitMax = absl::Minutes(5);
 constexpr absl::Duration kFetchRetryInterval = absl::Milliseconds(10);
 constexpr int32_t kListOffsetsTimeoutMs = 5000;
-constexpr absl::Duration kRemoteWaitMax = absl::Seconds(1);  // short, because a broker caps how many fetches wait
+// The longest wait of a single fetch at another broker. It is short, because a broker limits how many fetches may wait
+// at the same time.
+constexpr absl::Duration kRemoteWaitMax = absl::Seconds(1);
 
 int64_t TimestampOf(const ReadFrom& from) {
   switch (from.kind()) {
@@ -55,7 +57,7 @@ class PartitionFetch : public std::enable_shared_from_this<PartitionFetch> {
   const FetchParams params_;
   LocalNode::Done<RawRecords> done_;
   Instant deadline_ = Instant::Infinite();       // set by the first attempt
-  Instant missing_until_ = Instant::Infinite();  // set when the partition is first found missing
+  Instant missing_until_ = Instant::Infinite();  // when to stop waiting for a partition that doesn't exist
   Offset offset_ = kNoOffset;                    // the first offset to fetch; kNoOffset until ListOffsets returns it
   TopicId topic_;
   NodeId leader_ = kNoNode;
@@ -179,7 +181,8 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
   if (data.error_code != wire::kNone) {
     return Fail(data.error_code, absl::StrCat("nothing can be read at offset ", offset_.value()));
   }
-  // A remote fetch waits at most kRemoteWaitMax, so repeat it until the consumer's deadline.
+  // The other broker had no records, but it waited for at most kRemoteWaitMax. Fetch again if the caller's deadline
+  // hasn't passed yet.
   if (!is_local_ && data.records.empty() && node_->Now().value_or(deadline_) < deadline_) {
     return node_->Post([self = shared_from_this()] { self->Attempt(); });
   }
@@ -204,7 +207,9 @@ class AbortedTransactions {
     return batch.is_transactional() && producers_.contains(batch.producer_id);
   }
   void OnMarker(const wire::BatchHeader& marker) {
-    AdvanceTo(marker);  // the marker may be the transaction's only batch in this response
+    // Advance first. Otherwise, if this response has the marker but none of the transaction's records, the transaction
+    // would be added to `producers_` after it has already ended.
+    AdvanceTo(marker);
     producers_.erase(marker.producer_id);
   }
 

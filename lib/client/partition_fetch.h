@@ -1,9 +1,11 @@
 // File: client/partition_fetch.h
 //
-// Fetches records of one partition, from the replica on this node or else from the leader, and decodes them. If the
-// start position is the beginning, the end or a time, a ListOffsets request to the leader first turns it into an
-// offset. After a transient error, such as a leader election, the fetch is retried until `wait_max` has passed. Calls
-// may come from any thread.
+// Fetches and decodes the records of one partition. The fetch reads the replica on this node if there is one, and
+// otherwise goes to the leader. The start position may be an offset, the beginning, the end or a time. The last three
+// are first resolved to an offset, with a ListOffsets request to the leader. After a transient error, such as a leader
+// election, the fetch is retried until `wait_max` has passed.
+//
+// Any thread may call the functions.
 #ifndef QUORATE_CLIENT_PARTITION_FETCH_H_
 #define QUORATE_CLIENT_PARTITION_FETCH_H_
 
@@ -24,12 +26,12 @@ struct FetchParams {
   int32_t bytes_max = 0;
   absl::Duration wait_max;
   bool read_committed = false;
-  // The id of the topic that `from` refers to. Zero accepts any topic with the right name. If the topic has been
-  // re-created with another id, `follows_new_topic` decides what happens. If true, the fetch begins at offset 0 of the
-  // new topic. If false, it fails with OFFSET_OUT_OF_RANGE.
+  // `topic` is the id of the topic that `from` refers to, or zero to accept any topic with the right name.
+  // `follows_new_topic` matters if the topic has been deleted and re-created with another id. If it is true, the fetch
+  // begins at offset 0 of the new topic. If it is false, the fetch fails with OFFSET_OUT_OF_RANGE.
   TopicId topic = {};
   bool follows_new_topic = true;
-  bool offset_only = false;                                // look up the first offset, and fetch no records
+  bool offset_only = false;                                // only resolve `from` to an offset; fetch no records
   absl::Duration missing_wait = absl::InfiniteDuration();  // how long to wait for a partition that doesn't exist
 };
 
@@ -41,17 +43,17 @@ struct RawRecords {
   TopicId topic = {};
 };
 
-// Whether the partition doesn't exist. Returns false until the node has joined its cluster, because the node's metadata
-// may be incomplete before then.
+// Returns true if the partition is known not to exist. Always returns false until the node has joined its cluster,
+// because the node's metadata may be incomplete before then.
 bool IsMissing(const NodeView& view, NodeId self, const TopicPartition& partition);
 
-// `done` runs on any thread, perhaps inside the call, and must not block. It runs once, unless the node stops first. If
-// the disk hangs, `done` may run long after `wait_max`.
+// Starts a fetch. `done` runs once, unless the node stops first, and must not block. It may run on any thread, even
+// before FetchPartition returns. If the disk hangs, `done` may run long after `wait_max`.
 void FetchPartition(std::shared_ptr<LocalNode> node, FetchParams params, LocalNode::Done<RawRecords> done);
 
-// Checks and decompresses the batches, and leaves out control batches and the records of aborted transactions (K-F5).
-// It reads from disk if the response refers to a file. It stops at a corrupt batch, and returns the records before that
-// batch. It fails with kCorruption only if the first batch is corrupt.
+// Verifies and decompresses the batches. Control batches and the records of aborted transactions are left out (K-F5).
+// If the response refers to a file, the function reads from disk. Decoding stops at the first corrupt batch, and the
+// records before that batch are returned. If the very first batch is corrupt, the function fails with kCorruption.
 absl::StatusOr<FetchedRecords> DecodeRecords(const RawRecords& raw);
 
 }  // namespace quorate::client

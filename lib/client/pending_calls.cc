@@ -62,7 +62,7 @@ void PendingCalls::ExpireLateCalls(Instant watched) {
   if (!now.has_value()) return;
   {
     const MutexLock lock(mutex_);
-    if (watched != watched_) return;  // this timer is obsolete; WatchLocked has since set a timer that fires earlier
+    if (watched != watched_) return;  // a newer timer has replaced this timer
     watched_ = Instant::Infinite();
     Instant earliest = Instant::Infinite();
     for (auto call = calls_.begin(); call != calls_.end();) {

@@ -30,7 +30,8 @@ class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
   uint64_t Add(absl::Duration timeout, OnFailure fail);
   // Runs `callback` to give the application the result. Does nothing if call `id` has already completed.
   void Complete(uint64_t id, Task callback);
-  // Runs `callback` to report an error for a call that was rejected before Add.
+  // Runs `callback`, which reports an error to the application. Use it for a call that is refused without being
+  // registered, for example because of invalid arguments.
   void Refuse(Task callback) { callbacks_->Add(std::move(callback)); }
   [[nodiscard]] bool IsPending(uint64_t id);
   // Fails all current and later calls.
@@ -41,7 +42,7 @@ class PendingCalls : public std::enable_shared_from_this<PendingCalls> {
  private:
   struct Call {
     OnFailure fail;
-    Instant deadline;  // the call fails at this time; that should happen only if a disk hangs
+    Instant deadline;  // the call fails at this time; normally, only a hanging disk delays a call that long
   };
 
   void WatchLocked(Instant deadline) QUORATE_REQUIRES(mutex_);

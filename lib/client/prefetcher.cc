@@ -13,7 +13,7 @@
 namespace quorate::client {
 namespace {
 
-constexpr absl::Duration kPrefetchWait = absl::Seconds(5);  // an empty fetch is repeated after this long
+constexpr absl::Duration kPrefetchWait = absl::Seconds(5);  // how long one fetch waits for new records
 // How long a fetch waits for an unknown topic. The topic may be so new that this node hasn't learned of it yet.
 constexpr absl::Duration kMissingWait = absl::Milliseconds(500);
 constexpr absl::Duration kLookupWait = absl::Seconds(2);
@@ -55,8 +55,8 @@ std::optional<ReadFrom> ResetOf(OffsetReset policy) {
 
 Prefetcher::Assigned Prefetcher::StartLocked(const std::optional<NodeView>& view, const TopicPartition& partition,
                                              std::optional<ReadFrom> from) {
-  // Consumer::Committed returns kNoOffset for a partition without a committed offset, and the application may pass that
-  // value here. The offset_reset policy then chooses the position.
+  // Treat a negative offset as "no position", and let the offset_reset policy choose a position. The application may
+  // pass kNoOffset here, because Consumer::Committed returns it for a partition without a committed offset.
   if (from.has_value() && from->kind() == ReadFrom::Kind::kOffset && from->offset() < Offset(0)) {
     from = ResetOf(options_.offset_reset);
   }
@@ -69,8 +69,8 @@ Prefetcher::Assigned Prefetcher::StartLocked(const std::optional<NodeView>& view
     assigned.topic = topic->id;
     assigned.awaited = view->serves_records && DependsOnPresent(from);
   } else if (from.has_value() && from->kind() == ReadFrom::Kind::kEnd) {
-    // This node doesn't know the partition yet, and producers may write to it in the meantime. Start at the current
-    // time instead of the log end, so that their records aren't skipped.
+    // This node doesn't know the partition yet, so its log end can't be looked up until later. By then, producers may
+    // have appended records that the consumer should see. So start at the current time instead of the log end.
     assigned.from = ReadFrom::Time(view->wall_time);
   }
   return assigned;
@@ -160,8 +160,8 @@ TopicIds Prefetcher::Topics() {
   const MutexLock lock(mutex_);
   for (const auto& [partition, assigned] : assigned_) {
     if (assigned.topic == TopicId()) continue;
-    // If a topic was deleted and re-created, report the old topic's id while any position still refers to the old
-    // topic.
+    // If a topic was deleted and re-created, some of its partitions may still have positions in the old topic. In that
+    // case, report the old topic's id.
     const auto [entry, is_new] = topics.try_emplace(partition.topic, assigned.topic);
     if (!is_new && !view->image->FindTopic(assigned.topic).has_value()) entry->second = assigned.topic;
   }
@@ -251,7 +251,7 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
   for (auto& [partition, assigned] : assigned_) {
     if (assigned.paused || !assigned.ready.has_value()) continue;
     has_records |= assigned.ready->ok();
-    // If several partitions have errors, choose the partition whose backoff ended first.
+    // If several partitions have errors, let them take turns: report the partition whose backoff ended first.
     if (!assigned.ready->ok() && (failed == nullptr || assigned.backoff_until < failed->backoff_until)) {
       failed = &assigned;
     }
@@ -263,8 +263,8 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
     failed->backoff_until = now + kErrorBackoff;
     return error;
   }
-  // Each response has at least one whole batch, so together the responses may exceed buffer_bytes. Responses that don't
-  // fit are left for the next Take.
+  // A fetch response may exceed its size limit, because the broker always returns at least one whole batch. The
+  // responses may therefore add up to more than buffer_bytes. Leave the responses that don't fit for the next Take.
   size_t bytes = 0;
   auto next = assigned_.lower_bound(std::exchange(first_to_take_, {}));
   for (size_t i = 0; i < assigned_.size(); ++i, ++next) {

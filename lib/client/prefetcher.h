@@ -1,8 +1,9 @@
 // File: client/prefetcher.h
 //
-// Keeps the positions of a consumer's assigned partitions, and fetches records before Poll needs them. It buffers at
-// most one response per partition. The next fetch begins as soon as Poll takes that response, so fetching overlaps with
-// the application's work. The polling thread decodes the records. Each partition goes through these states:
+// Keeps the positions of a consumer's assigned partitions, and fetches records before Consumer::Poll needs them. The
+// prefetcher buffers at most one fetch response per partition. As soon as Poll takes a response, the partition's next
+// fetch begins. Fetching thus overlaps with the application's work. The thread that calls Poll decodes the records.
+// Each partition goes through these states:
 //
 //   idle → fetching → ready → taken → idle …
 //
@@ -30,7 +31,8 @@ std::optional<ReadFrom> ResetOf(OffsetReset policy);
 
 class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
  public:
-  // The start position of each partition. If a position is nullopt, Take reports an error until Seek sets a position.
+  // The start position of each partition. For a partition whose position is nullopt, Take() returns an error until the
+  // application calls Seek().
   using Starts = std::vector<std::pair<TopicPartition, std::optional<ReadFrom>>>;
 
   Prefetcher(std::shared_ptr<LocalNode> node, ConsumerOptions options)
@@ -38,7 +40,8 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
 
   // Replaces the assignment. It sends no request, so the caller may hold a lock. Call LookUpPositions afterwards.
   void Assign(const Starts& starts);
-  // Resolves End and Time positions to offsets. Waits briefly for the results if the calling thread may block.
+  // Finds the offsets for positions that are given as ReadFrom::End or ReadFrom::Time. If the calling thread may block,
+  // waits briefly for the results.
   void LookUpPositions();
   absl::Status Seek(const TopicPartition& partition, ReadFrom from);
   absl::Status SetPaused(const std::vector<TopicPartition>& partitions, bool paused);
@@ -49,10 +52,10 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   Positions KnownPositions();
   TopicIds Topics();
 
-  // Returns records, or one partition's error. Waits at most `wait`, in real time. It may return an empty result before
-  // that time is up.
+  // Returns the fetched records, or one partition's error. Waits at most `wait`, measured on the system clock. It may
+  // return an empty result before that time is up.
   absl::StatusOr<Consumer::Polled> Take(absl::Duration wait);
-  // Wakes a waiting Take. If no Take is waiting, the next Take doesn't wait.
+  // Wakes a thread that is waiting in Take(). If no thread is waiting, the next call to Take() returns without waiting.
   void Interrupt();
   void Close(const absl::Status& cause);
 
@@ -60,9 +63,9 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   struct Assigned {
     std::optional<ReadFrom> from;  // the position of the next fetch
     TopicId topic;                 // the id of the topic that `from` refers to; zero if not known yet
-    uint64_t generation = 0;       // changes with Assign and Seek; responses of earlier generations are dropped
+    uint64_t generation = 0;       // changes at each Assign or Seek, so that older fetch responses are dropped
     bool paused = false;
-    bool fetching = false;                            // stays set until the response is taken
+    bool fetching = false;                            // true from the start of a fetch until Take() has used its result
     bool awaited = false;                             // LookUpPositions is waiting for this partition's offset
     std::optional<absl::StatusOr<RawRecords>> ready;  // the fetch's response or error, until Take returns it
     Instant backoff_until;

@@ -31,15 +31,17 @@ namespace {
 // node.
 constexpr absl::Duration kUnknownTopicWait = absl::Seconds(5);
 constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(10);
-// Each record counts this many extra bytes against buffer_bytes, for its lengths, deltas, callback and bookkeeping.
+// Each record uses this many bytes of buffer_bytes in addition to its content. They cover the record's encoding
+// overhead, its callback and other bookkeeping.
 constexpr size_t kRecordOverhead = 96;
-// A blocked SendOrWait checks this often whether its record fits or the producer has been closed.
+// While SendOrWait is blocked, it checks at this interval whether the buffer has space or the producer has been closed.
 constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
-// Send queues an error callback for each record that it refuses. Once this many callbacks are queued, Send slows down
-// to limit their memory use.
+// Send() queues an error callback for each record that it refuses. To limit the memory of these callbacks, Send() waits
+// for up to kRefusalDelay if this many are already queued.
 constexpr size_t kQueuedRefusalsMax = 4096;
 constexpr absl::Duration kRefusalDelay = absl::Milliseconds(1);
-// The key in Topic::held for records whose topic is unknown. The other keys are partition indexes.
+// Topic::held groups the held records by partition index. This special index is for records whose topic isn't known
+// yet.
 constexpr int32_t kWholeTopic = -1;
 
 // ---- Partitioning --------------------------------------------------------------------------------------
@@ -77,8 +79,8 @@ int32_t PartitionOfKey(absl::string_view key, int32_t partitions) {
   return static_cast<int32_t>((Murmur2(key) & 0x7fffffff) % static_cast<uint32_t>(partitions));
 }
 
-// Sends records without a key to the same partition for a while, so that they share a batch. It then switches to a
-// random partition (KIP-794).
+// Chooses the partition for records without a key. It keeps choosing the same partition for a while, so that the
+// records share a batch. It then switches to a random partition (KIP-794).
 class StickyPartitioner {
  public:
   int32_t Next(const MetadataImage& image, const TopicInfo& topic, size_t record_bytes, Random* random) {
@@ -141,11 +143,12 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
         random_(node_->DrawSeed()) {}
 
   void Send(const ProducerRecord& record, Producer::Done done);
-  // TrySend and SendOrWait move from `*done` only if they return OK.
+  // TrySend and SendOrWait take ownership of `*done` only if they return OK. On an error, `*done` is unchanged.
   absl::Status TrySend(const ProducerRecord& record, Producer::Done* done);
   absl::Status SendOrWait(const ProducerRecord& record, Producer::Done* done, absl::Duration timeout);
   absl::Status Flush(absl::Duration timeout);
-  // Returns the TransactionManager. If the producer has no transactional id, fails `done` and returns null.
+  // Returns the TransactionManager. If the producer has no transactional id, passes an error to `*done` and returns
+  // null.
   TransactionManager* TransactionsFor(Producer::TransactionDone* done);
   void Close(const absl::Status& cause) override;
   // Runs the remaining callbacks. Call Close first. No callback runs after Drain returns.
@@ -200,8 +203,8 @@ class ProducerCore final : public LocalNode::Client, public std::enable_shared_f
   const std::shared_ptr<CallbackQueue<Delivery>> callbacks_;
   const std::shared_ptr<BatchSender> sender_;
   const std::shared_ptr<TransactionManager> transactions_;  // null without a transactional id
-  const absl::Status full_;                                 // built once, so that a refusal doesn't allocate
-  BufferBudget refusals_{kQueuedRefusalsMax};               // counts the queued callbacks of refused records
+  const absl::Status full_;                    // the "buffer is full" error, built once to save allocations
+  BufferBudget refusals_{kQueuedRefusalsMax};  // counts the queued callbacks of refused records
 
   Mutex mutex_;                                     // lock it before the BatchSender's mutex
   absl::Status closed_ QUORATE_GUARDED_BY(mutex_);  // OK until the producer is closed
@@ -250,7 +253,7 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
   const size_t bytes = ChargeOf(record);
   Turn turn;
   {
-    const MutexLock lock(mutex_);  // keeps Close waiting, so the node's clock() and image() stay valid
+    const MutexLock lock(mutex_);  // blocks Close, so that the node's clock() and image() stay valid
     if (absl::Status refused = AdmitLocked(record, bytes); !refused.ok()) return refused;
     if (absl::Status refused = transactions_ == nullptr ? absl::OkStatus() : transactions_->Admit(done);
         !refused.ok()) {
@@ -265,7 +268,7 @@ absl::Status ProducerCore::TrySend(const ProducerRecord& record, Producer::Done*
     const MetadataImagePtr image = node_->image();
     if (std::exchange(state.info_as_of, image->provenance().end) != image->provenance().end) {
       state.info = image->FindTopic(record.topic);
-      if (state.info.has_value()) state.info->name = known->first;  // the map's key stays valid after `image` is gone
+      if (state.info.has_value()) state.info->name = known->first;  // point to the map's key, which outlives `image`
     }
     const std::optional<TopicInfo>& info = state.info;
     // To keep the order, a record queues behind any held records that may go to the same partition.
@@ -372,13 +375,13 @@ void ProducerCore::RetryHeld(const std::string& topic) {
   for (const Turn& turn : turns) sender_->Send(turn);
 }
 
-// Returns OK while the records should keep waiting. Sets `*create` if the caller must create the topic; a null `create`
-// disables auto-creation.
+// Decides whether the held records in `queue` should keep waiting. Returns OK if so, or else the error to fail them
+// with. Sets `*create` if the caller must create the topic. To disable auto-creation, pass null for `create`.
 absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& topic, HeldQueue* queue,
                                      bool* create) const {
   const std::optional<TopicInfo> info = view.image->FindTopic(topic);
-  // A broker is fenced just after it starts. Keep waiting during that time, because creating a topic needs an unfenced
-  // broker.
+  // Just after this broker has started, it is still fenced, and its metadata may be incomplete. Keep waiting during
+  // that time. Creating the topic could fail anyway, because that needs an unfenced broker.
   const BrokerInfo* const broker = view.image->FindBroker(node_->id());
   const bool knows_cluster = info.has_value() || (view.serves_records && broker != nullptr && !broker->fenced);
   const bool is_late = view.now >= queue->records.front().deadline;
@@ -434,8 +437,8 @@ absl::Status ProducerCore::Flush(absl::Duration timeout) {
     return MakeError(Reason::kRefused, Outcome::kNotApplied,
                      "Flush must not be called from a callback, because it would deadlock");
   }
-  // Each callback that Flush waits for holds a reference to `token`. This thread wakes when the last reference is
-  // released.
+  // Attach a reference to `token` to every pending callback. Once all these callbacks have run, the token is destroyed,
+  // and its deleter wakes this thread.
   auto flushed = std::make_shared<std::promise<void>>();
   std::future<void> future = flushed->get_future();
   std::shared_ptr<void> token(nullptr, [flushed](void*) { flushed->set_value(); });

@@ -24,8 +24,8 @@
 
 namespace quorate::client {
 
-// Builds an ACL from a Kafka message. `resource` supplies the resource's type and name, and `entry` supplies the other
-// fields. Both may be the same struct.
+// Builds an ACL from a Kafka message. The resource type and name come from `resource`. The principal, host, operation
+// and permission come from `entry`. The caller may pass the same struct as `resource` and `entry`.
 template <typename Resource, typename Entry>
 AclBinding AclOf(const Resource& resource, int8_t pattern_type, const Entry& entry) {
   return {static_cast<AclResourceType>(resource.resource_type),
@@ -100,8 +100,8 @@ absl::StatusOr<ClientQuotaEntity> QuotaEntityOf(const std::vector<Part>& parts) 
   return entity;
 }
 
-// Appends the entity's user, client id and IP address to `parts`, if they are present. A wildcard (kAny) isn't valid
-// here. It is written as an empty name, so that the server rejects the request.
+// Appends the entity's user, client id and IP address to `parts`, if they are present. The message can't express a
+// wildcard (QuotaName::Kind::kAny). A wildcard is therefore written as an empty name, which the server rejects.
 template <typename Part>
 void PutQuotaEntity(const ClientQuotaEntity& entity, std::vector<Part>* parts) {
   for (const auto& [type, member] : kQuotaEntityTypes) {

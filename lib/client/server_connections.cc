@@ -19,17 +19,19 @@ namespace quorate::client {
 namespace {
 
 constexpr absl::Duration kProgressInterval = absl::Milliseconds(500);
-// This backoff is short, because calls block until the reconnect, and ClusterClient adds its own backoff.
+// The backoff before a reconnect is short for two reasons. Calls are blocked until the reconnect, and ClusterClient
+// already backs off between its own retries.
 constexpr absl::Duration kReconnectBackoffMax = absl::Milliseconds(40);
-// No server has this method. A gRPC server responds to it with UNIMPLEMENTED, even if the cluster has no quorum. That
-// response proves that the server speaks gRPC.
+// A method name that deliberately doesn't exist. A gRPC server responds to it with UNIMPLEMENTED, even if the cluster
+// has no quorum. That response proves that the server speaks gRPC.
 constexpr char kProbeMethod[] = "/quorate.v1.Admin/Probe";
 
 absl::Duration TimeLeft(const Server& server) {
   return std::max(server.deadline - SystemClock()->Now(), absl::Milliseconds(1));
 }
 
-// A method call in flight. Its callbacks may run after the caller has returned.
+// The state of one call to a method of admin.proto. It is shared with the call's callbacks, which may run after
+// CallMethod has returned.
 struct MethodCall {
   Mutex mutex;
   CondVar responded;
@@ -78,8 +80,9 @@ absl::StatusOr<Server> ServerConnections::Probe(const Endpoint& endpoint, Instan
     }
   }
   absl::StatusOr<Server> server = Server{.endpoint = endpoint, .deadline = deadline, .speaks_kafka = true};
-  // The feature quorate.version identifies a quorate server. The connection's handshake doesn't reveal that feature,
-  // because ApiVersions v3 omits features whose lowest level is 0. So send ApiVersions again, in a newer version.
+  // A quorate server is recognized by the feature quorate.version in its ApiVersions response. The connection's
+  // handshake uses ApiVersions v3, which omits quorate.version because the feature's lowest level is 0. So send
+  // ApiVersions again, in a newer version.
   const absl::StatusOr<wire::ApiVersionsResponse> apis = ApiVersions(*server);
   if (apis.ok()) {
     const auto offers = [&](wire::ApiKey key) {
@@ -197,7 +200,7 @@ void ServerConnections::StartMethod(const Server& server, const char* method, co
   }
   if (!server.has_quorate_admin)
     return Rpc()->Call(server.endpoint, method, payload, TimeLeft(server), std::move(done));
-  // Use all the remaining time as the timeout, because the server itself subtracts a margin for the response.
+  // Give the server all the remaining time. The server itself subtracts a margin, so that its response arrives in time.
   const int64_t timeout_ms = std::min<int64_t>(absl::ToInt64Milliseconds(TimeLeft(server)), INT32_MAX);
   ClientCall call;
   call.api = &wire::ApiOf(wire::ApiKey::kQuorateAdmin);

@@ -1,9 +1,10 @@
 // File: client/server_connections.h
 //
-// Owns the admin client's connections, and sends requests on them without retrying. Probe() finds out whether a server
-// speaks Kafka's protocol or only gRPC, and whether it offers QuorateAdmin. QuorateAdmin is an extra API that carries
-// quorate's own admin calls over Kafka's protocol. If the server lacks QuorateAdmin, the client sends those calls over
-// gRPC, with the same TLS settings. A client with a SASL login never falls back to gRPC.
+// Owns the admin client's connections, and sends requests on them without retrying.
+//
+// quorate has admin calls of its own, which admin.proto defines. They can reach a server in two ways. The client
+// prefers QuorateAdmin, an extra API in Kafka's protocol. If the server lacks QuorateAdmin, the client uses gRPC with
+// the same TLS settings, unless the client has a SASL login. Probe() finds out which protocols a server supports.
 //
 // A server handles each connection's requests one at a time, so each concurrent call gets its own connection.
 //
@@ -32,7 +33,7 @@
 
 namespace quorate::client {
 
-// The target of one attempt.
+// The server that one attempt of an admin call goes to, and the deadline of that attempt.
 struct Server {
   Endpoint endpoint = {};
   NodeId id = kNoNode;  // set only if the server was looked up in the metadata
@@ -40,13 +41,14 @@ struct Server {
   bool speaks_kafka = false;
   bool is_broker = false;  // the port belongs to a broker, not to a controller
   bool is_quorate = false;
-  bool has_quorate_admin = false;  // the server offers QuorateAdmin, and its errors carry a full absl::Status
+  bool has_quorate_admin = false;  // the server offers the QuorateAdmin API
 
   // Whether this server runs an earlier quorate release, which serves the methods of admin.proto only over gRPC.
   [[nodiscard]] bool needs_rpc() const { return is_quorate && !has_quorate_admin; }
 };
 
-// The range of API versions that may be used for a request. Other versions would change the request's meaning.
+// The range of API versions that a request may be sent in. Versions outside the range would give the request another
+// meaning.
 struct Versions {
   int16_t oldest = 0;
   int16_t newest = INT16_MAX;
@@ -65,7 +67,8 @@ class ServerConnections {
   // reached its connection limit.
   absl::StatusOr<Server> Probe(const Endpoint& endpoint, Instant deadline, bool accepts_rpc);
 
-  // Sends a request once. It fills in the request's timeout_ms, and returns a top-level error_code as a status.
+  // Sends a request once, and fills in its timeout_ms field first. If the response has a top-level error_code, that
+  // error is returned instead of the response.
   template <typename Response, typename Request>
   absl::StatusOr<Response> Exchange(const Server& server, Request request, Versions versions = {}) {
     if constexpr (requires { request.timeout_ms; }) request.timeout_ms = ServerTimeoutMs(server);
@@ -91,7 +94,8 @@ class ServerConnections {
   using MethodDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
   using Encode = absl::FunctionRef<std::vector<BufferSlice>(const wire::RequestHeader&)>;
 
-  // The timeout to put into a request. It is short enough for the server's error to arrive before the client gives up.
+  // Returns the value for a request's timeout_ms field. It is slightly less than the client's remaining time, so that
+  // the server's timeout error arrives before the client gives up.
   static int32_t ServerTimeoutMs(const Server& server);
   absl::StatusOr<ClientCall::Response> ExchangeBytes(const Server& server, wire::ApiKey key, Versions versions,
                                                      Encode encode);

@@ -231,8 +231,8 @@ void TransactionManager::SendEndTxn() {
       std::move(request), [self = shared_from_this(), failed](const absl::StatusOr<wire::EndTxnResponse>& response) {
         if (response.ok()) self->TakeProducer(response->producer_id, response->producer_epoch);
         if (failed.ok()) return self->Finish(State::kIdle, response.status());
-        // If the producer is fenced, report that instead of the record's error. The fencing caused the record to fail,
-        // and the application must react to being fenced.
+        // The transaction was aborted because a record or the offset commit failed. If EndTxn shows that the producer
+        // is fenced, report the fencing instead. It is the root cause, and the application must react to it.
         const bool is_fenced = KafkaErrorOf(response.status()) == wire::kProducerFenced;
         self->Finish(State::kIdle, is_fenced ? Restated(response.status(), Outcome::kNotApplied, "") : failed);
       });

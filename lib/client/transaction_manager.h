@@ -5,9 +5,9 @@
 //
 //   idle → beginning → open → ending: waits for the records, commits the offsets, sends EndTxn → idle
 //
-// If writing a record or committing the offsets fails, End aborts the transaction even if the application asked to
-// commit. If EndTxn fails, the next Begin sends InitProducerId with the current epoch. The coordinator then either ends
-// the old transaction or reports that this producer is fenced.
+// If a record can't be written or the offsets can't be committed, the method End aborts the transaction, even if the
+// application asked to commit. If the EndTxn request fails, the next call to Begin sends InitProducerId with the
+// current epoch. The coordinator then either ends the old transaction or reports that this producer is fenced.
 //
 // Thread-safe. The lock is never held while a request is sent or the application is called.
 #ifndef QUORATE_CLIENT_TRANSACTION_MANAGER_H_
@@ -37,10 +37,10 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
 
   // Adds a record to the open transaction, and wraps `done` to track its result. Fails if no transaction is open.
   absl::Status Admit(Producer::Done* done) QUORATE_EXCLUDES(mutex_);
-  // Call it when the producer refuses a record. It prevents the open transaction from committing.
+  // Call it when the producer refuses a record. The open transaction then lacks that record, so End will abort it.
   void OnRecordLost(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
-  // Fails a pending Begin or End with `cause`. It only queues the callback, so the caller must call
-  // CallbackQueue::Schedule.
+  // Fails a pending call to Begin or End with `cause`. The call's callback is only queued, so the caller must then call
+  // CallbackQueue::Schedule to run it.
   void Close(const absl::Status& cause) QUORATE_EXCLUDES(mutex_);
 
  private:
@@ -52,7 +52,7 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
     int attempts = 0;
   };
 
-  // `done` gets the response, or the error that ended the retries.
+  // Sends the request to its coordinator, with retries. `done` gets the response, or the last error.
   template <typename Response, typename Request>
   void Call(std::shared_ptr<const Request> request, Retries retries, LocalNode::Done<Response> done);
   template <typename Response, typename Request>

@@ -84,8 +84,8 @@ AclOperation ParseAclOperation(absl::string_view text) {
   return AclOperation::kUnknown;
 }
 
-// Kafka's tool applies --cluster only with literal patterns. Do the same, so that a script written for that tool
-// doesn't grant more rights here.
+// Whether --cluster is ignored. Kafka's tool ignores it unless the pattern type is literal. This command does the same,
+// so that a script written for Kafka's tool doesn't grant more rights in quorate.
 bool SkipsCluster(const AclsArgs& args) {
   return args.cluster && !args.idempotent && !args.list && args.pattern_type != AclPatternType::kLiteral;
 }
@@ -262,7 +262,7 @@ absl::Status ListAcls(const AclsArgs& args, AdminClient& admin, const Context& c
   return absl::OkStatus();
 }
 
-// AddAcls and RemoveAcls print their progress to `out`, and collect the bindings that they change.
+// AddAcls and RemoveAcls print their progress to `out`. They return the affected bindings in `added` or `removed`.
 absl::Status AddAcls(AclsByPattern wanted, AdminClient& admin, std::ostream& out, std::set<AclBinding>* added) {
   for (auto& [pattern, acls] : wanted) {
     const absl::StatusOr<std::vector<AclBinding>> existing = admin.DescribeAcls(pattern.filter());

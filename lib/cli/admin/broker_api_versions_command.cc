@@ -1,5 +1,5 @@
-// quorate broker-api-versions: kafka-broker-api-versions.sh. Lists each broker's APIs and versions. The command queries
-// every broker, so its output also shows which brokers are serving clients.
+// `quorate broker-api-versions` is the counterpart of kafka-broker-api-versions.sh. It lists each broker's APIs and
+// versions. The command queries every broker, so its output also shows which brokers are serving clients.
 #include <CLI/CLI.hpp>
 #include <memory>
 #include <nlohmann/json.hpp>

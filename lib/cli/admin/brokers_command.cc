@@ -1,5 +1,5 @@
-// quorate brokers: lists the cluster's brokers and their load. Kafka has no such tool; kafka-cluster.sh list-endpoints
-// and kafka-broker-api-versions.sh each show a part of this information.
+// `quorate brokers` lists the cluster's brokers and their load. Kafka has no direct counterpart. Parts of the
+// information are shown by `kafka-cluster.sh list-endpoints` and by kafka-broker-api-versions.sh.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <map>
@@ -40,9 +40,9 @@ std::string StateOf(const BrokerDescription& broker) {
   return broker.fenced ? "fenced" : "running";
 }
 
-// Returns the cordoned brokers, which get no new replicas. A cordon is part of a broker's own configuration, so this
-// function sends one request to each broker. It uses a short timeout and ignores errors, so that one faulty broker
-// can't block the listing.
+// Returns the cordoned brokers, which get no new replicas. Each broker's cordoned.log.dirs setting must be read from
+// that broker, so this function sends one request per broker. It uses a short timeout and ignores errors, so that one
+// faulty broker can't block the listing.
 std::set<NodeId> FindCordoned(const Context& context, AdminClientOptions options, const ClusterDescription& cluster) {
   options.timeout = std::min(options.timeout, absl::Seconds(2));
   const auto admin = context.make_admin(std::move(options));

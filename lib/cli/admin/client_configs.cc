@@ -32,7 +32,8 @@ std::vector<absl::string_view> QuotaKeysOf(const ClientQuotaEntity& entity) {
   return {kProducerByteRate, kConsumerByteRate, kRequestPercentage, kControllerMutationRate};
 }
 
-// Unlike ParseAddedConfigs, this function keeps the brackets in a value, because they may be part of a password.
+// Parses the value of --add-config. Unlike ParseAddedConfigs, it keeps square brackets in a value, because they may be
+// part of a password.
 absl::StatusOr<std::vector<ConfigChange>> ParseClientConfigs(absl::string_view text) {
   std::vector<ConfigChange> changes;
   while (!text.empty()) {

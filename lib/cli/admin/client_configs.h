@@ -1,5 +1,5 @@
-// Implements `quorate configs` for users, client ids and IP addresses. It handles their quotas, and the SCRAM
-// credentials of users.
+// Implements the part of `quorate configs` that deals with users, client ids and IP addresses. All three can have
+// quotas, and users can also have SCRAM credentials.
 #ifndef QUORATE_CLI_ADMIN_CLIENT_CONFIGS_H_
 #define QUORATE_CLI_ADMIN_CLIENT_CONFIGS_H_
 
@@ -29,8 +29,8 @@ absl::StatusOr<ClientConfigChanges> ParseClientConfigChanges(const Context& cont
                                                              const std::string& remove);
 absl::Status AlterClientConfigs(AdminClient& admin, const ClientQuotaEntity& entity,
                                 const ClientConfigChanges& changes);
-// Prints the quotas and credentials of `entity`. To match all users, client ids or IP addresses, set that part of
-// `entity` to QuotaName::Any().
+// Prints the quotas and credentials of `entity`. QuotaName::Any() acts as a wildcard. For example, if `entity.user` is
+// QuotaName::Any(), the output covers all users.
 absl::Status DescribeClientConfigs(AdminClient& admin, const ClientQuotaEntity& entity, OutputFormat format,
                                    std::ostream& out);
 

@@ -1,4 +1,5 @@
-// quorate cluster: kafka-cluster.sh. Shows the cluster id and the nodes' endpoints, and unregisters brokers.
+// `quorate cluster` is the counterpart of kafka-cluster.sh. It shows the cluster id and the nodes' endpoints, and
+// unregisters brokers.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>

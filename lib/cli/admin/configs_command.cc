@@ -27,13 +27,13 @@ struct ConfigsArgs {
   ConnectionArgs connection;
   OutputFormat format = OutputFormat::kHuman;
   bool describe = false, alter = false, all = false;
-  // --entity-type and --entity-name, or their short forms.
+  // The entity, given either by --entity-type and --entity-name, or by a short form such as --topic.
   std::optional<ConfigResource::Type> type;
   std::optional<std::string> name, topic, broker;
   bool entity_default = false, broker_defaults = false;
   std::string add, add_file, remove;
-  // The selected users, client ids and IP addresses as (entity type, name), in the order of the arguments. An entry
-  // without a name selects all entities of its type.
+  // The selected users, client ids and IP addresses, in the order of the arguments. Each entry is a pair of entity type
+  // and name. An entry without a name selects all entities of its type.
   std::vector<std::pair<std::string, QuotaName>> clients;
 };
 
@@ -44,8 +44,8 @@ struct EntityOptions {
   bool user_defaults = false, client_defaults = false, ip_defaults = false;
 };
 
-// Pairs each --entity-type with an --entity-name or --entity-default, by their order. Returns a usage error, or an
-// empty string.
+// Pairs the first --entity-type with the first --entity-name or --entity-default, the second with the second, and so
+// on. Returns an error message if the options conflict, or else an empty string.
 std::string ResolveEntities(const CLI::App& command, const EntityOptions& typed, ConfigsArgs* args) {
   std::vector<QuotaName> names;
   auto name = typed.names.begin();

@@ -92,7 +92,7 @@ absl::StatusOr<ConfigChange> ParseConfig(absl::string_view pair, absl::string_vi
   const size_t equals = pair.find('=');
   const absl::string_view key = absl::StripAsciiWhitespace(pair.substr(0, equals));
   if (equals == absl::string_view::npos || key.empty()) {
-    // Only --add-config splits its value at commas.
+    // Mention the [a,b] syntax only for --add-config, because no other option splits its value at commas.
     return Bad(absl::StrCat(where, ": '", pair, "' isn't KEY=VALUE",
                             where == "--add-config" ? "; a value with commas is written [a,b]" : ""));
   }

@@ -15,8 +15,8 @@
 
 namespace quorate::cli {
 
-// Parses the value of --add-config, such as "retention.ms=1000,cleanup.policy=[compact,delete]". A value with commas is
-// in square brackets.
+// Parses the value of --add-config, such as "retention.ms=1000,cleanup.policy=[compact,delete]". A value that contains
+// commas must be enclosed in square brackets.
 absl::StatusOr<std::vector<ConfigChange>> ParseAddedConfigs(absl::string_view text);
 // Parses one KEY=VALUE into a change that sets the key. An error message begins with `where`.
 absl::StatusOr<ConfigChange> ParseConfig(absl::string_view pair, absl::string_view where);
@@ -28,7 +28,7 @@ std::vector<ConfigChange> ParseDeletedConfigs(absl::string_view text);
 // Returns "topic orders" or "broker 1". Returns an empty string if the resource is the cluster-wide broker default.
 std::string ShownResource(const ConfigResource& resource);
 
-// With `all`, also prints the values that a resource inherits.
+// Prints the values that are set on each resource itself. If `all` is true, also prints the inherited values.
 void PrintConfigs(std::ostream& out, OutputFormat format, const std::vector<ResourceDescription>& resources, bool all);
 
 }  // namespace quorate::cli

@@ -1,4 +1,4 @@
-// quorate leader-election: kafka-leader-election.sh. Starts preferred and unclean elections.
+// `quorate leader-election` is the counterpart of kafka-leader-election.sh. It starts preferred and unclean elections.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>

@@ -1,4 +1,4 @@
-// quorate log-dirs: kafka-log-dirs.sh. Shows the brokers' disk usage by partition.
+// `quorate log-dirs` is the counterpart of kafka-log-dirs.sh. It shows the brokers' disk usage by partition.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>

@@ -87,8 +87,8 @@ absl::StatusOr<ReplicaAssignments> ReadReassignmentFile(const Context& context, 
     const PartitionName name{entry["topic"].get<std::string>(), entry["partition"].get<int32_t>()};
     if (!assignments.emplace(name, std::move(replicas)).second) return bad("whose partition is listed twice");
   }
-  // quorate can't place a replica in a given directory. Only warn about that, because Kafka's tool writes log_dirs into
-  // its rollback files, and those files must stay usable.
+  // quorate can't place a replica in a given directory. This is a warning and not an error, because the rollback files
+  // of Kafka's tool contain log_dirs and must stay usable.
   if (names_directory)
     Warn(context, absl::StrCat("the log_dirs of ", path, " are ignored: each broker chooses its own directories"));
   return assignments;
@@ -289,7 +289,8 @@ absl::Status CancelListed(const ReassignArgs& args, const ReplicaAssignments& ta
     out << "Successfully cancelled partition reassignment" << PluralOf(active.size())
         << " for: " << JoinPartitions(active) << '\n';
   }
-  out << "None of the specified partition moves are active.\n";  // moves between directories, which quorate lacks
+  // Kafka's tool prints this line about moves between log directories. quorate never makes such moves.
+  out << "None of the specified partition moves are active.\n";
   return args.preserve_throttles ? absl::OkStatus() : ClearThrottlesOf(targets, placement, admin, context);
 }
 

@@ -34,7 +34,7 @@ std::vector<NodeId> WithoutReplicas(std::vector<NodeId> replicas, const std::vec
 
 ConfigResource ResourceOfBroker(NodeId broker) { return {ConfigResource::Type::kBroker, absl::StrCat(broker.value())}; }
 
-// A broker accepts no new replicas if it is cordoned, or if its configuration couldn't be read.
+// A broker accepts no new replicas if it is cordoned (by cordoned.log.dirs), or if its configuration couldn't be read.
 bool AcceptsReplicas(const ResourceDescription& broker) { return broker.status.ok() && !HasCordon(broker); }
 
 absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* placement) {
@@ -81,8 +81,9 @@ absl::StatusOr<std::vector<ConfigResource>> ChangeThrottles(AdminClient& admin, 
   return skipped;
 }
 
-// Returns the change that throttles `replicas`. If the list is too long for a config value, "*" throttles all replicas
-// instead. That is safe, because a throttle slows only replicas outside the ISR.
+// Returns the config change that sets `key` to the list of throttled replicas. If the list is too long for a config
+// value, the change uses "*", which means all replicas. That is safe, because a throttle slows only replicas outside
+// the ISR.
 ConfigChange ThrottledReplicas(const char* key, const std::set<std::string>& replicas) {
   const std::string list = absl::StrJoin(replicas, ",");
   return {key, ConfigChange::Operation::kSet, list.size() > limits::kConfigValueBytesMax ? "*" : list};
@@ -115,8 +116,8 @@ bool HasCordon(const ResourceDescription& broker) {
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordons) {
   ClusterPlacement placement;
   if (absl::Status read = ReadBrokers(admin, cordons, &placement); !read.ok()) return OfRead(read);
-  // Read the reassignments before the topics. If a reassignment completes between the two calls, the topic's new
-  // replicas match the target that was already read.
+  // Read the reassignments before the topics, in case a reassignment completes between the two calls. In this order,
+  // both responses still agree on the partition's final replicas.
   absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return OfRead(ongoing.status());
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);

@@ -1,5 +1,5 @@
-// Shared steps of the commands that move replicas: reading the current placement, setting and clearing throttles, and
-// starting and cancelling reassignments.
+// The steps that all commands for moving replicas share. These functions read the current placement, set and clear
+// throttles, and start and cancel reassignments.
 #ifndef QUORATE_CLI_ADMIN_REASSIGNMENTS_H_
 #define QUORATE_CLI_ADMIN_REASSIGNMENTS_H_
 
@@ -27,8 +27,9 @@ struct ClusterPlacement {
   std::map<PartitionName, ReassignmentDescription> ongoing;
 };
 
-// Whether ReadPlacement finds out which brokers are cordoned (closed to new replicas). That costs one request per
-// running broker, and is needed only for planning. With kSkip, Layout::Broker::accepts is false for every broker.
+// Says whether ReadPlacement should find out which brokers are cordoned, that is, closed to new replicas. Finding out
+// costs one request per running broker, and only planning needs the result. With kSkip, Layout::Broker::accepts is
+// false for every broker.
 enum class Cordons : uint8_t { kRead, kSkip };
 
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordons);
@@ -40,8 +41,8 @@ bool HasCordon(const ResourceDescription& broker);
 // skip that broker with a warning.
 absl::Status SetThrottles(AdminClient& admin, const Context& context, const ClusterPlacement& placement,
                           const ReplicaAssignments& targets, int64_t rate);
-// Deletes the throttle rates from all brokers, and the lists of throttled replicas from `topics`. Returns the brokers
-// whose rates it cleared.
+// Deletes the throttle rates from the configuration of all brokers. Also deletes the lists of throttled replicas from
+// the configuration of `topics`. Returns the brokers whose rates were deleted.
 absl::StatusOr<std::vector<NodeId>> ClearThrottles(AdminClient& admin, const Context& context,
                                                    const ClusterPlacement& placement,
                                                    const std::set<std::string>& topics);

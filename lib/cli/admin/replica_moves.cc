@@ -21,7 +21,7 @@ namespace quorate::cli {
 namespace {
 
 constexpr absl::Duration kMovePollInterval = absl::Milliseconds(250);
-// The command keeps waiting through a cluster outage of this length, which is enough for a restart of all nodes.
+// The command keeps waiting if the cluster is unreachable for up to this long. That is enough to restart all nodes.
 constexpr absl::Duration kMoveOutageMax = absl::Minutes(10);
 constexpr size_t kInternalReplicasMax = 3;  // by default, the controller grows an internal topic to this many replicas
 constexpr absl::string_view kResumeHint = "Moves that have started go on; run the same command again to resume";
@@ -64,7 +64,8 @@ class MoveProgress {
 
 struct MoveGoal {
   std::function<absl::Status(Layout*)> plan;
-  // Whether a reassignment that is already in progress belongs to this goal. If so, the command waits for it too.
+  // Whether a reassignment that is already in progress serves the same goal. The command waits for these reassignments
+  // as well as for the ones that it starts.
   std::function<bool(const ReassignmentDescription&)> includes;
 };
 
@@ -124,7 +125,7 @@ class ReplicaMover {
     if (options_.throttle.has_value())
       status = SetThrottles(admin_, context_, placement_, targets_, *options_.throttle);
     if (status.ok()) status = StartReassignments(admin_, new_targets_, true);
-    // If the cluster is too old for reassignments, no move has started, so leave out kResumeHint.
+    // If the cluster is too old to support reassignments, no move has started. Fail without the hint on how to resume.
     if (ReasonOf(status) == Reason::kUnsupportedVersion || KafkaErrorOf(status) == kafka_errors::kUnsupportedVersion) {
       return Fail(context_, status);
     }
@@ -141,7 +142,7 @@ class ReplicaMover {
   }
 
  private:
-  // The JSON form is valid input for reassign-partitions --execute.
+  // Prints the planned moves. The JSON output is a valid input file for `reassign-partitions --execute`.
   void PrintPlan() const {
     std::vector<std::vector<std::string>> rows = {{"Partition", "Replicas", "Target"}};
     nlohmann::ordered_json list = nlohmann::ordered_json::array();
@@ -322,8 +323,8 @@ int Decommission(const MoveArgs& args, AdminClient& admin, const Context& contex
   if (status.ok()) status = CheckDecommission(broker, mover.placement());
   if (status.ok() && !args.options.dry_run) {
     status = SetCordon(admin, broker, true);
-    // The cordon keeps new replicas off the broker. Plan again, to include any replica that was placed there between
-    // the first plan and the cordon.
+    // The broker is cordoned now, so it gets no new replicas. Plan again, because the controller may have placed a
+    // replica on the broker after the first plan was made.
     if (status.ok()) status = mover.Plan();
   }
   if (!status.ok()) return Fail(context, status);
@@ -431,8 +432,8 @@ std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>&
     }
   }
   if (stranded.empty()) return "";
-  // `brokers decommission` refuses a stopped broker that has a partition's only replica. In that case the user must
-  // first restart the broker or delete the topic.
+  // The remedy is `brokers decommission`. That command fails if the broker is stopped and has the only replica of a
+  // partition. In that case, the user must first restart the broker or delete the topic.
   const std::string remedy = only_there.empty() ? std::string("To replace them, run")
                                                 : absl::StrCat("It has the only replica of ", ListSome(only_there),
                                                                ": start it again, or delete these topics. Then run");

@@ -1,8 +1,9 @@
-// The commands that plan a reassignment, start it and wait for it: brokers decommission, cluster rebalance and
-// topics --alter --replication-factor.
+// The commands that plan a reassignment, start it and wait for it: `brokers decommission`, `cluster rebalance` and
+// `topics --alter --replication-factor`.
 //
 // The commands keep no state. They start all moves at once, so the cluster completes the moves even if the command is
-// interrupted. A repeated command plans as if the moves in progress had finished, and then waits for those moves too.
+// interrupted. If the user runs a command again, its plan assumes that the moves in progress will succeed. The command
+// then also waits for those moves.
 #ifndef QUORATE_CLI_ADMIN_REPLICA_MOVES_H_
 #define QUORATE_CLI_ADMIN_REPLICA_MOVES_H_
 
@@ -25,7 +26,8 @@ struct MoveOptions {
 // Adds --dry-run and --throttle.
 void AddMoveOptions(CLI::App* command, MoveOptions* options);
 
-// `outer` holds the options given before the word "decommission". It must outlive `brokers`.
+// `outer` holds the connection options of the parent command, as in `brokers --bootstrap-server X decommission`. It
+// must outlive `brokers`.
 void AddDecommissionCommand(CLI::App* brokers, const ConnectionArgs* outer, Context* context);
 void AddRebalanceCommand(CLI::App* cluster, Context* context);
 
@@ -33,8 +35,8 @@ void AddRebalanceCommand(CLI::App* cluster, Context* context);
 int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t factor, const MoveOptions& options,
                             OutputFormat format, AdminClient& admin, const Context& context);
 
-// Returns a warning that lists the partitions of `topics` that still have a replica on the unregistered `broker`.
-// Returns an empty string if there are none.
+// Builds the warning that is shown after `broker` has been unregistered. The warning lists the partitions that still
+// have a replica on that broker. Returns an empty string if no partition of `topics` does.
 std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>& topics);
 
 }  // namespace quorate::cli

@@ -16,7 +16,8 @@
 namespace quorate::cli {
 namespace {
 
-// A Layout plus the replica counts that placement depends on. Partitions are identified by their index in the layout.
+// Wraps a Layout, and counts its replicas per broker and per topic. Throughout this file, `p` is a partition's index in
+// the layout.
 class CountedLayout {
  public:
   explicit CountedLayout(Layout* layout) : partitions_(layout->partitions) {
@@ -43,15 +44,16 @@ class CountedLayout {
     return ValueOr(topic_loads_, std::pair(topics_[p], broker), 0);
   }
 
-  // Counts the partition's replicas in the rack of `broker`, except the replica on `ignored`.
+  // Counts how many replicas of partition `p` are in the same rack as `broker`. The replica on the broker `ignored`
+  // isn't counted.
   [[nodiscard]] int RackMates(size_t p, NodeId broker, NodeId ignored) const {
     const int rack = ValueOr(racks_, broker, -1);
     return static_cast<int>(std::ranges::count_if(
         replicas(p), [&](NodeId replica) { return replica != ignored && ValueOr(racks_, replica, -1) == rack; }));
   }
 
-  // Returns the best broker to take over the replica on `replaced`. If `replaced` is kNoNode, returns the best broker
-  // for an additional replica. Returns kNoNode if no broker can take one.
+  // Chooses the broker that should take over the replica of partition `p` from the broker `replaced`. To choose a
+  // broker for an additional replica, pass kNoNode as `replaced`. Returns kNoNode if no broker is suitable.
   [[nodiscard]] NodeId Choose(size_t p, NodeId replaced) const {
     NodeId best = kNoNode;
     std::tuple<int, int, int> best_rank;
@@ -126,8 +128,8 @@ bool SpreadOverRacks(CountedLayout& counted, size_t p) {
   return true;
 }
 
-// Moves replicas from the most loaded brokers to the least loaded, in a single pass. For each pair of brokers, the pass
-// scans the source's replicas once per entry of kTopicSurpluses.
+// One pass of moving replicas from the most loaded brokers to the least loaded brokers. For each pair of source and
+// destination broker, the pass scans the source's replicas at most three times (see kTopicSurpluses).
 class BalancingPass {
  public:
   explicit BalancingPass(CountedLayout* counted) : counted_(*counted) {
@@ -153,9 +155,9 @@ class BalancingPass {
   }
 
  private:
-  // A topic's surplus is its replica count on the source broker minus its replica count on the destination. FindMovable
-  // searches for a topic with a surplus of at least 2, then at least 1, and then for any topic. So the most unevenly
-  // spread topics move first.
+  // A topic's surplus says how many more replicas of the topic the source broker has than the destination broker.
+  // FindMovable first searches for a topic with a surplus of at least 2, then at least 1, and finally for any topic.
+  // The most unevenly spread topics therefore move first.
   static constexpr std::array<int, 3> kTopicSurpluses = {2, 1, INT32_MIN};
 
   std::optional<size_t> FindMovable(NodeId from, NodeId to) {
@@ -179,8 +181,9 @@ class BalancingPass {
   std::map<std::pair<NodeId, NodeId>, std::array<size_t, kTopicSurpluses.size()>> cursors_;
 };
 
-// Balances preferred leaders by reordering replica lists, which copies no data. The loop terminates, because each swap
-// lowers the sum of the squares of the brokers' leader counts.
+// Balances the preferred leaders by reordering replica lists, which copies no data. Each swap moves one leadership to a
+// broker that leads at least two partitions fewer. The spread thus becomes strictly more even with every swap, so the
+// loop terminates.
 void BalancePreferredLeaders(const CountedLayout& counted, std::vector<Layout::Partition>& partitions) {
   absl::flat_hash_map<NodeId, int> leads;
   for (const NodeId broker : counted.accepting()) leads[broker] = 0;
@@ -237,7 +240,8 @@ void PlanRebalance(Layout* layout) {
     while (SpreadOverRacks(counted, p)) {
     }
   }
-  // Repeat until a pass moves nothing, because one move may enable another that the pass has skipped.
+  // Repeat until a pass moves nothing. A move late in a pass may make it possible to move a replica that the pass has
+  // already skipped.
   for (bool moved = true; std::exchange(moved, false);) {
     for (BalancingPass pass(&counted); pass.MoveOne();) moved = true;
   }

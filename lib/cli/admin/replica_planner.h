@@ -1,5 +1,6 @@
-// Decides where replicas go. Each function changes the layout as little as its goal allows, and doesn't change a layout
-// that already meets the goal. A partition's replicas are always spread over as many racks as possible.
+// Decides which brokers hold which replicas. Each function moves as few replicas as its goal allows. If the layout
+// already meets the goal, the function changes nothing. When placing a partition's replicas, the planner spreads them
+// over as many racks as possible.
 //
 // Planning does no I/O, and is deterministic. Apart from sorting, it takes O(partitions * brokers) time.
 #ifndef QUORATE_CLI_ADMIN_REPLICA_PLANNER_H_
@@ -20,7 +21,8 @@ struct Layout {
   struct Broker {
     NodeId id = kNoNode;
     std::string rack = {};  // all brokers without a rack count as one rack
-    bool accepts = true;    // may get new replicas: the broker is running and isn't cordoned (cordoned.log.dirs)
+    // Whether the broker can take new replicas. It can if it is running and is not cordoned (by cordoned.log.dirs).
+    bool accepts = true;
   };
   struct Partition {
     PartitionName name = {};
@@ -38,8 +40,8 @@ inline constexpr char kInternalTopicHint[] =
 
 // If a function below fails, it may leave the layout partly changed.
 
-// Moves each replica off the `leaving` brokers. The planner picks the rack with the fewest replicas of that partition,
-// and then the least loaded broker in that rack.
+// Moves each replica off the `leaving` brokers. For each replica, the planner picks the rack that has the fewest
+// replicas of the same partition. Within that rack, it picks the least loaded broker.
 absl::Status PlanEvacuation(const std::set<NodeId>& leaving, Layout* layout);
 
 // Adds or drops replicas until each partition of `topics` has `factor` replicas. New replicas are placed as in
@@ -47,8 +49,9 @@ absl::Status PlanEvacuation(const std::set<NodeId>& leaving, Layout* layout);
 // replicas that share a rack. Among equal candidates, it keeps the preferred leader.
 absl::Status PlanReplicationFactor(const std::set<std::string>& topics, size_t factor, Layout* layout);
 
-// First spreads each partition's replicas over the racks. Then balances replicas and preferred leaders across the
-// brokers that accept replicas. The most unevenly spread topics have their replicas moved first.
+// First spreads each partition's replicas over the racks. Then evens out the number of replicas and of preferred
+// leaders among the brokers that accept replicas. The planner prefers to move replicas of the topics that are spread
+// most unevenly.
 void PlanRebalance(Layout* layout);
 
 }  // namespace quorate::cli

@@ -1,4 +1,4 @@
-// quorate topics: kafka-topics.sh. Creates, lists, describes and deletes topics.
+// `quorate topics` is the counterpart of kafka-topics.sh. It creates, lists, describes and deletes topics.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
@@ -98,13 +98,14 @@ struct TopicsArgs {
   bool as_kafka_tool = false;  // whether the program was invoked under the name kafka-topics.sh
 };
 
-// Kafka's tool prints failures to standard output, and scripts look for them there.
+// Returns the stream for error messages. Kafka's tool prints them to standard output, and scripts expect them there. So
+// this command does the same if it was invoked as kafka-topics.sh.
 std::ostream& FailureStream(const TopicsArgs& args, const Context& context) {
   return args.as_kafka_tool ? *context.out : *context.err;
 }
 
 int FailTopic(const TopicsArgs& args, const Context& context, const absl::Status& status) {
-  // The message is Kafka's, because scripts match it.
+  // The message begins with the same words as in Kafka's tool, because scripts search for them.
   std::string remedy = RemedyFor(status);
   if (KafkaErrorOf(status) == kafka_errors::kTopicAlreadyExists) remedy = "Use --if-not-exists to be content with that";
   std::ostream& out = FailureStream(args, context);
@@ -209,7 +210,8 @@ absl::StatusOr<TopicSelection> Select(const TopicsArgs& args, AdminClient& admin
   const std::vector<std::string> patterns = SplitTopicList(args.topic);
   TopicSelection selection;
   if (!patterns.empty() && OnlyTopicNames(patterns) && !args.list) {
-    // Skip ListTopics, because the caller's next request reports any missing topics.
+    // --topic has only plain names and no regular expression, so ListTopics isn't needed. If a topic doesn't exist, the
+    // caller's next request reports that.
     selection.names = patterns;
     std::sort(selection.names.begin(), selection.names.end());
     selection.names.erase(std::unique(selection.names.begin(), selection.names.end()), selection.names.end());
@@ -253,9 +255,9 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   return kExitOk;
 }
 
-// Lists the reassignments in progress. A reassignment lasts only while some replica is outside the ISR, so the request
-// is skipped if all ISRs are full. It is also skipped if the partitions have no `elr` (eligible leader replicas) field,
-// which means that the node runs an earlier release.
+// Lists the reassignments in progress. It sends no request if all replicas are in sync, because a reassignment ends
+// once its new replicas have joined the ISR. It also sends no request to a node of an earlier release. The partition
+// descriptions from those nodes have no `elr` (eligible leader replicas).
 OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topics, AdminClient& admin) {
   const bool may_move = std::ranges::any_of(topics, [](const TopicDescription& topic) {
     return !topic.stale && std::ranges::any_of(topic.partitions, [](const PartitionDescription& partition) {
@@ -298,7 +300,8 @@ int Describe(const TopicsArgs& args, AdminClient& admin, const Context& context)
   return CheckMissing(args, context, missing);
 }
 
-// Adds partitions. As in Kafka's tool, --replica-assignment lists all partitions, but the existing ones don't move.
+// Adds partitions. As in Kafka's tool, --replica-assignment must list the existing partitions too, but their entries
+// are ignored.
 int Alter(const TopicsArgs& args, AdminClient& admin, const Context& context) {
   absl::StatusOr<TopicSelection> selection = Select(args, admin, context);
   if (!selection.ok()) return FailTopic(args, context, selection.status());
@@ -370,7 +373,7 @@ int Delete(const TopicsArgs& args, AdminClient& admin, const Context& context) {
       }
     }
   }
-  // Like Kafka's tool, the human-readable output is empty after a successful deletion.
+  // As in Kafka's tool, a successful deletion prints nothing, unless the user has asked for JSON.
   if (args.format == OutputFormat::kJson) *context.out << Json{{"deleted", std::move(deleted)}}.dump(2) << '\n';
   if (CheckMissing(args, context, missing) != kExitOk) exit_code = kExitFailure;
   return exit_code;

@@ -1,4 +1,5 @@
-// quorate transactions: kafka-transactions.sh. Shows transactions and producers, and aborts a hanging transaction.
+// `quorate transactions` is the counterpart of kafka-transactions.sh. It shows transactions and producers, and aborts
+// hanging transactions.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <map>
@@ -124,7 +125,8 @@ TableOrError AbortOneTransaction(AdminClient& admin, const TransactionsArgs& arg
   return TransactionsTable();
 }
 
-// A mistyped --broker-id gives an empty result. Without this warning, the user would conclude that nothing hangs.
+// Warns if --broker-id names no broker. A mistyped id gives an empty result, which the user could take to mean that no
+// transaction is hanging.
 void WarnOfUnknownBroker(const Context& context, AdminClient& admin, NodeId broker) {
   const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
   if (!cluster.ok() || std::ranges::count(cluster->brokers, broker, &BrokerDescription::id) > 0) return;
@@ -148,8 +150,9 @@ absl::StatusOr<std::vector<TopicPartition>> PartitionsToSearch(AdminClient& admi
   return partitions;
 }
 
-// Finds hanging transactions. A transaction hangs if it is still open in a partition, but its coordinator doesn't list
-// that partition. A transaction is skipped if the producer has written within the maximum transaction timeout.
+// Finds hanging transactions. A transaction hangs if a partition considers it open, but the coordinator doesn't list
+// that partition as part of the transaction. The search ignores producers that have written to the partition within the
+// last --max-transaction-timeout minutes.
 TableOrError FindHangingTransactions(AdminClient& admin, const TransactionsArgs& args) {
   const absl::StatusOr<std::vector<TopicPartition>> partitions = PartitionsToSearch(admin, args);
   if (!partitions.ok()) return partitions.status();

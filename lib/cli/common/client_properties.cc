@@ -30,7 +30,7 @@ absl::string_view SkipBlanks(absl::string_view text) {
   return first == absl::string_view::npos ? absl::string_view() : text.substr(first);
 }
 
-// Takes the \uXXXX escapes at the front of `text`, and returns their characters.
+// Removes the \uXXXX escapes from the front of `text`. Returns the characters that they stand for, in UTF-8.
 std::string TakeUnicode(absl::string_view* text) {
   constexpr size_t kEscapeBytes = 6;
   const auto is_digit = [](unsigned char c) { return absl::ascii_isxdigit(c); };

@@ -1,7 +1,8 @@
 // File: cli/common/client_properties.h
 //
-// Reads a Kafka client's properties as Kafka's tools accept them: from a file (--command-config) or one at a time
-// (--command-property KEY=VALUE). Each property records its origin, for error messages.
+// Reads a Kafka client's properties in the two forms that Kafka's tools accept: a file (--command-config), or single
+// pairs (--command-property KEY=VALUE). Each property remembers where it was given, so that error messages can point to
+// that place.
 #ifndef QUORATE_CLI_COMMON_CLIENT_PROPERTIES_H_
 #define QUORATE_CLI_COMMON_CLIENT_PROPERTIES_H_
 
@@ -25,7 +26,7 @@ struct ClientProperty {
 std::vector<ClientProperty> ParseClientProperties(absl::string_view text, const std::string& file);
 absl::StatusOr<std::vector<ClientProperty>> ReadClientProperties(FileSystem* files, const std::string& path);
 
-// Parses one pair, such as "acks=all", that was given as the value of the command-line option `option`.
+// Parses one pair, such as "acks=all". `option` is the name of the command-line option that supplied the pair.
 absl::StatusOr<ClientProperty> ParseClientProperty(const std::string& pair, const std::string& option);
 
 }  // namespace quorate::cli

@@ -24,15 +24,16 @@ using Json = nlohmann::ordered_json;
 bool IsNumber(const Json& entry, const char* key, int64_t min, int64_t max) {
   const auto found = entry.find(key);
   if (found == entry.end() || !found->is_number_integer()) return false;
-  // Check the unsigned value first: get<int64_t> would turn 2^64 - 1 into -1, which means "delete all records".
+  // Check large values as unsigned first. get<int64_t> would turn 2^64 - 1 into -1, and an offset of -1 means "delete
+  // all records".
   if (found->is_number_unsigned() && found->get<uint64_t>() > static_cast<uint64_t>(max)) return false;
   return found->get<int64_t>() >= min;
 }
 
 std::string ShownJson(const Json& value) { return value.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
-// Finds the first error in a JSON text. It uses the SAX interface, because nlohmann's simpler parser callback takes
-// quadratic time on a list of objects.
+// Finds the first error in a JSON text. It uses the SAX interface of nlohmann::json. The library's parser callback
+// would be simpler, but it takes quadratic time on a list of objects.
 class JsonChecker final : public nlohmann::json_sax<Json> {
  public:
   [[nodiscard]] const std::string& problem() const { return problem_; }

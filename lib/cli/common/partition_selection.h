@@ -1,7 +1,8 @@
 // File: cli/common/partition_selection.h
 //
-// Parses the partitions that a command selects: `--topic-partitions mail:0,log.*:2-5,other`, `--partitions 0,3`, or the
-// JSON files of Kafka's tools. Some commands also need an offset for each partition in the JSON file:
+// Parses the arguments that select partitions. A command may take `--topic-partitions mail:0,log.*:2-5,other`,
+// `--partitions 0,3`, or a JSON file in the format of Kafka's tools. Some commands also need an offset for each
+// partition in the JSON file:
 //
 //   {"partitions": [{"topic": "mail", "partition": 0, "offset": 7}], "version": 1}
 //

@@ -109,7 +109,8 @@ std::optional<std::string> LineReader::Cut() {
 absl::StatusOr<LineReader::Line> LineReader::Next(absl::Duration timeout) {
   while (true) {
     if (std::optional<std::string> line = Cut()) return Line{State::kLine, *std::move(line)};
-    // Erase the lines that were already returned. Doing this only before a read lets one erase cover many lines.
+    // Erase the lines that were already returned. Erasing shifts the rest of the buffer, so do it once per read rather
+    // than once per line.
     text_.erase(0, begin_);
     searched_ -= std::exchange(begin_, 0);
     if (ended_) {

@@ -23,8 +23,8 @@
 
 namespace quorate::cli {
 
-// Strips a byte order mark. If the mark says UTF-16, converts the text to UTF-8. The input may arrive in chunks that
-// split a character.
+// Strips the byte order mark (BOM) from the input. If the BOM indicates UTF-16, also converts the text to UTF-8. The
+// input may arrive in chunks, and a chunk may end in the middle of a character.
 class TextDecoder {
  public:
   void Add(absl::string_view bytes, std::string* text);
@@ -43,7 +43,8 @@ class TextDecoder {
 // Decodes a whole file with a TextDecoder.
 std::string DecodeText(absl::string_view bytes);
 
-// Strips trailing commas and spaces from a list, because scripts often leave them. Kafka's tools ignore them too.
+// Strips trailing commas and spaces from a list, because lists that scripts generate often end with a comma. Kafka's
+// tools ignore trailing commas too.
 inline absl::string_view WithoutTrailingCommas(absl::string_view list) {
   return list.substr(0, list.find_last_not_of(", ") + 1);
 }
@@ -64,7 +65,7 @@ class LineReader {
 
   explicit LineReader(ReadInput read) : read_(std::move(read)) {}
 
-  // Returns the next line, waiting at most `timeout`. Text after the last line end counts as a line if it isn't empty.
+  // Returns the next line, waiting at most `timeout`. The last line of the input doesn't need to end with a newline.
   absl::StatusOr<Line> Next(absl::Duration timeout);
 
  private:

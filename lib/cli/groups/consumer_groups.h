@@ -1,7 +1,6 @@
 // File: cli/groups/consumer_groups.h
 //
-// Declares the parsed flags of `quorate consumer-groups`, and the functions that its source files share. ResetOffsets
-// and DeleteOffsets return the exit code.
+// Declares the parsed flags of `quorate consumer-groups`, and the functions that the command's source files share.
 #ifndef QUORATE_CLI_GROUPS_CONSUMER_GROUPS_H_
 #define QUORATE_CLI_GROUPS_CONSUMER_GROUPS_H_
 
@@ -31,11 +30,11 @@ struct GroupsArgs {
   // The options of --list and --describe.
   bool members = false, offsets = false, verbose = false;
   bool state = false;
-  std::string states;  // the value of --state with --list, such as "stable,empty"
-  // The scope of --delete-offsets and --reset-offsets.
+  std::string states;  // for --list, the value of --state, such as "stable,empty"
+  // The topics that --delete-offsets and --reset-offsets apply to.
   std::vector<std::string> topics;
   bool all_topics = false;
-  // The target of a reset. Exactly one of the fields from `to_earliest` to `from_file` must be set.
+  // Where --reset-offsets moves the offsets to. Exactly one of the following eight fields must be set.
   bool to_earliest = false, to_latest = false, to_current = false;
   std::optional<int64_t> to_offset, shift_by;
   std::string to_datetime, by_duration, from_file;
@@ -47,7 +46,7 @@ std::string GroupsMisuse(const GroupsArgs& args);
 
 struct GroupSelection {
   std::vector<std::string> names = {};
-  int exit_code = kExitOk;  // kExitFailure if --all-groups may have missed groups; a warning was printed
+  int exit_code = kExitOk;  // kExitFailure if the list for --all-groups may be incomplete
 };
 
 // Returns the groups named by --group, or all consumer groups for --all-groups.
@@ -58,6 +57,7 @@ absl::StatusOr<GroupSelection> SelectGroups(const GroupsArgs& args, const Contex
 absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<std::string>& topics,
                                                              AdminClient& admin);
 
+// ResetOffsets and DeleteOffsets return the exit code.
 int ResetOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);   // offset_reset.cc
 int DeleteOffsets(const GroupsArgs& args, const Context& context, AdminClient& admin);  // offset_reset.cc
 
@@ -84,7 +84,8 @@ struct GroupPosition {
 };
 
 enum class Bars { kNone, kAscii, kBlocks };
-// Draws a bar for `value`, scaled so that `most` fills `width`. Even the smallest positive value gets a visible bar.
+// Returns a bar whose length is proportional to `value`. A value of `most` gives a bar of `width` characters. Even the
+// smallest positive value gets a visible bar.
 std::string Bar(int64_t value, int64_t most, int width, Bars bars);
 
 void PrintPositions(std::ostream& out, const std::string& group, const std::vector<GroupPosition>& positions,
@@ -95,17 +96,18 @@ void PrintState(std::ostream& out, const GroupDescription& group, bool verbose);
 // A group's whole description as JSON; `positions` is null if the offsets weren't requested.
 std::string GroupAsJson(const GroupDescription& group, const std::vector<GroupPosition>* positions);
 
-// The remark that Kafka's tool prints beside a group's table; empty for a stable group.
+// Returns the remark that Kafka's tool prints about a group's state, such as "Consumer group 'a' has no active
+// members." Returns an empty string for a stable group.
 std::string StateRemark(const GroupDescription& group);
 
 // ---- Offset reset ---------------------------------------------------------------------------------------------------
 //
-// Parses the targets of an offset reset: a time, a duration, or a file of offsets in the format of --export.
+// Parses the options that say where to reset offsets to: a time, a duration, or a file of offsets that --export wrote.
 //
 // The functions keep no state and have no side effects.
 
-// Parses a time such as "2026-12-23T00:15:48.123". As in Kafka, it is in UTC unless a zone ("Z", "+01:00") follows. The
-// seconds may be left out.
+// Parses a time such as "2026-12-23T00:15:48.123". As in Kafka, the time is in UTC unless it ends with a zone such as
+// "+01:00". The seconds may be left out.
 absl::StatusOr<absl::Time> ParseDateTime(const std::string& text, const std::string& option);
 
 // Parses an ISO 8601 duration, as Kafka does: "P7D", "PT1H30M", "P1DT0.5S".
@@ -115,10 +117,12 @@ using Offsets = std::map<TopicPartition, int64_t>;
 using GroupOffsets = std::map<std::string, Offsets>;
 
 // Parses lines of the form "group,topic,partition,offset". If `group` is given, a line may omit the group. The first
-// line may be a header, and semicolons or tabs may replace the commas. A group must not name a partition twice.
+// line may be a header, and semicolons or tabs may replace the commas. Fails if two lines have the same group, topic
+// and partition.
 absl::StatusOr<GroupOffsets> ParseOffsetFile(const std::string& text, const std::string& path,
                                              const std::optional<std::string>& group);
-// Writes the format that ParseOffsetFile reads, for --export. With `named`, each line begins with its group.
+// Formats the offsets for --export, in the format that ParseOffsetFile reads. If `named` is true, each line begins with
+// the group's name.
 std::string OffsetsAsCsv(const GroupOffsets& groups, bool named);
 
 }  // namespace quorate::cli

@@ -60,8 +60,9 @@ absl::StatusOr<std::vector<GroupListing>> ListConsumerGroups(AdminClient& admin)
   return groups;
 }
 
-// Warns and returns kExitFailure if a partition of __consumer_offsets has no leader, because a listing then misses that
-// partition's groups. Returns kExitOk if the user isn't allowed to describe __consumer_offsets.
+// Checks that every partition of __consumer_offsets has a leader. If a partition has none, its groups are missing from
+// the listing, so the function prints a warning and returns kExitFailure. The check passes if the topic can't be
+// described, for example because the user lacks the permission.
 int CheckListingIsComplete(const Context& context, AdminClient& admin) {
   const auto topics = admin.DescribeTopics(std::vector<std::string>{"__consumer_offsets"});
   if (!topics.ok()) return kExitOk;
@@ -124,8 +125,8 @@ Positions PositionsOf(const GroupDescription& group, AdminClient& admin) {
   return list;
 }
 
-// Fills in the log end offsets of all groups with one ListOffsets call. A call per group would be slow, because each
-// call waits several seconds for any offline partition.
+// Fills in the log end offsets of all groups with a single ListOffsets call. An offline partition delays each call by
+// several seconds, so a separate call for each group would be slow.
 absl::Status AddLogEnds(AdminClient& admin, std::vector<Positions>* groups) {
   std::map<TopicPartition, std::vector<GroupPosition*>> readers;
   for (Positions& positions : *groups) {

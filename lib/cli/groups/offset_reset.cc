@@ -1,4 +1,5 @@
-// Resets or deletes a group's committed offsets. Also parses a reset's target: a time, a duration or a CSV file.
+// Resets or deletes a group's committed offsets. This file also parses the options that say where to reset the offsets
+// to: a time, a duration or a CSV file.
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
@@ -29,8 +30,8 @@ struct CsvRow {
   std::vector<std::string> cells = {};
 };
 
-// Removes the first row from `rest`. A quoted cell keeps its spaces, and may contain separators and line breaks.
-// Spreadsheets separate cells with commas, tabs or, in some countries, semicolons.
+// Removes the first row from `rest`, and returns it. The separator may be a comma, a tab or a semicolon, because
+// spreadsheets export all three. A quoted cell keeps its spaces, and may contain separators and line breaks.
 CsvRow TakeRow(absl::string_view* rest) {
   size_t end = 0;
   std::string outside;  // the characters that aren't in quotes
@@ -55,7 +56,7 @@ CsvRow TakeRow(absl::string_view* rest) {
   return row;
 }
 
-// Whether the row is a header, which names the columns in the expected order.
+// Whether the row is a header such as "group,topic,partition,offset". The group column is optional.
 bool IsHeader(const std::vector<std::string>& cells) {
   const auto names = [&](size_t from_end, absl::string_view word) {
     return absl::StrContains(absl::AsciiStrToLower(cells[cells.size() - from_end]), word);
@@ -185,7 +186,8 @@ struct LogOffsets {
 };
 using LogOffsetsByPartition = std::map<TopicPartition, LogOffsets>;
 
-// `file` holds the offsets from --from-file, and `named` holds the partitions that --topic selects.
+// Returns the partitions to reset for `group`, together with the group's committed offsets. `file` has the offsets from
+// --from-file, and `named` has the partitions that --topic selects.
 absl::StatusOr<ResetScope> ScopeOf(const GroupsArgs& args, AdminClient& admin, const std::string& group,
                                    const GroupOffsets& file, const std::vector<TopicPartition>& named) {
   const absl::StatusOr<std::vector<PartitionOffset>> committed = admin.ListGroupOffsets(group);
@@ -220,8 +222,9 @@ absl::StatusOr<std::optional<int64_t>> TargetTimestamp(const GroupsArgs& args, c
   return std::optional(std::max<int64_t>(0, absl::ToUnixMillis(*time)));
 }
 
-// Looks up the offsets for all groups together. Each ListOffsets call waits several seconds for any offline partition.
-// So once a partition has failed, the remaining calls leave it out.
+// Looks up the log offsets that the reset needs, for all groups together. This takes up to three ListOffsets calls, and
+// an offline partition delays each call by several seconds. A partition that fails in one call is therefore left out of
+// the later calls.
 absl::StatusOr<LogOffsetsByPartition> LookUpLogOffsets(AdminClient& admin, const ResetScopes& scopes,
                                                        std::optional<int64_t> timestamp) {
   LogOffsetsByPartition logs;
@@ -259,8 +262,8 @@ absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const ResetScope& scope, 
       return Bad(absl::StrCat("Cannot shift offset for partition ", ToText(partition),
                               " since there is no current committed offset"));
     }
-    // The log end is the target for --to-latest. It is also the fallback for a time after the newest record, and for
-    // --to-current without a committed offset.
+    // Default to the log end, which is the target of --to-latest. The log end is also used in two other cases: if the
+    // given time is after the newest record, and if --to-current finds no committed offset.
     int64_t offset = log.latest;
     if (args.to_earliest) {
       offset = log.earliest;
@@ -277,8 +280,8 @@ absl::StatusOr<Offsets> Wanted(const GroupsArgs& args, const ResetScope& scope, 
   return wanted;
 }
 
-// Returns the offsets to commit for the group. As in Kafka's tool, each is clamped between the partition's earliest and
-// latest offsets.
+// Returns the offsets to commit for the group. As in Kafka's tool, an offset outside the partition's log is replaced by
+// the earliest or the latest offset.
 absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, const std::string& group,
                              const ResetScope& scope, const GroupOffsets& file, const LogOffsetsByPartition& logs) {
   for (const TopicPartition& partition : scope.partitions) {
@@ -302,7 +305,8 @@ absl::StatusOr<Offsets> Plan(const GroupsArgs& args, const Context& context, con
 
 void Print(const GroupsArgs& args, const Context& context, const GroupOffsets& plans) {
   if (args.export_csv) {
-    // Escape group names only on a terminal. A file needs the exact names, so that --from-file finds the groups.
+    // Escape the group names only if the output is a terminal. Output that is redirected to a file must keep the exact
+    // names, so that --from-file can read it back.
     GroupOffsets shown;
     for (const auto& [group, offsets] : plans) shown[context.terminal ? ShownText(group) : group] = offsets;
     *context.out << OffsetsAsCsv(shown, args.groups.size() != 1);

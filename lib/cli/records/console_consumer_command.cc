@@ -1,4 +1,5 @@
-// quorate console-consumer: kafka-console-consumer.sh. Prints the records of a topic as they come.
+// `quorate console-consumer` is the counterpart of kafka-console-consumer.sh. It prints a topic's records as they
+// arrive.
 #include <CLI/CLI.hpp>
 #include <atomic>
 #include <csignal>
@@ -44,7 +45,7 @@ struct RecordSelection {
   std::optional<int32_t> partition = {};
   int64_t offset = RD_KAFKA_OFFSET_END;  // the first offset, or one of librdkafka's logical offsets
   std::string group = {};
-  bool includes_internal = false;                 // `include` also matches internal topics
+  bool includes_internal = false;                 // whether `include` may match internal topics
   absl::Duration timeout = kKafkaTimeoutDefault;  // the time allowed to reach the cluster
 };
 
@@ -69,7 +70,7 @@ class RecordSource {
 
   struct Topic {
     RdOwned<rd_kafka_topic_t> handle;
-    int32_t started = 0;  // the partitions below this index are being read
+    int32_t started = 0;  // the number of partitions already started; they are started in index order
   };
 
   const Context& context_;
@@ -283,8 +284,9 @@ OutputRecord RecordOf(const rd_kafka_message_t& message) {
   return record;
 }
 
-// Updates `selection` from the properties that affect which records are read, such as group.id. Passing them to
-// librdkafka isn't enough, because RecordSource itself chooses between joining a group and reading partitions directly.
+// Updates `selection` from the client properties that affect which records are read, such as group.id. librdkafka gets
+// these properties too, but RecordSource also needs them. For example, RecordSource decides whether to join a group or
+// to read the partitions directly.
 absl::Status ApplyProperties(const ConsumerArgs& args, const std::vector<ClientProperty>& properties,
                              RecordSelection* selection) {
   if (const ClientProperty* group = FindProperty(properties, "group.id")) {
@@ -319,8 +321,9 @@ absl::Status ApplyProperties(const ConsumerArgs& args, const std::vector<ClientP
   return ApplyTimeout(properties, "default.api.timeout.ms", &selection->timeout);
 }
 
-// Waits for a signal on its own thread. If the command doesn't finish soon after the signal, the watcher ends the
-// process. This covers a command that is stuck on a full pipe, or on a coordinator that doesn't respond.
+// Waits on its own thread for a signal such as SIGINT. If the command doesn't finish soon after the signal, the watcher
+// ends the process. That is needed if the command is stuck, for example on a full pipe or on a coordinator that doesn't
+// respond.
 class StopWatcher {
  public:
   explicit StopWatcher(std::unique_ptr<Signals> signals) : signals_(std::move(signals)) {
@@ -362,7 +365,8 @@ bool IsFatalJoinError(rd_kafka_resp_err_t error) {
          error == RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL || error == RD_KAFKA_RESP_ERR_GROUP_MAX_SIZE_REACHED;
 }
 
-// Prints records until the message limit, the timeout, a closed output or a signal. Run returns the exit code.
+// Prints records until --max-messages is reached, --timeout-ms expires, the output is closed, or a signal arrives.
+// Run() returns the exit code.
 class Printer {
  public:
   Printer(const ConsumerArgs& args, const Context& context, const RecordFormat& format)
@@ -426,7 +430,8 @@ class Printer {
     return true;
   }
 
-  // Each error is reported once, because librdkafka keeps retrying and may still deliver records.
+  // Prints each kind of error only once, as a warning. The command continues, because librdkafka keeps retrying and may
+  // still deliver records.
   void Complain(const rd_kafka_message_t& message) {
     if (message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF || !reported_.insert(message.err).second) return;
     Warn(context_, rd_kafka_message_errstr(&message));
@@ -467,7 +472,8 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   if (!selection.includes_internal && !args.include.empty()) {
     defaults.emplace_back("topic.blacklist", "^__consumer_offsets$,^__transaction_state$,^__share_group_state$");
   }
-  // Declared before the client, so that a signal can still end the process if the client's destructor blocks.
+  // Declare `stop` before `client`, so that `stop` is destroyed last. A signal can then still end the process if the
+  // client's destructor blocks.
   std::optional<StopWatcher> stop;
   auto client = KafkaClient::Create(context, args.kafka, RD_KAFKA_CONSUMER, defaults);
   if (!client.ok()) return Fail(context, client.status());

@@ -1,4 +1,5 @@
-// quorate console-producer: kafka-console-producer.sh. Each line of the standard input becomes a record.
+// `quorate console-producer` is the counterpart of kafka-console-producer.sh. It writes each line of the standard input
+// to a topic as one record.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <map>
@@ -24,7 +25,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr absl::Duration kAutoCreationWait = absl::Seconds(3);  // the time for a broker to auto-create the topic
+constexpr absl::Duration kAutoCreationWait = absl::Seconds(3);  // how long to wait for a topic's auto-creation
 constexpr int kPollMs = 10;
 constexpr int64_t kLinesPerSignalCheck = 4096;
 constexpr size_t kReasonsMax = 5;

@@ -1,4 +1,5 @@
-// quorate delete-records: kafka-delete-records.sh. Advances the log start offset of partitions.
+// `quorate delete-records` is the counterpart of kafka-delete-records.sh. It advances the log start offset of
+// partitions.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>

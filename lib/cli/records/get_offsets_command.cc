@@ -1,5 +1,5 @@
-// quorate get-offsets: kafka-get-offsets.sh. Shows the earliest and latest offsets of partitions, or the offset of a
-// timestamp.
+// `quorate get-offsets` is the counterpart of kafka-get-offsets.sh. It shows the earliest or latest offsets of
+// partitions, or the offsets for a timestamp.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>

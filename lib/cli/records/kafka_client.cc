@@ -23,9 +23,9 @@ namespace {
 
 constexpr int kBackoffMs = 20;
 
-// True if the last request was abandoned without a response. ~KafkaClient then leaks the librdkafka handle, because
-// destroying it may deadlock in librdkafka 2.0, for example while a group has no coordinator. The leak is harmless,
-// because the command has failed and the process is about to exit.
+// True if the last request was abandoned without a response. In that case, ~KafkaClient deliberately leaks the
+// librdkafka handle. Destroying the handle could deadlock in librdkafka 2.0, for example while a group has no
+// coordinator. The leak is harmless, because the process is about to exit.
 std::atomic<bool> given_up = false;
 
 // Returns librdkafka settings that cut startup and retry delays, because a command may run for only milliseconds.
@@ -48,9 +48,10 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
       if (absl::StartsWith(setting.where, "--")) {
         return Bad(absl::StrCat(setting.where, ": '", setting.key, "' isn't a property that this client knows"));
       }
-      // Only warn, as Kafka's tools do, because the file may also hold properties for other programs. Print the key
-      // only if the line looks like a property, because any other line may be part of a secret. For example, if a
-      // multi-line private key lacks its continuation backslashes, each of its lines is parsed as an unknown property.
+      // An unknown key in a file is only a warning, as in Kafka's tools, because other programs may share the file. The
+      // warning quotes the key only if the line looks like a real property, because the line might be part of a secret.
+      // For example, if a multi-line private key lacks its continuation backslashes, each line is parsed as an unknown
+      // key.
       if (setting.value.empty() || !absl::StrContains(setting.key, '.')) {
         Warn(context, absl::StrCat(setting.where, " isn't a known property, and has no effect"));
       } else {
@@ -82,9 +83,9 @@ absl::StatusOr<std::vector<KafkaSetting>> SettingsOf(const Context& context, con
   return settings;
 }
 
-// Checks whether the port needs TLS or a login that the user hasn't configured. In that case librdkafka sees only a
-// closed connection, so this function connects with an AdminClient, which reports the cause. Returns OK if it finds no
-// mismatch.
+// Checks whether the user has forgotten to configure TLS or a login that the port requires. librdkafka reports this
+// mistake only as a closed connection. AdminClient can name the cause, so this function connects with an AdminClient.
+// Returns OK if it finds no mismatch.
 absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers, absl::Duration timeout) {
   std::array<char, 32> protocol{};
   size_t size = protocol.size();
@@ -96,8 +97,8 @@ absl::Status FindProtocolMismatch(rd_kafka_t* client, const std::string& servers
   const absl::StatusOr<std::unique_ptr<AdminClient>> admin = AdminClient::Create(std::move(options));
   if (!admin.ok()) return absl::OkStatus();
   const absl::Status status = (*admin)->DescribeCluster().status();
-  // This admin client has no login, so it gets a SASL error from every SASL listener. The error shows a mismatch only
-  // if librdkafka doesn't use SASL either.
+  // This admin client never logs in, so every SASL listener returns an error to it. That error reveals a mistake only
+  // if the user hasn't configured SASL for librdkafka either.
   const bool lacks_login =
       KafkaErrorOf(status) == kafka_errors::kIllegalSaslState && !absl::StrContains(protocol.data(), "sasl");
   return lacks_login || absl::StrContains(status.message(), "expects TLS") ? status : absl::OkStatus();
@@ -224,11 +225,12 @@ KafkaClient::~KafkaClient() {
     rd_kafka_set_log_level(client_, 0);  // otherwise its log callback would use this destroyed object
     return;
   }
-  // Skip the consumer close, because a consumer that joined a group has already left it.
+  // Pass NO_CONSUMER_CLOSE, because the caller has already closed any consumer that joined a group.
   rd_kafka_destroy_flags(client_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
 }
 
-// Runs on librdkafka's threads. While no thread polls, only this log callback reveals why a connection fails.
+// Remembers why a connection attempt failed, for Unreachable(). The reason is taken from librdkafka's log, because
+// librdkafka delivers its error events only while a thread polls. Runs on librdkafka's threads.
 void KafkaClient::OnLog(const rd_kafka_t* client, int, const char* facility, const char* text) {
   if (absl::string_view(facility) != "FAIL") return;
   absl::string_view line = text;  // "localhost:1/bootstrap: Connect to ipv4#… failed: Connection refused (after 0ms …"
@@ -271,7 +273,8 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
     only.reset(rd_kafka_topic_new(client_, topic->c_str(), nullptr));
     if (only == nullptr) return RdError(rd_kafka_last_error(), absl::StrCat("topic '", *topic, "'"));
   }
-  // Wait in steps of growing length, so that a warning can explain the delay after the first step.
+  // Wait in steps instead of all at once, so that the user sees a warning after the first step. Each step is twice as
+  // long as the previous step.
   const Instant deadline = context_.clock->Now() + timeout;
   absl::Duration part = absl::Seconds(1);
   for (bool reported = false;; reported = true) {
@@ -289,8 +292,9 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
     if (refused_) return Unreachable();
     if (left > part) {
       const absl::Status trouble = Unreachable();
-      // If the first step finds the port closed, skip FindProtocolMismatch, which would only delay the warning. Later
-      // steps always call it, because by then the port may be open although `trouble` still says "Connection refused".
+      // Skip FindProtocolMismatch if the port was closed during the first step, because the check would only delay the
+      // warning. After later steps, always run the check. The port may have opened by then, even if `trouble` still
+      // says "Connection refused".
       if (reported || !absl::StrContains(trouble.message(), "Connection refused")) {
         const absl::Status mismatch = FindProtocolMismatch(client_, servers_, std::min(left - part, part));
         if (!mismatch.ok()) return mismatch;
@@ -303,7 +307,8 @@ absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> KafkaClient::Metadata(const s
 
 absl::StatusOr<KafkaTopics> KafkaClient::Topics(const std::optional<std::vector<std::string>>& names,
                                                 absl::Duration timeout) {
-  // A single topic is requested by name. For several, one request for all topics is the quickest.
+  // Request a single topic by name. For several topics, it is quicker to request all topics at once and filter the
+  // response.
   const bool one = names && names->size() == 1;
   absl::StatusOr<RdOwned<const rd_kafka_metadata_t>> metadata =
       Metadata(one ? std::optional<std::string>(names->front()) : std::nullopt, timeout);

@@ -48,16 +48,16 @@ struct KafkaArgs {
   std::string bootstrap_server;
   std::vector<std::string> config_files;
   std::vector<std::string> properties;
-  std::vector<ClientProperty> flags;  // properties set by flags such as --batch-size; these override all others
+  std::vector<ClientProperty> flags;  // properties from flags such as --batch-size; they have the highest precedence
 };
 
-// Adds --bootstrap-server, --command-config and --command-property. `role` is "producer" or "consumer". The flags'
-// older aliases, such as --producer.config, are built from `role`.
+// Adds --bootstrap-server, --command-config and --command-property. Also adds their older aliases, such as
+// --producer.config. `role` is the first word of those aliases: "producer" or "consumer".
 void AddKafkaOptions(CLI::App* command, KafkaArgs* args, const std::string& role);
 
 // The user's properties from files and flags, lowest precedence first.
 absl::StatusOr<std::vector<ClientProperty>> PropertiesOf(const Context& context, const KafkaArgs& args);
-// The effective property with this key, or null.
+// Returns the last property with this key, because that property takes precedence. Returns null if there is none.
 const ClientProperty* FindProperty(const std::vector<ClientProperty>& properties, absl::string_view key);
 // If the user set the property `key`, stores its value in `timeout`. This is for timeouts that librdkafka lacks, such
 // as the Java client's max.block.ms.
@@ -94,9 +94,9 @@ class KafkaClient {
  public:
   using Prepare = std::function<void(rd_kafka_conf_t*)>;
 
-  // `defaults` use librdkafka's keys, and apply unless the user's properties override them. `prepare` may set
-  // librdkafka callbacks. The callbacks get this KafkaClient as their opaque pointer, so they can reach `owner`. Create
-  // itself sends no request.
+  // Creates a client, without sending any request. `defaults` are librdkafka settings that the user's properties can
+  // override. The function `prepare` may install librdkafka callbacks. Each callback gets this KafkaClient as its
+  // opaque pointer, and can find its own state through the `owner` field.
   static absl::StatusOr<std::unique_ptr<KafkaClient>> Create(const Context& context, const KafkaArgs& args,
                                                              rd_kafka_type_t type, const KafkaDefaults& defaults,
                                                              const Prepare& prepare = nullptr);
@@ -112,7 +112,8 @@ class KafkaClient {
   absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration timeout);
 
   // Returns an error that says why the cluster can't be reached, such as "can't reach localhost:9092: Connection
-  // refused". It also marks the request as abandoned (see `given_up` in kafka_client.cc).
+  // refused". As a side effect, the destructor will leak the librdkafka handle, unless a later metadata request
+  // succeeds. This avoids a deadlock in librdkafka.
   [[nodiscard]] absl::Status Unreachable() const;
 
  private:
@@ -126,7 +127,7 @@ class KafkaClient {
   rd_kafka_t* client_ = nullptr;
   mutable std::mutex mutex_;
   std::string trouble_;                // the latest connection error
-  std::atomic<bool> refused_ = false;  // a login or a certificate was refused, so waiting is of no use
+  std::atomic<bool> refused_ = false;  // a login or a certificate was refused, so retrying won't help
 };
 
 // How long a command tries to reach a cluster by default.

@@ -30,8 +30,8 @@ const std::map<std::string, std::string>& Renamed() {
   return *renamed;
 }
 
-// These properties aren't passed to librdkafka, for one of three reasons. Either the property tunes only the Java
-// client, or Kafka's console tools override it anyway, or quorate's commands apply it themselves.
+// These properties aren't passed to librdkafka. Some of them tune only the Java client. Some have no effect in Kafka's
+// console tools either. The rest are applied by quorate's commands themselves.
 constexpr std::array<absl::string_view, 25> kJavaOnlyKeys = {
     "key.serializer",
     "value.serializer",
@@ -72,8 +72,9 @@ bool IsJavaSecurityKey(absl::string_view key) {
          key == "sasl.jaas.config" || absl::StartsWith(key, "config.providers");
 }
 
-// Writes a certificate chain to a file, because librdkafka 2.0 reads only the first certificate from a PEM text. The
-// file is anonymous, and stays open until the process ends.
+// Writes a certificate chain to a temporary file, and returns the file's path. A file is needed because librdkafka 2.0
+// reads only the first certificate of a chain that is passed as a string. The file has no directory entry, and stays
+// open until the process ends.
 absl::StatusOr<std::string> ChainFile(const std::string& pem) {
   std::FILE* const file = std::tmpfile();
   if (file != nullptr && std::fputs(pem.c_str(), file) >= 0 && std::fseek(file, 0, SEEK_SET) == 0) {
@@ -142,11 +143,11 @@ absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& pro
 absl::StatusOr<std::vector<KafkaSetting>> SecuritySettings(const std::vector<ClientProperty>& properties) {
   std::map<std::string, std::string> all;
   for (const auto& [key, value, where] : properties) {
-    // Among the ssl.* keys, take only those of the key and trust stores. The rest go to librdkafka directly.
+    // Skip the ssl.* keys that aren't about the key store or the trust store. ToLibrdkafka handles those keys.
     if (!absl::StartsWith(key, "ssl.") || key == "ssl.key.password" || IsJavaSecurityKey(key)) all[key] = value;
   }
-  // librdkafka supports GSSAPI and OAUTHBEARER, but ParseClientSecurity doesn't. For these mechanisms, remove the SASL_
-  // prefix from the protocol that ParseClientSecurity sees.
+  // librdkafka supports GSSAPI and OAUTHBEARER, but ParseClientSecurity would reject them. So hide SASL from
+  // ParseClientSecurity if one of these mechanisms is used: for example, pass SSL instead of SASL_SSL.
   std::string& protocol = all.emplace("security.protocol", "PLAINTEXT").first->second;
   const std::string mechanism =
       absl::AsciiStrToUpper(all[all.contains("sasl.mechanism") ? "sasl.mechanism" : "sasl.mechanisms"]);

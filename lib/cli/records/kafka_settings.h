@@ -30,8 +30,9 @@ struct KafkaSetting {
 // error says what is wrong.
 absl::StatusOr<std::vector<KafkaSetting>> ToLibrdkafka(const ClientProperty& property);
 
-// Translates the SASL login and the key stores, each of which depends on several properties. `properties` is ordered
-// from lowest to highest precedence. The result overrides the settings from ToLibrdkafka.
+// Translates the SASL login, the key store and the trust store. Each of these is described by several Java properties
+// together, so ToLibrdkafka can't translate them one at a time. `properties` must be ordered from lowest to highest
+// precedence. The returned settings override the settings from ToLibrdkafka.
 absl::StatusOr<std::vector<KafkaSetting>> SecuritySettings(const std::vector<ClientProperty>& properties);
 
 }  // namespace quorate::cli

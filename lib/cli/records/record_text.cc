@@ -61,8 +61,8 @@ std::string FloatText(absl::string_view bytes) {
   const Bits bits = static_cast<Bits>(BigEndian(bytes));
   Float number;
   std::memcpy(&number, &bits, sizeof(number));
-  // std::to_chars gives the shortest text that parses back to the same number. Java's output differs only in its use of
-  // exponents.
+  // Like Java, std::to_chars gives the shortest text that parses back to the same number. The two differ only in how
+  // they use exponents.
   std::array<char, 64> text;
   const auto end = std::to_chars(text.data(), text.data() + text.size(), number).ptr;
   const absl::string_view digits(text.data(), static_cast<size_t>(end - text.data()));
@@ -71,7 +71,7 @@ std::string FloatText(absl::string_view bytes) {
 
 // Formats `bytes` as the deserializer's type. Returns nullopt if their size doesn't fit that type.
 std::optional<std::string> Text(Deserializer deserializer, absl::string_view bytes) {
-  constexpr std::array<size_t, 8> kSizes = {0, 2, 4, 8, 4, 8, 1, 0};  // bytes per Deserializer; 0 allows any size
+  constexpr std::array<size_t, 8> kSizes = {0, 2, 4, 8, 4, 8, 1, 0};  // each Deserializer's input size; 0 means any
   const size_t size = kSizes[static_cast<size_t>(deserializer)];
   if (size != 0 && bytes.size() != size) return std::nullopt;
   switch (deserializer) {
@@ -231,7 +231,7 @@ absl::Status AppendRecordAsJson(const RecordFormat& format, const OutputRecord& 
 
 namespace {
 
-// The message is Kafka's, because scripts match it.
+// The error has the same wording as in Kafka's tool, because scripts search for it.
 absl::Status Missing(absl::string_view what, int64_t number, absl::string_view line) {
   return Bad(absl::StrCat("No ", what, " found on line number ", number, ": '", line, "'"));
 }

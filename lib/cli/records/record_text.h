@@ -19,8 +19,9 @@ namespace quorate::cli {
 
 // ---- Printing -------------------------------------------------------------------------------------------------------
 //
-// console-consumer prints a record either like Kafka's DefaultMessageFormatter, with the same properties
-// (--formatter-property), or as one line of JSON. The bytes of a value are printed unchanged.
+// console-consumer prints each record either as text or as one line of JSON. The text has the format of Kafka's
+// DefaultMessageFormatter, and --formatter-property takes the same properties. By default, the bytes of a value are
+// printed unchanged.
 //
 //   CreateTime:1797983934116 <tab> Partition:0 <tab> Offset:7 <tab> h1:v1,h2:v2 <tab> key <tab> value
 //
@@ -58,7 +59,7 @@ struct RecordFormat {
   Deserializer value = Deserializer::kString;
   Deserializer header = Deserializer::kString;
 
-  // If a key appears several times, the last value wins.
+  // Applies the formatter properties. If a property appears several times, the last value wins.
   absl::Status Set(const std::vector<ClientProperty>& properties);
 };
 
@@ -96,14 +97,14 @@ struct RecordReader {
   bool parse_headers = false;
   bool ignore_error = false;  // if a line lacks a separator, treat the line as the value instead of failing
   std::string key_separator = "\t";
-  std::string headers_delimiter = "\t";  // between the headers and what follows them
+  std::string headers_delimiter = "\t";  // separates the last header from the rest of the line
   std::string headers_separator = ",";
   std::string headers_key_separator = ":";
-  std::optional<std::string> null_marker = {};  // a key, header or value with this text is null
+  std::optional<std::string> null_marker = {};  // a key, header or value that equals this text is sent as null
 
-  // If a key appears several times, the last value wins.
+  // Applies the reader properties. If a property appears several times, the last value wins.
   absl::Status Set(const std::vector<ClientProperty>& properties);
-  // `number` is the line number, from 1, for error messages.
+  // Parses one line. `number` is the line number for error messages, counted from 1.
   [[nodiscard]] absl::StatusOr<InputRecord> Read(const std::string& line, int64_t number) const;
 };
 

@@ -18,8 +18,8 @@
 namespace quorate::cli {
 namespace {
 
-// These variables don't map to a configuration key. Some are only for the JVM or for start scripts. ReadKafkaVariables
-// reads the cluster id and the initial controllers into fields of their own.
+// These variables don't map to a configuration key. Some matter only to the JVM or to start scripts. The rest hold the
+// cluster id and the initial controllers, which ReadKafkaVariables reads separately.
 constexpr absl::string_view kNonConfigVariables[] = {
     "KAFKA_CLUSTER_ID",       "KAFKA_DEBUG",  "KAFKA_HOME", "KAFKA_INITIAL_CONTROLLERS",
     "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_VERSION"};
@@ -30,8 +30,8 @@ bool IsForScripts(absl::string_view name) {
              std::end(kNonConfigVariables);
 }
 
-// For a service named kafka or kafka-x, Kubernetes gives every pod variables such as KAFKA_X_SERVICE_HOST,
-// KAFKA_X_PORT=tcp://… and KAFKA_X_PORT_9092_TCP.
+// Whether Kubernetes, rather than the user, has set the variable. If a Kubernetes service is named kafka-x, every pod
+// gets variables such as KAFKA_X_SERVICE_HOST, KAFKA_X_PORT=tcp://… and KAFKA_X_PORT_9092_TCP.
 bool IsFromKubernetes(absl::string_view name, absl::string_view value) {
   if (absl::EndsWith(name, "_SERVICE_HOST") || absl::StrContains(name, "_SERVICE_PORT")) return true;
   if (absl::EndsWith(name, "_PORT") && absl::StrContains(value, "://")) return true;
@@ -105,7 +105,8 @@ KafkaVariables ReadKafkaVariables(const Environment& environment) {
 
 void AddImageDefaults(std::map<std::string, std::string>* properties) {
   std::map<std::string, std::string>& set = *properties;
-  // Add no defaults to a ZooKeeper configuration, so that the parser refuses it and says what to change.
+  // quorate doesn't support ZooKeeper. Add no defaults to a ZooKeeper configuration, so that the configuration parser
+  // refuses it and tells the user what to change.
   if (set.contains("zookeeper.connect") && !set.contains("process.roles")) return;
   if (!set.contains("log.dir") && !set.contains("metadata.log.dir")) set.emplace("log.dirs", "/tmp/kafka-logs");
   if (set.contains("process.roles")) {
@@ -197,7 +198,8 @@ absl::Status TranslateBitnamiTls(FileSystem* files, ImageProperties* properties)
   return status;
 }
 
-// A user without a password is an error here, whereas Bitnami's image falls back to well-known default passwords.
+// Removes a list of user names and a list of passwords from `properties`, and pairs them up in `users`. Every user must
+// have a password. Unlike Bitnami's image, quorate has no default passwords.
 absl::Status TakeUsers(const std::string& names_key, const std::string& passwords_key, ImageProperties* properties,
                        std::vector<SaslOptions>* users) {
   const auto take_list = [&](const std::string& key) -> std::vector<std::string> {
@@ -241,8 +243,9 @@ void AddImageUsers(const ImageUsers& users, NodeOptions* options) {
     if (listener.login.has_value() && listener.login->username.empty() && !own.empty()) {
       listener.login = SaslOptions{listener.login->mechanism, own.front().username, own.front().password};
     }
-    // A SCRAM user can log in on any listener that enables the user's mechanism. To keep clients off a controller
-    // listener, enable only the controllers' own login mechanism on it. Bitnami's image does the same.
+    // A SCRAM user can log in on any listener that enables the user's mechanism, which includes controller listeners.
+    // To keep clients out, a controller listener enables only the mechanism that the controllers themselves log in
+    // with. Bitnami's image does the same.
     if (is_controller && listener.login.has_value() && !users.clients.empty()) {
       listener.sasl->mechanisms = {listener.login->mechanism};
     }

@@ -25,8 +25,8 @@ using Environment = std::map<std::string, std::string>;
 Environment ProcessEnvironment();
 
 struct KafkaVariables {
-  // The names of the variables that set a configuration key. The list omits JVM options and Kubernetes service
-  // variables.
+  // The names of the variables that set a configuration key. Variables with JVM options aren't listed, and neither are
+  // the variables that Kubernetes defines for its services.
   std::vector<std::string> names = {};
   std::map<std::string, std::string> properties = {};
   std::string cluster_id = {};           // empty if not given
@@ -39,7 +39,7 @@ KafkaVariables ReadKafkaVariables(const Environment& environment);
 // describe a cluster of one node.
 void AddImageDefaults(std::map<std::string, std::string>* properties);
 
-// The cluster id that the container image uses to format a directory if CLUSTER_ID isn't set.
+// If CLUSTER_ID isn't set, the container image formats a new directory with this cluster id.
 inline constexpr char kImageClusterId[] = "5L6g3nShT-eMCtK--X86sw";
 
 // ---- Image security -------------------------------------------------------------------------------------------------
@@ -55,15 +55,16 @@ struct ImageUsers {
   std::vector<SaslOptions> controller = {};
 };
 
-// Replaces the security variables in `properties` with Kafka's keys, and returns the users. A key that is already set
-// keeps its value.
+// Replaces the images' security variables in `properties` with the equivalent Kafka configuration keys. A Kafka key
+// that is already set keeps its value. Returns the users that the variables define.
 absl::StatusOr<ImageUsers> TranslateImageSecurity(FileSystem* files, std::map<std::string, std::string>* properties);
 
 // Adds `users` to the accounts that the SASL listeners accept. Also sets the credentials with which this node logs in
 // to other nodes. Accounts and credentials from the JAAS configuration take precedence.
 void AddImageUsers(const ImageUsers& users, NodeOptions* options);
-// Returns the SCRAM credentials for formatting a new directory. The result includes the client and inter-broker users
-// even on a controller, because the cluster takes all its initial users from the controller's directory.
+// Returns the SCRAM credentials to store when a new directory is formatted. Even on a controller, the result includes
+// the client and inter-broker users. The reason is that a new cluster reads all its initial users from the controller's
+// directory.
 absl::StatusOr<std::vector<ScramUser>> ScramUsersOf(const ImageUsers& users, Random* random);
 
 }  // namespace quorate::cli

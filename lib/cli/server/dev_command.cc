@@ -1,4 +1,5 @@
-// quorate dev: runs a cluster in this process, on loopback, without a configuration file or a formatting step.
+// `quorate dev` runs a cluster inside this process, on the loopback interface. It needs no configuration file and no
+// formatted directories.
 #include <CLI/CLI.hpp>
 #include <atomic>
 #include <memory>
@@ -109,8 +110,8 @@ int RunDev(const DevArgs& args, const Context& context) {
   }
   log->set_running(false);
   (*signals)->LetTheNextOneKill();
-  // A graceful shutdown moves the records from the journal (the shared write-ahead log) into their partitions'
-  // segments. The records are durable even without this step.
+  // If the user keeps the data, shut each node down gracefully. That moves the records from the journal (the shared
+  // write-ahead log) into their partitions' segments. The records are durable even without this step.
   for (int id = 1; id <= args.nodes && !args.directory.empty(); ++id) {
     (*cluster)->node(id)->Shutdown(absl::Seconds(10)).IgnoreError();
   }

@@ -1,8 +1,8 @@
 // File: cli/server/heap_trimmer.h
 //
-// Returns free heap memory to the system when the server becomes idle. glibc keeps freed blocks that lie between live
-// blocks, so without trimming the process would stay at its peak size. The quorate library never trims the heap; that
-// is the application's job.
+// Returns free heap memory to the operating system when the server becomes idle. glibc doesn't release free blocks that
+// lie between blocks in use. Without trimming, the process would therefore stay at its peak size. This class belongs to
+// the command-line program, because the quorate library leaves heap trimming to the application.
 //
 // Not thread-safe.
 #ifndef QUORATE_CLI_SERVER_HEAP_TRIMMER_H_
@@ -28,8 +28,9 @@ class HeapTrimmer {
 #endif
   }
 
-  // Whether to trim now. `cpu` is the process's CPU time so far. A trim briefly blocks allocations, so it is due only
-  // if the process has been idle since the last call, and has used kWorkPerTrim of CPU time since the last trim.
+  // Whether to trim now. `cpu` is the process's CPU time so far. Trimming briefly blocks allocations, so two conditions
+  // must hold. The process must have been idle since the previous call. It must also have used at least kWorkPerTrim of
+  // CPU time since the previous trim.
   bool IsDue(Instant now, absl::Duration cpu) {
     const absl::Duration elapsed = now - std::exchange(checked_at_, now);
     const bool is_idle = cpu - std::exchange(cpu_at_check_, cpu) < elapsed / kElapsedPerIdleCpu;

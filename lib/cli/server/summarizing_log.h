@@ -1,7 +1,8 @@
-// Keeps repeated lines from flooding the log. Lines with the same level and "event=NAME" prefix are written at most
-// kBurst times per kPeriod. Further lines are suppressed and counted. When the period ends, the last suppressed line is
-// written with "repeated=N". Debug lines are never suppressed, and neither are the audit lines of the component
-// "admin".
+// Keeps repeated lines from flooding the log. Two lines count as repeats if they have the same level and the same
+// "event=NAME" prefix. At most kBurst repeats are written in each kPeriod, and any further repeats are only counted.
+// When the period ends, the last suppressed line is written with the suffix "repeated=N".
+//
+// Debug lines are never suppressed. Neither are audit lines, which come from the component "admin".
 //
 // Thread-safe.
 #ifndef QUORATE_CLI_SERVER_SUMMARIZING_LOG_H_
@@ -47,7 +48,7 @@ class SummarizingLog final : public LogSink {
     sink_->Write(level, component, line);
   }
 
-  // Writes the "repeated=N" line of each event whose period has ended. The owner calls it about once a second.
+  // Writes the "repeated=N" line for each event whose period has ended. Call it about once a second.
   void Flush() { FlushUntil(clock_->Now()); }
 
  private:

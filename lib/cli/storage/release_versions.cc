@@ -35,13 +35,13 @@ struct Feature {
 constexpr Feature kFeatures[] = {{kMetadataVersionFeature, kMetadataVersionMin, kMetadataVersionMax},
                                  {kKraftVersion, 0, 1},
                                  {kQuorateVersionFeature, kQuorateVersionMin, kQuorateVersionMax}};
-// Only Kafka has these feature flags. In quorate, the behaviour behind each flag is either always on or not
-// implemented.
+// These feature flags exist only in Kafka. quorate needs no flag for these features, because it either always enables
+// the feature or doesn't implement it.
 constexpr absl::string_view kKafkaOnlyFeatures[] = {"eligible.leader.replicas.version", "group.version",
                                                     "share.version", "streams.version", "transaction.version"};
 
-// Returns the metadata.version level of a release, written as "3.9", "3.9.1" or "3.9-IV0". Without an -IV suffix, the
-// release's highest level is returned.
+// Returns the metadata.version level of a release such as "3.9", "3.9.1" or "3.9-IV0". If `release` has no -IV suffix,
+// returns the highest level of that release.
 absl::StatusOr<int16_t> LevelOf(absl::string_view release) {
   const std::vector<absl::string_view> parts = absl::StrSplit(release, '.');
   const std::string start = parts.size() < 2 ? "" : absl::StrCat(parts[0], ".", parts[1], "-");

@@ -1,4 +1,4 @@
-// Maps a cluster's features to the releases and feature levels that Kafka's storage tool uses.
+// Implements the options and subcommands of Kafka's storage tool that deal with release versions and feature levels.
 //
 // quorate supports only one metadata.version. Existing scripts pass --release-version to `storage format`, so that
 // command accepts any Kafka release. The command prints the version that the cluster actually gets.
@@ -28,8 +28,8 @@ struct WantedVersions {
   std::string release;
   std::vector<std::string> features;
 };
-// Fails for an invalid release or feature, and warns about one that has no effect in quorate. `dynamic` says whether
-// the directory is formatted for a dynamic quorum (KIP-853).
+// Fails if the release or a feature is invalid. Prints a warning if the release or a feature is valid in Kafka but has
+// no effect in quorate. `dynamic` is true if the directory is formatted for a dynamic quorum (KIP-853).
 absl::Status CheckWantedVersions(const WantedVersions& wanted, bool dynamic, const Context& context);
 
 }  // namespace quorate::cli

@@ -1,5 +1,5 @@
-// quorate storage: kafka-storage.sh. Generates ids, and formats and inspects data directories. It also imports and
-// exports partitions, and recovers a lost quorum.
+// `quorate storage` is the counterpart of kafka-storage.sh. It generates ids, and formats and inspects data
+// directories. It also imports and exports partitions, and recovers a lost quorum.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
@@ -37,7 +37,7 @@ struct RecoveryArgs {
   std::vector<std::string> configs = {};
   std::vector<int32_t> other_brokers = {};  // ids of the surviving brokers on other machines
   bool execute = false;
-  int32_t rejoin_epoch = 0;  // 0 if not given
+  int32_t rejoin_epoch = 0;  // the value of --rejoin; 0 if not given
 };
 
 namespace {
@@ -73,8 +73,8 @@ absl::StatusOr<std::vector<Survivor>> InspectSurvivors(const RecoveryArgs& args,
     }
     survivors.push_back({*std::move(options), storage, *std::move(stored)});
   }
-  // Put the node with the most complete log first. A controller wins a tie, because its configuration already lets it
-  // vote.
+  // Put the node with the most complete log first. If two logs are equally complete, prefer a controller, because a
+  // broker would have to be reconfigured before it could become a voter.
   std::stable_sort(survivors.begin(), survivors.end(), [](const Survivor& a, const Survivor& b) {
     return std::pair(a.stored.log_end, a.options.is_controller) > std::pair(b.stored.log_end, b.options.is_controller);
   });
@@ -126,8 +126,8 @@ void PrintPartitions(std::ostream& out, absl::string_view what, const std::vecto
   out << ".\n";
 }
 
-// Reports the partitions that lose records. The surviving metadata may be outdated, so the report also says when the
-// metadata log was last appended to.
+// Prints which partitions lose records in the recovery. The report is based on the surviving metadata log, which may be
+// outdated. The report therefore includes the time of that log's last append.
 absl::Status PrintRecordLoss(const std::vector<Survivor>& survivors, const RecoveryArgs& args, const Context& context) {
   const absl::StatusOr<MetadataImagePtr> image = ReadMetadataDirectory(survivors.front().storage);
   if (!image.ok()) return image.status();
@@ -212,7 +212,7 @@ int RunStorageRecovery(const RecoveryArgs& args, const Context& context) {
 
 // ---- Storage info ---------------------------------------------------------------------------------------------------
 //
-// quorate storage info: what the data directories of a configuration hold, and what is wrong with them.
+// `quorate storage info` shows the identity of a node's data directories, and lists any problems with them.
 
 namespace {
 
@@ -224,13 +224,14 @@ struct InfoArgs {
 using Json = nlohmann::ordered_json;
 
 struct Findings {
-  std::vector<std::string> directories;  // those that exist
+  std::vector<std::string> directories;  // the configured directories that exist
   std::optional<DirectoryIdentity> identity;
-  std::string cluster;  // its id as people write it
+  std::string cluster;  // the cluster id as text
   std::vector<std::string> problems;
 };
 
-// Is the way in which the metadata directory was formatted the one that the configuration expects?
+// Reports a problem if the metadata directory was formatted for a dynamic quorum, but the configuration lists static
+// voters.
 void CheckQuorumKind(const NodeOptions& options, const DirectoryIdentity& identity, Findings* findings) {
   if (identity.initial_voters && !options.static_voters.empty()) {
     findings->problems.emplace_back(
@@ -312,7 +313,7 @@ void PrintJson(std::ostream& out, const Findings& findings) {
       << '\n';
 }
 
-// kExitFailure when a problem was found.
+// Returns kExitFailure if it finds a problem.
 int RunStorageInfo(const InfoArgs& args, const Context& context) {
   absl::StatusOr<NodeOptions> options = ReadNodeOptions(context, args.config, {});
   if (!options.ok()) return Fail(context, options.status());
@@ -336,7 +337,7 @@ int RunStorageInfo(const InfoArgs& args, const Context& context) {
 namespace {
 
 // The arguments of import-partition and export-partition. An import copies a partition from a Kafka broker's directory
-// to this node, and an export copies in the other direction.
+// to this node. An export copies a partition from this node to a Kafka broker's directory.
 struct ImportArgs {
   std::string directory;
   std::string config;

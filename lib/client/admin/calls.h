@@ -4,9 +4,11 @@
 // documents them.
 //
 // Topic changes and leader elections use Kafka's APIs. They fall back to gRPC if the server runs an earlier quorate
-// release (Server::needs_rpc). Some other calls need a feature that Kafka's messages lack, such as a linearizable read,
-// a timeout, an extra field or a dry run. Those calls use a method of admin.proto if the server is quorate, and Kafka's
-// API if the server is Apache Kafka.
+// release (Server::needs_rpc).
+//
+// Some other calls need more than Kafka's messages offer, such as a linearizable read, a timeout, an extra field or a
+// dry run. If the server runs quorate, those calls use a method of admin.proto. If the server runs Apache Kafka, they
+// use Kafka's closest API.
 //
 // Any thread may call the functions. They block.
 #ifndef QUORATE_CLIENT_ADMIN_CALLS_H_

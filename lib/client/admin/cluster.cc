@@ -20,7 +20,8 @@ namespace {
 
 using wire::ApiKey;
 
-// Only brokers and controllers send these requests, so CompareVersions doesn't report them as missing.
+// These APIs are used only between brokers and controllers. If a broker doesn't offer one of them, CompareVersions
+// doesn't list it as unsupported.
 constexpr ApiKey kBetweenNodes[] = {ApiKey::kVote,
                                     ApiKey::kBeginQuorumEpoch,
                                     ApiKey::kEndQuorumEpoch,
@@ -105,8 +106,9 @@ absl::StatusOr<ClusterDescription> DescribeKafkaCluster(ClusterClient& cluster, 
   if (!id.ok()) return id.status();
   ClusterDescription description;
   description.cluster_id = *id;
-  // A controller's response identifies the active controller, but lists no brokers. A broker's response has a random
-  // broker's id in `controller_id`, so the code below gets the real controller from DescribeKafkaQuorum.
+  // A controller's response identifies the active controller, but lists no brokers. In a broker's response,
+  // `controller_id` is just the id of a random broker. So if the server is a broker, the active controller is looked up
+  // with DescribeQuorum further below.
   if (!server.is_broker) {
     description.controller = NodeId(response->controller_id);
     return description;

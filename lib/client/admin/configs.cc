@@ -65,8 +65,8 @@ Results<ResourceDescription> DescribeAtKafka(ClusterClient& cluster, const Serve
   return descriptions;
 }
 
-// Fills in the descriptions at `indexes` in `all`. The resources are split over several requests, so that no response
-// becomes too large.
+// Fetches the description of `(*all)[i]` for each `i` in `indexes`. The resources are split over several requests, so
+// that no response becomes too large.
 absl::Status DescribeSome(ClusterClient& cluster, const Route& route, absl::Duration timeout,
                           const std::vector<size_t>& indexes, std::vector<ResourceDescription>* all) {
   for (size_t begin = 0; begin < indexes.size(); begin += requests::kResourcesPerDescription) {
@@ -101,8 +101,9 @@ absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDesc
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("there is no broker '", broker, "'"));
 }
 
-// Returns the route to the Apache Kafka controller with the node id `id`. Kafka treats a controller's settings as a
-// broker resource. Returns `otherwise` if the bootstrap server isn't a Kafka controller, or doesn't know the id.
+// Returns the route to the Apache Kafka controller with the node id `id`. The route is needed because in Kafka, a
+// resource of type "broker" may also name a controller. Returns the error `otherwise` if the bootstrap server isn't a
+// Kafka controller, or doesn't know the id.
 absl::StatusOr<Route> RouteToKafkaController(ClusterClient& cluster, const std::string& id,
                                              const absl::Status& otherwise) {
   const auto attempt = [&](const Server& server) -> absl::StatusOr<Route> {
@@ -142,8 +143,8 @@ Results<ResourceResult> AlterAt(ClusterClient& cluster, const Server& server,
   return results;
 }
 
-// Whether a listener's TLS settings change. Only the broker itself can check such a change, because the certificate
-// files are on its disk.
+// Whether `resource` changes a listener's TLS settings. Only the affected broker can validate the new settings, because
+// the certificate files are on that broker's disk.
 bool HasListenerTlsKey(const ResourceChange& resource) {
   return std::any_of(resource.changes.begin(), resource.changes.end(), [](const ConfigChange& change) {
     return absl::StartsWith(change.key, "listener.name.") && absl::StrContains(change.key, ".ssl.");

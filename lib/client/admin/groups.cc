@@ -20,8 +20,8 @@ namespace {
 using GroupStatuses = ClusterClient::Statuses<std::string>;
 using GroupsByName = std::map<std::string, GroupDescription>;
 
-// This client needs version 8 or 9 of OffsetCommit and OffsetFetch. Version 8 adds OffsetFetch's `groups` field, and
-// version 10 replaces topic names with ids.
+// This client needs version 8 or 9 of OffsetCommit and OffsetFetch. Older versions of OffsetFetch lack the `groups`
+// field. Newer versions identify topics by id, but this client sends names.
 constexpr Versions kOffsetVersions{.oldest = 8, .newest = 9};
 
 Route CoordinatorOf(const std::string& group) { return Route::Coordinator(CoordinatorType::kGroup, group); }
@@ -105,8 +105,8 @@ absl::StatusOr<GroupStatuses> DescribeAtCoordinator(ClusterClient& cluster, cons
   return statuses;
 }
 
-// Copies each partition's status from the response into `offsets`. A retriable coordinator error affects all
-// partitions, so this function returns it as the error of the whole attempt. ClusterClient then retries.
+// Copies each partition's status from the response into `offsets`. If any partition has a retriable coordinator error,
+// returns that error instead, so that ClusterClient retries the whole request.
 template <typename Topics>
 Results<PartitionOffset> WithStatuses(std::vector<PartitionOffset> offsets, const Topics& topics) {
   std::map<TopicPartition, absl::Status> statuses;
@@ -145,7 +145,8 @@ Results<GroupListing> ListGroups(ClusterClient& cluster) {
     if (absl::Status failed = cluster.ForEachCoordinator(bootstrap, CoordinatorType::kGroup, list); !failed.ok()) {
       return failed;
     }
-    // While a group's coordinator moves, two brokers may list the group.
+    // Remove duplicates. While a group is moving to another coordinator, both the old and the new coordinator may list
+    // it.
     std::sort(groups.begin(), groups.end(), [](const auto& a, const auto& b) { return a.group < b.group; });
     groups.erase(
         std::unique(groups.begin(), groups.end(), [](const auto& a, const auto& b) { return a.group == b.group; }),
@@ -234,7 +235,8 @@ Results<PartitionOffset> DeleteGroupOffsets(ClusterClient& cluster, const std::s
   wire::OffsetDeleteRequest request;
   request.group_id = group;
   for (const auto& [topic, indexes] : ByTopic(partitions)) {
-    // Check the name's length on the client, because no version of OffsetDelete can encode a very long string.
+    // Check the name's length here rather than on the server, because a very long string can't be encoded in
+    // OffsetDelete.
     if (topic.size() > limits::kTopicNameBytesMax) {
       return MakeKafkaError(wire::kInvalidTopicException,
                             absl::StrCat("a topic name must have at most ", limits::kTopicNameBytesMax, " bytes"));

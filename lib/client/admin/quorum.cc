@@ -38,8 +38,8 @@ absl::Status NotInKafka(absl::string_view feature) {
   return MakeKafkaError(wire::kUnsupportedVersion, absl::StrCat("Apache Kafka has no ", feature));
 }
 
-// Sends a quorum change to the active controller. If the server is quorate, calls the RPC `method`. If the server is
-// Apache Kafka, runs `at_kafka` instead.
+// Sends a quorum change to the active controller. If the server runs quorate, this function calls `method` of
+// admin.proto. If the server runs Apache Kafka, it calls the function `at_kafka` instead.
 absl::Status ChangeQuorum(ClusterClient& cluster, const char* method, const std::string& request,
                           const QuorumChangeOptions& options, Effect effect,
                           absl::FunctionRef<absl::Status(const Server&)> at_kafka) {

@@ -21,7 +21,8 @@ Results<ReassignmentResult> AlterReassignments(ClusterClient& cluster,
     auto& partition = request.topics[place->second].partitions.emplace_back();
     partition.partition_index = name.partition;
     if (!target.has_value()) {
-      // A missing target cancels the reassignment. That isn't idempotent, because cancelling a second time fails.
+      // An entry without a target cancels the reassignment. Cancelling isn't idempotent, because a second attempt
+      // fails.
       effect = Effect::kOnce;
       continue;
     }

@@ -51,7 +51,8 @@ absl::StatusOr<bool> IsQuorate(ClusterClient& cluster, const Deadline& deadline)
                            [](const Server& server) { return server.is_quorate; });
 }
 
-// Callers pass a new deadline for each page, because listing millions of topics can take longer than one timeout.
+// Fetches one page of a paginated result. Callers pass a new deadline for each page, because listing millions of topics
+// can take longer than one timeout.
 absl::StatusOr<std::string> FetchPage(ClusterClient& cluster, const char* method, const std::string& request,
                                       const Deadline& deadline) {
   return cluster.Run<std::string>(Route::AnyNode().OrRpc(), Effect::kNone, deadline, [&](const Server& server) {

@@ -125,8 +125,8 @@ absl::Status AbortTransaction(ClusterClient& cluster, const TopicPartition& part
                              false,
                              {{partition.topic, {partition.partition}}},
                              std::max(producer.coordinator_epoch, 0)});
-  // Effect::kOnce forbids a retry if the outcome is unknown. A second abort marker could abort the producer's next
-  // transaction.
+  // Use Effect::kOnce, so that the request isn't retried after an unknown outcome. If the first attempt did succeed, a
+  // retry could abort the producer's next transaction.
   return cluster.Retry(Route::Leader(partition), Effect::kOnce, cluster.NewDeadline(), [&](const Server& leader) {
     const auto response = cluster.connections().Exchange<wire::WriteTxnMarkersResponse>(leader, request);
     if (!response.ok()) return response.status();
