@@ -429,14 +429,9 @@ void GroupTable::OnTime(Now now, Effects* out) {
   if (now.time >= next_sweep_ && !event.IsNearlyFull()) Sweep(&event);
 }
 
-void GroupTable::OnMetadata(Now now, MetadataImagePtr image, Effects* out) {
+void GroupTable::OnMetadata(Now now, MetadataImagePtr image, Effects* /*out*/) {
   image_ = std::move(image);
   if (!started_) return;
-  Event event = Begin(now, out);
-  for (auto entry = entries_.begin(); entry != entries_.end();) {
-    entry->second.group->OnMetadata(&event);
-    entry = Reschedule(now, entry);
-  }
   bool some_gone = false;
   for (auto topic = topics_.begin(); topic != topics_.end();) {
     const std::optional<TopicInfo> known = image_->FindTopic(topic->first);

@@ -90,9 +90,6 @@ class Group {
   // GroupKind is refused as in Kafka.
   virtual void Handle(Event* event, const Caller& caller, uint64_t token, const Request& request) = 0;
   virtual void OnTime(Event* event) = 0;
-  // Called when topics were created, deleted or given more partitions. It must not append records, because the records
-  // of all groups might not fit into one batch. A group that needs to append does so in its next OnTime call.
-  virtual void OnMetadata(Event* /*event*/) {}
   // The time at which to call OnTime. An earlier call is harmless.
   [[nodiscard]] Instant due() const { return alarm_.due(); }
 
