@@ -1,7 +1,7 @@
 // Defines the ACL permissions that each Kafka API needs. The table kRules at the end of this file has one rule per API.
-// A rule that needs more than one line is a function above the table.
-// The checks run in the same order as in Kafka. They run before the handler, so that a response can't reveal whether a
-// forbidden resource exists. No rule runs for a super user.
+// Short rules are written directly in the table. Longer rules are functions that the table calls. The checks run in the
+// same order as in Kafka. They run before the handler, so that a response can't reveal whether a forbidden resource
+// exists. No rule runs for a super user.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -49,8 +49,8 @@ class AnyRuling {
   [[nodiscard]] wire::ErrorCode Judge(AclOperation operation, security::Resource resource) const {
     return wire::ErrorCode{KafkaErrorOf(access.Check(operation, resource))};
   }
-  // Like Judge, for an item that names a topic. An unknown topic id is refused here. Otherwise the handler might find
-  // the topic in newer metadata, and serve the topic without an ACL check.
+  // Like Judge, for an item that names a topic. If the item has an unknown topic id, this function refuses the item. If
+  // the item were let through, the handler might find the topic in newer metadata and serve it without an ACL check.
   template <typename Topic>
   [[nodiscard]] wire::ErrorCode JudgeTopic(AclOperation operation, const Topic& topic) {
     if constexpr (requires { topic.topic_id; }) {
@@ -147,8 +147,9 @@ class Ruling : public AnyRuling {
     return Each(names, results, [&](const std::string& name) { return Judge(operation, {type, name}); });
   }
 
-  // Registers `change` to edit the handler's response. Edits run in the order of registration. They run later and on
-  // any thread, so `change` must not refer to this Ruling.
+  // Registers the function `change`, which will edit the handler's response. If several functions are registered, they
+  // run in that order. They run when the handler responds, possibly on another thread, so `change` must not refer to
+  // this Ruling.
   template <typename Change>
   Ruling& Amend(Change change) {
     if (has_responded_) return *this;
@@ -206,8 +207,8 @@ using enum AclOperation;
 using security::Access;
 using security::Resource;
 
-// The handler reports every operation of the resource's type as authorized. This function clears the operations that
-// the client may not perform.
+// `operations` is a response's bit mask of authorized operations. The handler sets the bit of every operation that
+// exists for the resource's type. This function clears the bits of the operations that the client may not perform.
 void Narrow(const Access& access, Resource resource, int32_t* operations) {
   if (*operations != INT32_MIN) *operations &= static_cast<int32_t>(access.OperationsOn(resource) & INT32_MAX);
 }
@@ -231,8 +232,8 @@ void Produce(QUORATE_RULING(Produce) & r) {
   r.EachTopic(kWrite, &wire::ProduceRequest::topic_data, &wire::ProduceResponse::responses);
 }
 
-// A fetch session remembers partitions that the request doesn't name, so a consumer's topics can't be checked here. The
-// rule sets a topic filter instead, which the session applies at each read.
+// A consumer's topics can't be checked here, because an incremental fetch doesn't name all the partitions in its fetch
+// session. This rule sets a topic filter instead. The fetch session applies that filter each time it reads.
 void Fetch(QUORATE_RULING(Fetch) & r) {
   if (!IsFromFollower(r.request)) {
     r.call.context.topic_filter = r.access.FilterFor(kRead);
@@ -241,9 +242,9 @@ void Fetch(QUORATE_RULING(Fetch) & r) {
   }
 }
 
-// A request with a replica id needs CLUSTER_ACTION, for two reasons: the response reveals the log end offset, and the
-// request counts as a heartbeat from the broker with that id. Without that permission, the request is treated as a
-// consumer's.
+// A request with a replica id needs the permission CLUSTER_ACTION, for two reasons. First, the response reveals the log
+// end offset. Second, the request counts as a heartbeat from the broker with that id. If the client lacks the
+// permission, its request is treated as if it came from a consumer.
 void ListOffsets(QUORATE_RULING(ListOffsets) & r) {
   if (r.request.replica_id >= 0 && r.HasOnCluster(kClusterAction)) return;
   r.request.replica_id = std::min(r.request.replica_id, -1);
@@ -294,8 +295,8 @@ void DescribeCluster(QUORATE_RULING(DescribeCluster) & r) {
   r.Amend([access = r.access](auto& response) { NarrowForCluster(access, &response.cluster_authorized_operations); });
 }
 
-// requests/access_rules.cc authorizes the creation. This rule hides the new topic's configs from a client without
-// DESCRIBE_CONFIGS.
+// The permission to create the topic is checked in requests/access_rules.cc. This rule hides the new topic's configs
+// from a client without DESCRIBE_CONFIGS.
 void CreateTopics(QUORATE_RULING(CreateTopics) & r) {
   r.Amend([access = r.access](wire::CreateTopicsResponse& response) {
     for (wire::CreateTopicsResponse::CreatableTopicResult& topic : response.topics) {
@@ -318,8 +319,8 @@ void DescribeConfigs(QUORATE_RULING(DescribeConfigs) & r) {
          [&](const auto& item) { return r.Judge(kDescribeConfigs, ResourceOfConfig(item)); });
 }
 
-// requests/access_rules.cc authorizes changes to the configs of topics and brokers. This rule checks the other resource
-// types, because the handler doesn't forward them to the requests module.
+// Changes to the configs of topics and brokers are authorized in requests/access_rules.cc. Changes to any other type of
+// resource never reach that file, so this rule authorizes them.
 template <typename Request, typename Response>
 void AlterConfigs(Ruling<Request, Response>& r) {
   r.Each(&Request::resources, &Response::responses, [&](const auto& item) {
@@ -352,8 +353,8 @@ void ConsumerGroupHeartbeat(QUORATE_RULING(ConsumerGroupHeartbeat) & r) {
   r.call.context.topic_filter = r.access.Quiet().FilterFor(kDescribe);
 }
 
-// Hides the offsets of topics that the client may not describe. If the client requested all topics (`is_listing`), such
-// a topic is omitted. If the client named the topic, its partitions get an error.
+// Hides the offsets of topics that the client may not describe. If the client requested all topics (`is_listing`), the
+// response omits each forbidden topic. If the client named a forbidden topic, that topic's partitions get an error.
 template <typename Topic>
 void HideOffsets(const Access& access, const MetadataImage& image, bool is_listing, std::vector<Topic>* topics) {
   const auto judge = [&](const Topic& topic) {
@@ -384,8 +385,8 @@ void OffsetFetch(QUORATE_RULING(OffsetFetch) & r) {
     r.Each(&wire::OffsetFetchRequest::groups, &wire::OffsetFetchResponse::groups,
            [&](const auto& group) { return r.Judge(kDescribe, Resource::Group(group.group_id)); });
   }
-  // listings[i] is true if the request asks for all topics of the response's group i. Refused groups need no entry:
-  // they come last in the response, and have no topics.
+  // listings[i] is true if the client requested all topics for group i of the response. Groups that were refused above
+  // need no entry in `listings`, because they come last in the response and have no topics.
   std::vector<bool> listings;
   for (const auto& group : r.request.groups) listings.push_back(!group.topics.has_value());
   r.Amend([access = r.access, image = r.parts.image, listings,
@@ -498,8 +499,8 @@ template <typename Typed, typename Steps>
 constexpr Rule MakeRule(Steps /*steps*/) {
   return {Typed::Request::kKey,
           [](const GuardParts& parts, const Access& access, const std::shared_ptr<Exchange>& exchange, void* request) {
-            // The authorizer isn't ready yet. Close the connection, because every kind of client retries after that. An
-            // error response isn't an option, because many APIs have no retriable error.
+            // If the authorizer isn't ready yet, close the connection. Every kind of client retries after a disconnect.
+            // An error response isn't an option, because many APIs have no retriable error.
             if (const absl::Status early = access.readiness(); !early.ok()) {
               exchange->Close(early.message());
               return false;
@@ -525,8 +526,8 @@ bool Pass(const GuardParts&, const Access&, const std::shared_ptr<Exchange>&, vo
 
 // The rule for an API that needs no permission.
 constexpr Rule Open(wire::ApiKey key) { return {key, &Pass}; }
-// The rule for an API whose handler only forwards the request to the requests module. This rule checks nothing, because
-// a row of the table in requests/access_rules.cc authorizes the request.
+// The rule for an API whose handler only forwards the request to the requests module. This rule checks nothing. The
+// requests module authorizes the request itself, using the API's row in the table in requests/access_rules.cc.
 constexpr Rule ByRow(wire::ApiKey key) { return {key, &Pass}; }
 
 // clang-format off

@@ -12,8 +12,8 @@
 //
 // A handler runs on the thread that read the request, and that thread also serves other connections. So a handler must
 // not block on a disk, another node or a timer. Instead, the handler returns and responds later from any thread.
-// `Reply` converts to an absl::AnyInvocable<void(Response) &&> without an allocation. A Reply that is destroyed unused
-// closes the connection, so that no client waits for ever.
+// `Reply` converts to an absl::AnyInvocable<void(Response) &&> without an allocation. If a handler destroys its Reply
+// without responding, the connection closes, so that the client doesn't wait for ever.
 //
 // Each request first passes the table's Guard, which applies quotas and ACLs. An API without a rule in access_rules.cc
 // can't be served.
@@ -52,7 +52,7 @@ enum Listeners : uint8_t { kBrokerListeners = 1, kControllerListeners = 2, kAllL
 // The context of a request. It lives until the handler has returned and the reply is destroyed.
 struct Call {
   CallContext context;
-  wire::RequestHeader header;         // the client id has moved to `context`
+  wire::RequestHeader header;         // lacks the client id, which is in `context` instead
   std::shared_ptr<const void> frame;  // the memory that the request's records point into
   absl::string_view body;
   Listeners listener = kBrokerListeners;  // the kind of port that received the request
@@ -69,7 +69,7 @@ class Exchange {
   virtual void RespondWithNothing() = 0;
   virtual void Close(absl::string_view why) = 0;
 
-  // Keeps the connection from starting another request until `time` has passed.
+  // The connection starts no further request until `time` has passed.
   virtual void Mute(absl::Duration /*time*/) {}
   // Returns null if the request didn't come from a connection.
   virtual WritableTopics* writable_topics() { return nullptr; }
@@ -146,14 +146,15 @@ struct ServeOptions {
   Listeners listeners = kBrokerListeners;
   // The newest version to offer. The default is the newest version that wire/api.h lists.
   int16_t newest = std::numeric_limits<int16_t>::max();
-  // If set, a request of this API may begin while an earlier request of the same API is still in flight. The handler
-  // still sees a connection's requests in order. Without this flag a connection has one request in flight at a time
-  // (K-B4).
+  // If set, the server may start a request while an earlier request of the same API is still in flight on the same
+  // connection. The handler still sees a connection's requests in order. Without this flag a connection has one request
+  // in flight at a time (K-B4).
   bool pipelined = false;
   bool pipelined_for_brokers = false;  // like `pipelined`, but only for requests from other brokers
 };
 
-// The prefix of the client id that brokers use with each other. The broker's id follows it.
+// The prefix of the client id that a broker uses when it connects to another broker. The full client id is, for
+// example, "broker-3".
 inline constexpr absl::string_view kBrokerClientId = "broker-";
 
 class ApiTable {

@@ -28,8 +28,8 @@ wire::ErrorCode CheckApiVersionsRequest(const NodeFacts& facts, int16_t version,
       !(IsSoftwareText(request.client_software_name) && IsSoftwareText(request.client_software_version)))
     return wire::kInvalidRequest;
   if (request.node_id != -1 && !request.cluster_id.has_value()) return wire::kInvalidRequest;
-  // Check the cluster and node that the client expects, so that a client with a stale address bootstraps again
-  // (KIP-1242).
+  // The request may name the cluster and the node that the client expects to reach. If either doesn't match, the client
+  // has a stale address and must bootstrap again (KIP-1242).
   if (request.cluster_id.has_value()) {
     const absl::StatusOr<ClusterId> requested = ParseClusterId(*request.cluster_id);  // also accepts a free-text id
     if (!requested.ok() || *requested != facts.cluster_id) return wire::kRebootstrapRequired;
@@ -62,7 +62,7 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
     response->supported_features.push_back({"transaction.version", kLevel, kLevel});
     response->finalized_features.push_back({"transaction.version", kLevel, kLevel});
   }
-  // A client that has several responses uses this epoch to find the newest feature levels.
+  // A client may get different feature levels from different brokers. It compares this epoch to find the newest levels.
   response->finalized_features_epoch = image->provenance().end.value() - 1;
 }
 

@@ -24,7 +24,7 @@
 
 namespace quorate::kafka {
 
-// The default overload serves the responses that have a top-level error code.
+// This default overload handles any response that has a top-level error code.
 template <typename Request, typename Response>
 void FillError(const Request&, wire::ErrorCode error, Response* response) {
   response->error_code = error;
@@ -42,7 +42,8 @@ inline void FillError(const wire::ProduceRequest& request, wire::ErrorCode error
   }
 }
 
-// Leaves the session id unset, so the client's next fetch is a full one, not an incremental one.
+// This overload leaves the fetch session id unset. The client's next fetch is then a full fetch, not an incremental
+// fetch.
 inline void FillError(const wire::FetchRequest& request, wire::ErrorCode error, wire::FetchResponse* response) {
   if (request.topics.empty() || error == wire::kFetchSessionIdNotFound || error == wire::kInvalidFetchSessionEpoch) {
     response->error_code = error;
@@ -84,7 +85,8 @@ inline void FillError(const wire::FindCoordinatorRequest& request, wire::ErrorCo
     response->coordinators.push_back({key, -1, "", -1, error, {}});
 }
 
-// Leaves the per-transaction results empty. They exist only in version 4 and later, which clients don't send.
+// Leaves the per-transaction results empty. Those results exist only in version 4 and later, and only brokers use these
+// versions.
 inline void FillError(const wire::AddPartitionsToTxnRequest& request, wire::ErrorCode error,
                       wire::AddPartitionsToTxnResponse* response) {
   response->error_code = error;

@@ -21,8 +21,9 @@ using security::QuotaKind;
 constexpr size_t kWritableTopicsMax = 32;
 constexpr size_t kWritableNameBytesMax = 249;
 
-// Whether the call has a node's client id. Followers, coordinators and clients inside a node's process use
-// "broker-<node id>". Consumers inside a node's process use "consumer-in-broker-<node id>".
+// Returns true if the call's client id has one of the two forms that nodes use. A consumer that runs inside a node's
+// process uses "consumer-in-broker-<node id>". A node's other connections, such as a follower's, use
+// "broker-<node id>".
 bool HasClientIdOfNode(const Call& call) {
   absl::string_view id = call.context.client_id;
   absl::ConsumePrefix(&id, "consumer-in-");
@@ -77,8 +78,8 @@ bool Guard::Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, vo
   WritableTopics* const writable =
       call.header.api->key == wire::ApiKey::kProduce ? exchange->writable_topics() : nullptr;
   const auto* const produce = writable == nullptr ? nullptr : static_cast<const wire::ProduceRequest*>(request);
-  // Read the ACL version before the permissions. If the ACLs change between the two reads, the topics are cached under
-  // the old version, and so are checked again for the next request.
+  // Read the version of the ACLs before reading the permissions. If the ACLs change between these two reads, `writable`
+  // caches the topics under the old version. The next request then misses the cache, and its topics are checked again.
   const uint64_t version = parts_.authorizer->version();
   if (produce != nullptr && writable->Covers(version, call.context.principal, *produce)) return true;
   const security::Access access = parts_.authorizer->AccessOf(call.context, call.header.api->name);
@@ -116,8 +117,8 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
     // Drop the records. The client gets them in a later fetch, as it would after a lost response.
     response.responses.clear();
     if (!is_full || response.session_id == 0) return;
-    // Clients ignore the session id if the response to a full fetch is empty. Close the session, or it would stay in
-    // the cache unused.
+    // This full fetch has created a fetch session. Clients ignore the session id in an empty response, so the client
+    // will never use that session. Close the session to free its slot in the cache.
     wire::FetchRequest close;
     close.session_id = std::exchange(response.session_id, 0);
     replicas->Fetch(exchange->call.context, exchange->call.version(), std::move(close),

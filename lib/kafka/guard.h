@@ -1,7 +1,7 @@
 // File: kafka/guard.h
 //
-// The guard runs before a decoded request reaches its handler. It applies the client's quotas, and then checks the
-// ACLs. Without an authorizer and without quotas it costs only a few memory reads.
+// The guard sees each decoded request before the request's handler runs. The guard applies the client's quotas, and
+// then checks the ACLs. If the node has neither an authorizer nor quotas, the guard costs only a few memory reads.
 //
 // Thread-safe.
 #ifndef QUORATE_KAFKA_GUARD_H_
@@ -71,7 +71,7 @@ class WritableTopics {
 
   uint64_t acls_version_ = 0;
   std::string principal_;
-  std::vector<std::pair<Uuid, std::string>> topics_;  // a request names a topic by its id or by its name
+  std::vector<std::pair<Uuid, std::string>> topics_;  // (topic id, topic name); a request sets only one of the two
 };
 
 class Guard {
@@ -80,11 +80,11 @@ class Guard {
 
   [[nodiscard]] bool has_authorizer() const { return parts_.authorizer != nullptr; }
 
-  // `request` points to the request struct of the call's API. Returns false if the guard has already completed the
-  // request. In that case the handler must not run.
+  // Applies quotas and ACLs to one request. `request` points to the decoded request, such as a wire::ProduceRequest.
+  // Returns false if the guard has already completed the request. In that case the handler must not run.
   bool Admit(AccessRule rule, const std::shared_ptr<Exchange>& exchange, void* request) const;
 
-  // Charges the time between its construction and its destruction to the client's request_percentage quota.
+  // A Stopwatch measures its own lifetime, and charges that time to the client's request_percentage quota.
   class Stopwatch {
    public:
     Stopwatch(const Guard& guard, const Call& call);

@@ -10,8 +10,8 @@
 namespace quorate::kafka {
 namespace {
 
-// The limit on ApiVersions requests before the login. A client may need several requests, because it retries with an
-// older version or asks again to learn the features.
+// The limit on ApiVersions requests before the login. A client may need several of them: it may retry with an older
+// version, or send another request to learn the broker's features.
 constexpr int kEarlyRequestsMax = 4;
 constexpr size_t kLoggedUserBytesMax = 64;
 
@@ -51,8 +51,8 @@ Login::Step Login::OnUnexpected(const Call& call) const {
     step.why = "SaslAuthenticate came without a SaslHandshake";
     step.response = wire::EncodeResponseFrame(call.header, UnexpectedAuthenticate(step.why));
   } else if (call.context.client_id == wire::kAdminClientId && call.header.api->key != wire::ApiKey::kApiVersions) {
-    // The request comes from quorate's own admin client, which reads errors from the response header. Send the error
-    // there, so that the client fails at once instead of timing out.
+    // The request comes from quorate's own admin client, which reads errors from the response header. Put the error
+    // into the response header, so that the client fails at once instead of timing out.
     wire::Writer out;
     wire::BeginResponseFrame(call.header, &out,
                              EncodeStatus(MakeKafkaError(kafka_errors::kIllegalSaslState, step.why)));

@@ -1,8 +1,8 @@
 // File: kafka/login.h
 //
-// Login holds the SASL state of one connection (KIP-43, KIP-152, KIP-368). It sees every request first, and either
-// passes the request to its handler or responds itself. Until the client has logged in, only ApiVersions requests reach
-// their handler.
+// Login holds the SASL state of one connection (KIP-43, KIP-152, KIP-368). Every request on the connection goes to the
+// Login first. The Login either responds itself, or lets the request through to the API's handler. Until the client has
+// logged in, only ApiVersions requests reach their handler.
 //
 // After a SaslHandshake of version 0, tokens come as raw frames without a request header. After a SaslHandshake of
 // version 1, tokens come in SaslAuthenticate requests, and the client may later re-authenticate as the same user.
@@ -55,7 +55,7 @@ class Login {
   Step OnHandshake(const Call& call);
   Step OnAuthenticate(const Call& call, Instant now);
   Step OnUnexpected(const Call& call) const;
-  // Feeds a token to the SASL mechanism, and fills in `step` except for its response.
+  // Feeds a token to the SASL mechanism, and fills in every field of `step` except `response`.
   absl::StatusOr<std::string> Advance(absl::string_view token, Instant now, Step* step);
   [[nodiscard]] absl::Duration SessionLifetime() const;
 

@@ -36,8 +36,8 @@ constexpr int16_t kOffsetsOldest = 9;
 
 constexpr int16_t kMembershipOldest = 3;  // the first version in which LeaveGroup lists its members
 
-// A request is parked while the broker delays its response. This client may have this many consumer fetches parked at
-// each broker. The same limit applies separately to JoinGroup and SyncGroup requests, which are counted together.
+// A request is parked while the broker delays its response. At each broker, this client may have up to kParkedMax
+// parked consumer fetches. In addition, it may have up to kParkedMax parked group requests (JoinGroup and SyncGroup).
 constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {
@@ -132,7 +132,7 @@ class ClientImpl final : public ReplicaClient {
     kMarkers,
     kTransactions,
     kFirstRead
-  };  // a lane is one connection to a broker; each lane from kFirstRead on carries one parked request
+  };  // a lane is one connection to a broker; kFirstRead and higher values are lanes for one parked request each
   using Key = std::pair<NodeId, Lane>;
 
   // Returns null after Stop.
@@ -142,8 +142,8 @@ class ClientImpl final : public ReplicaClient {
   template <typename Request, typename Response>
   void Send(Key key, std::shared_ptr<const Request> request, int16_t oldest, absl::Duration timeout,
             Done<Response> done);
-  // The broker may park this request, so the request gets its own lane. SendParked takes the first free lane among the
-  // kParkedMax lanes that begin at kFirstRead + `first`.
+  // Sends a request that the broker may park. The request gets a lane to itself, so that it can't delay other requests.
+  // SendParked searches kParkedMax lanes for a free one, starting at lane kFirstRead + `first`.
   template <typename Request, typename Response>
   void SendParked(NodeId broker, int first, std::shared_ptr<const Request> request, int16_t oldest,
                   absl::Duration timeout, Done<Response> done);
@@ -174,8 +174,9 @@ std::shared_ptr<ClientConnection> ClientImpl::ConnectionTo(Key key) {
   std::shared_ptr<ClientConnection>& connection = connections_[key];
   if (connection != nullptr) return connection;
   ClientConnectionOptions options;
-  // The prefix "consumer-in-" makes the other broker count an in-process consumer as an ordinary client. Without the
-  // prefix, consumers would use up the connections that are reserved for followers.
+  // Consumers that run inside this process use the client id prefix "consumer-in-". The other broker then counts their
+  // connections as ordinary client connections. Without the prefix, consumers would use up the connections that are
+  // reserved for followers.
   options.client_id =
       absl::StrCat(key.second >= Lane::kFirstRead ? "consumer-in-" : "", kBrokerClientId, options_.self.value());
   options.connect_timeout = options_.connect_timeout;

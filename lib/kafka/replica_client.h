@@ -7,7 +7,7 @@
 //
 //   auto channel = kafka::ReplicaClient::Make(threads, {.image = …, .listener = "INTERNAL", …});
 //   … broker::ReplicasDependencies::channel = channel.get();
-//   channel->Stop();     // after the replicas' own Stop, before the I/O threads end
+//   channel->Stop();     // call this after Replicas::Stop, and before the I/O threads end
 //
 // Thread-safe.
 #ifndef QUORATE_KAFKA_REPLICA_CLIENT_H_
@@ -41,8 +41,8 @@ class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChan
  public:
   static std::unique_ptr<ReplicaClient> Make(net::IoThreads* threads, ReplicaClientOptions options);
   // Keeps a connection to this broker open, even without requests, to detect when the broker dies. The connection opens
-  // after the delay `after`. If the broker is gone at that time, `on_broker_gone` runs, even if it has already reported
-  // this broker.
+  // after the delay `after`. If the broker is gone at that time, the client calls `on_broker_gone`, even if the
+  // callback has run for this broker before.
   virtual void Watch(NodeId broker, absl::Duration after) = 0;
   // Probes now whether the broker is gone, even if there was never a connection to it.
   virtual void CheckAlive(NodeId broker) = 0;

@@ -85,9 +85,10 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   absl::Status ListenWhenReady(std::function<absl::Status()> listen);
 
  private:
-  // The limit against which a connection counts. If the client limit is reached, a new connection starts as
-  // kUnidentified. Its first request or its login then shows whether the peer is another node of the cluster. A node's
-  // connection becomes kCluster. A kNone connection was refused and is closing.
+  // The limit against which a connection counts. A new connection normally starts as kClient. If the limit on client
+  // connections is reached, the connection starts as kUnidentified instead. The connection's first request or login
+  // shows whether the peer is another node of the cluster. If so, the connection becomes kCluster. kNone means that the
+  // connection was refused and is closing.
   enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
   struct Entry {
     std::shared_ptr<Connection> connection;
@@ -169,8 +170,8 @@ std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address
   const MutexLock lock(mutex_);
   if (!clients_.Acquire(address)) return std::nullopt;
   const auto& options = state_->options;
-  // This connection has sent nothing yet. On a SASL listener the login timeout applies too, because only a client that
-  // has logged in may stay idle.
+  // This connection has sent nothing yet. On a SASL listener, only a client that has logged in may stay idle, so the
+  // login timeout applies too.
   return options.accounts.contains(listener) ? std::min(options.idle_max, options.login_timeout) : options.idle_max;
 }
 
@@ -243,8 +244,8 @@ void ServerImpl::Take(net::AcceptedConnection accepted, const std::string& liste
     entry.slot = Slot::kUnidentified;
     unidentified_.push_back(connection.get());
   }
-  // If there are too many unidentified connections, close the oldest. Otherwise clients that never finish their first
-  // request could lock out a follower.
+  // If there are too many unidentified connections, close the oldest. Clients that never finish their first request
+  // could otherwise fill all the unidentified slots, and keep a follower from connecting.
   if (static_cast<int>(unidentified_.size()) > descriptors_.unidentified_connections()) {
     Entry& oldest = connections_.at(unidentified_.front());
     ReleaseSlotLocked(&oldest);
@@ -344,7 +345,7 @@ void ServerImpl::CountRefusalLocked(const Entry& entry) {
 }
 
 void ServerImpl::Forget(Connection* connection) {
-  std::shared_ptr<Connection> last;  // declared first so that it is destroyed after the unlock
+  std::shared_ptr<Connection> last;  // declared before `lock`, so that the connection is destroyed after the unlock
   const MutexLock lock(mutex_);
   const auto found = connections_.find(connection);
   ReleaseSlotLocked(&found->second);

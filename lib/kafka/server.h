@@ -1,11 +1,11 @@
 // File: kafka/server.h
 //
-// A node's Kafka server, on all of its ports. It accepts the connections whose first bytes are a Kafka request, and
-// calls the handlers in the table. A node assembles it like this:
+// The server that handles the Kafka protocol on all ports of a node. It accepts each connection whose first bytes are a
+// Kafka request, and passes the requests to the handlers in an ApiTable. A node sets up the server like this:
 //
 //   std::unique_ptr<net::IoThreads> threads = *net::IoThreads::Start();          // outlives the server
 //   auto server = kafka::Server::Make(threads.get(), std::move(table), options);
-//   node_listener->ServeKafka(server->Listener("EXTERNAL", kafka::kBrokerListeners));   // each port, before its Start
+//   node_listener->ServeKafka(server->Listener("EXTERNAL", kafka::kBrokerListeners));  // before each port starts
 //   …
 //   node_listener->Stop(…);                   // no new connections
 //   server->Stop(absl::Seconds(5));           // responses in flight still go out
@@ -45,32 +45,34 @@ struct ServerOptions {
   size_t request_bytes_max = 100u << 20;         // socket.request.max.bytes
   size_t queued_request_bytes_max = 256u << 20;  // queued.max.request.bytes, for all connections together
   absl::Duration idle_max = absl::Minutes(10);   // connections.max.idle.ms
-  // A partly received request must complete or grow by 64 KiB within each `frame_period`, or its connection is closed.
+  // While a request is only partly received, the client must send another 64 KiB, or the rest of the request, in each
+  // `frame_period`. Otherwise the server closes the connection.
   absl::Duration frame_period = absl::Seconds(30);
-  // Bounds the memory of the clients' unsent responses. If null, that memory is unbounded.
+  // Limits the memory used by responses that haven't been sent to clients yet. If null, that memory is unbounded.
   std::shared_ptr<ResponseBudget> response_budget;
   absl::Duration stall_timeout = absl::Seconds(2);  // see FrameStreamOptions::stall_timeout
   // max.connections, capped at half of this process's file descriptor limit. Connections from other brokers, and
-  // connections to controller listeners, don't count against this limit. They have a separate limit, called the
-  // cluster's reserve.
+  // connections to controller listeners, don't count against this limit. Those connections have a separate limit,
+  // called the cluster's reserve.
   int connections_max = std::numeric_limits<int>::max();
   // max.connections.per.ip. 0 means half of connections_max, so that one address can't shut out all others.
   int connections_per_address_max = 0;
   std::map<std::string, int> listener_connections_max = {};  // limits by listener name
   // The deadline passed to handlers. A request may set a shorter timeout of its own.
   absl::Duration call_timeout = absl::Seconds(60);
-  // If true, broker ports refuse connections until Listen is called, and serve connections only after Open is called.
-  // Without this wait, a broker that has no metadata yet would tell clients that their topics don't exist.
+  // If true, the broker ports start in two steps. They refuse connections until Listen is called. They then accept
+  // connections, but serve no requests until Open is called. Without this wait, a broker that has no metadata yet would
+  // tell clients that their topics don't exist.
   bool waits_for_open = false;
   // The SASL accounts, by listener name. A listener without an entry has no SASL.
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
   absl::Duration login_timeout = absl::Seconds(10);
   absl::Duration failed_login_delay = absl::Milliseconds(100);
   size_t login_frame_bytes_max = 512u << 10;
-  // Returns whether a connection's listener and principal could belong to another node. If null, every connection
-  // could. A true result has two effects. First, the connection counts against the cluster's reserve if it has a
-  // broker's client id or is on a controller listener. Second, if it has a broker's client id, its fetches and other
-  // inter-broker requests are pipelined.
+  // Returns whether a connection may come from another node, judging by its listener and principal. A null function
+  // counts as returning true. A connection that may come from a node gets two privileges. First, if it has a broker's
+  // client id or is on a controller listener, it counts against the cluster's reserve (see `connections_max`). Second,
+  // if it has a broker's client id, its fetches and other inter-broker requests are pipelined.
   std::function<bool(const CallContext&)> may_be_node = {};
   // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
   // connection.
@@ -88,8 +90,8 @@ class Server {
   virtual std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) = 0;
 
   // Listen() makes the broker ports accept connections, and Open() starts serving those connections (see
-  // `waits_for_open`). Both are idempotent. The ports are bound earlier, so Listen() fails if another process has
-  // meanwhile started to listen on one of them.
+  // `waits_for_open`). Both are idempotent. The ports are already bound before Listen() is called. Listen() fails if
+  // another process has started to listen on one of the ports in the meantime.
   virtual absl::Status Listen() = 0;
   virtual void Open() = 0;
 
@@ -98,10 +100,10 @@ class Server {
   virtual void Stop(absl::Duration grace) = 0;
 
   struct Counters {
-    uint64_t connections = 0;          // accepted
-    uint64_t refused_connections = 0;  // over a limit
+    uint64_t connections = 0;          // connections that were accepted
+    uint64_t refused_connections = 0;  // connections that were refused because of a limit
     uint64_t requests = 0;
-    uint64_t refused_requests = 0;  // unknown, malformed or too large; each closed its connection
+    uint64_t refused_requests = 0;  // unknown, malformed or oversized requests; each one closes a connection
     int64_t live = 0;               // connections that are open now
   };
   [[nodiscard]] virtual Counters counters() const = 0;

@@ -1,5 +1,6 @@
-// DescribeAcls, CreateAcls and DeleteAcls (KIP-140, KIP-290). DescribeAcls reads the metadata in this file. The active
-// controller validates and makes the changes, in controller/security.cc.
+// DescribeAcls, CreateAcls and DeleteAcls (KIP-140, KIP-290). This file serves DescribeAcls from the cluster metadata.
+// It forwards CreateAcls and DeleteAcls to the active controller, which validates and applies the changes
+// (controller/security.cc).
 #include <cstdint>
 #include <utility>
 
@@ -23,8 +24,8 @@ void RespondWithAcls(const absl::StatusOr<requests::FreshImage>& fresh, const Ac
   wire::DescribeAclsResponse response;
   PutError(fresh.status(), &response);
   if (!fresh.ok()) return std::move(reply)(std::move(response), fresh.status());
-  // ForEachAcl visits the bindings of one pattern consecutively. To group the bindings by resource, it is therefore
-  // enough to compare each binding with the last resource in the response.
+  // The response groups the ACLs by resource pattern. ForEachAcl visits all ACLs of one pattern consecutively. So each
+  // ACL either belongs to the last resource in the response, or starts a new resource.
   fresh->image->ForEachAcl(filter, [&resources = response.resources](const AclBinding& acl) {
     const auto type = static_cast<int8_t>(acl.resource_type);
     const auto pattern = static_cast<int8_t>(acl.pattern_type);

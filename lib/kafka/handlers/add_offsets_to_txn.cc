@@ -12,8 +12,8 @@
 namespace quorate::kafka {
 namespace {
 
-// Adds the group's partition of __consumer_offsets to the transaction, as if the client had sent an AddPartitionsToTxn
-// request with the same version number.
+// Finds the partition of __consumer_offsets that stores the group's offsets, and adds that partition to the
+// transaction. The coordinator handles this like a client's AddPartitionsToTxn request.
 void AddOffsetsToTxn(const Backend& backend, const MetadataImage& image, int16_t version,
                      const wire::AddOffsetsToTxnRequest& request, Reply<wire::AddOffsetsToTxnResponse> reply) {
   const std::optional<TopicInfo> topic = image.FindTopic(broker::kGroupsTopic);
@@ -44,7 +44,8 @@ void ServeAddOffsetsToTxn(const Backend& backend, ApiTable* table) {
         if (image->FindTopic(broker::kGroupsTopic).has_value()) {
           return AddOffsetsToTxn(backend, *image, call.version(), request, std::move(reply));
         }
-        // Create __consumer_offsets here, because clients send FindCoordinator for the group only after this request.
+        // __consumer_offsets doesn't exist yet, so create it here. FindCoordinator normally creates this topic, but a
+        // producer sends FindCoordinator for the group only after this request.
         CreateTopicsAndThen(backend, call, GroupsTopic(PropertiesOf(backend), *image),
                             [backend, version = call.version(), request = std::move(request),
                              reply = std::move(reply)](const MetadataImage& now) mutable {

@@ -27,7 +27,7 @@ void AddPartitionsToTxn(const Backend& backend, int16_t version, wire::AddPartit
 
 void ServeAddPartitionsToTxn(const Backend& backend, ApiTable* table) {
   // AddPartitionsToTxn is pipelined between brokers. A broker sends these requests for all its producers over one
-  // connection, so one slow request would otherwise delay every producer.
+  // connection. Without pipelining, one slow request would delay every producer.
   table->Serve<wire::AddPartitionsToTxnRequest, wire::AddPartitionsToTxnResponse>(
       {.pipelined_for_brokers = true}, [backend](const Call& call, wire::AddPartitionsToTxnRequest request,
                                                  Reply<wire::AddPartitionsToTxnResponse> reply) {

@@ -1,6 +1,6 @@
 // AlterConfigs and IncrementalAlterConfigs (KIP-339). AlterConfigs replaces a resource's whole configuration. Each
-// resource succeeds or fails on its own. The active controller validates and makes the changes, in
-// controller/configs.cc.
+// resource succeeds or fails on its own. This file forwards the changes to the active controller, which validates and
+// applies them (controller/configs.cc).
 #include <algorithm>
 #include <cstddef>
 #include <optional>

@@ -42,8 +42,8 @@ CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeou
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          absl::AnyInvocable<void(const MetadataImage& image) &&> then) {
   CallContext context = WithTimeout(backend, call, kCreationWaitMaxMs);
-  // An internal topic is created with the broker's permissions, so the client that triggers the creation doesn't need
-  // the permission to create topics.
+  // Create an internal topic with the broker's own permissions. The client then doesn't need the permission to create
+  // topics.
   context.as_node = creation.topics.size() == 1 && IsInternalTopic(creation.topics.front().name);
   requests::Requests* const requests = backend.requests;
   requests->Call(std::move(creation), context,

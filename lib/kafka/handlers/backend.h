@@ -41,7 +41,7 @@ struct LogDir {
     std::string topic;
     int32_t index = -1;
     int64_t bytes = 0;
-    int64_t lag = 0;  // offsets behind the leader's log end; 0 on the leader, or if unknown
+    int64_t lag = 0;  // how many offsets this replica is behind the leader; 0 on the leader, or if unknown
   };
   std::string path;
   absl::Status status = absl::OkStatus();  // not OK if the directory is offline
@@ -53,7 +53,8 @@ struct LogDir {
 // Hooks that change and describe this node's TLS certificate configs. No other node can validate or describe these
 // configs.
 struct OwnConfigs {
-  // Handles config changes in place of Requests::Call. If null, the changes go to the controller unchanged.
+  // If this function is set, the handler passes config changes to it. If it is null, the handler sends them straight to
+  // the controller through Requests::Call.
   std::function<void(controller::AlterConfigsRequest, const CallContext&,
                      requests::Done<controller::AlterConfigsResponse>)>
       alter = nullptr;
@@ -81,9 +82,9 @@ struct Backend {
 // Returns the call's context, with its deadline limited to the timeout that the client set in the request.
 CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeout_ms);
 
-// Auto-creates topics for a client, waits briefly until this node's metadata has them, and passes the newest metadata
-// to the callback `then`. The callback runs even if the creation fails. If a topic is still missing from that metadata,
-// the client retries.
+// Auto-creates topics for a client, and waits briefly for them to appear in this node's metadata. Afterwards, passes
+// the newest metadata to the callback `then`. The callback runs even if the creation fails. If a topic is still missing
+// from that metadata, the client retries.
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          absl::AnyInvocable<void(const MetadataImage& image) &&> then);
 
@@ -150,8 +151,8 @@ void ServeTransactions(const Backend& backend, ApiTable* table);
 // Registers all of the above.
 void ServeBrokerApis(const Backend& backend, ApiTable* table);
 
-// This entry of Backend::properties holds the cluster id as the operator typed it. The entry exists only on a node that
-// was formatted with a free-text id instead of a UUID. The entry isn't a configuration key.
+// The key under which Backend::properties holds the cluster id, as the operator typed it. The key is present only if
+// the node was formatted with a free-text cluster id instead of a UUID. It isn't a real configuration key.
 
 inline constexpr char kClusterIdProperty[] = "cluster.id";
 

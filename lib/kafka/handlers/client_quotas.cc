@@ -1,5 +1,6 @@
-// DescribeClientQuotas and AlterClientQuotas (KIP-546). DescribeClientQuotas reads the metadata in this file. The
-// active controller validates and makes the changes, in controller/security.cc.
+// DescribeClientQuotas and AlterClientQuotas (KIP-546). This file serves DescribeClientQuotas from the cluster
+// metadata. It forwards AlterClientQuotas to the active controller, which validates and applies the changes
+// (controller/security.cc).
 #include <cstddef>
 #include <utility>
 #include <vector>

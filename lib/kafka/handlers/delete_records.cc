@@ -1,5 +1,5 @@
-// DeleteRecords: advances the log start offset. broker/node_replicas.cc splits the request by partition, and
-// partition/leading.cc does the work for each partition.
+// DeleteRecords: advances the log start offset. The request is split by partition in broker/node_replicas.cc. Each
+// partition is then handled in partition/leading.cc.
 #include <utility>
 
 #include "broker/replicas.h"

@@ -1,5 +1,5 @@
-// DescribeConfigs. requests/describe_configs.cc computes each value from the cluster metadata and this node's static
-// configuration.
+// DescribeConfigs: returns the configuration of topics and brokers. The code in requests/describe_configs.cc computes
+// each value from the cluster metadata and this node's static configuration.
 
 #include <optional>
 #include <string>
@@ -77,7 +77,8 @@ void ServeDescribeConfigs(const Backend& backend, ApiTable* table) {
   table->Serve<DescribeConfigsRequest, DescribeConfigsResponse>(
       {.listeners = kAllListeners},
       [backend](const Call& call, DescribeConfigsRequest request, Reply<DescribeConfigsResponse> reply) {
-        // Fetch the latest metadata first, so that a client sees a change that it has just made through another broker.
+        // The client may have just changed a config through another broker. Fetch the latest metadata first, so that
+        // the response includes that change.
         backend.requests->FreshImage(call.context, [backend, request = std::move(request), reply = std::move(reply)](
                                                        const absl::StatusOr<requests::FreshImage>& fresh) mutable {
           const MetadataImagePtr image = fresh.ok() ? fresh->image : backend.requests->Image();

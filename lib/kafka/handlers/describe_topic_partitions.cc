@@ -79,7 +79,7 @@ class Page {
     shown.replica_nodes = std::move(partition.replicas);
     shown.isr_nodes = std::move(partition.isr);
     shown.offline_replicas = std::move(partition.offline);
-    // Empty rather than null: the Java client 3.9 fails on null.
+    // Send empty lists rather than null, because version 3.9 of the Java client fails on null.
     shown.eligible_leader_replicas.emplace();
     for (const NodeId replica : info.elr) shown.eligible_leader_replicas->push_back(replica.value());
     shown.last_known_elr.emplace();
@@ -93,8 +93,8 @@ class Page {
   Response response_;
 };
 
-// Whether the cursor names a negative partition index or a topic that wasn't requested. With such a cursor, every
-// requested topic gets INVALID_REQUEST, as in Kafka.
+// Returns true if the paging cursor is invalid: it has a negative partition index, or it names a topic that wasn't
+// requested. In that case every requested topic gets INVALID_REQUEST, as in Kafka.
 bool IsBadCursor(const Request& request, const std::vector<std::string>& names) {
   if (!request.cursor.has_value()) return false;
   return request.cursor->partition_index < 0 ||

@@ -1,5 +1,5 @@
-// DescribeTransactions: returns the state of one or several transactional ids. transactions/coordinator.cc builds each
-// id's description.
+// DescribeTransactions: returns the state of one or several transactional ids. The description of each id is built in
+// transactions/coordinator.cc.
 #include <string>
 #include <utility>
 #include <vector>

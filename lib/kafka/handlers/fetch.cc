@@ -1,5 +1,5 @@
-// Fetch, for consumers and followers. broker/serve/fetch_session.cc does the work: it reads the partitions, and parks
-// the request until there are enough records or the request's wait time is over.
+// Fetch, for consumers and followers. broker/serve/fetch_session.cc does the work: it reads the partitions. The
+// response is delayed until enough records are available or the request's maximum wait time is over.
 #include "wire/messages/fetch.h"
 
 #include <utility>
@@ -10,8 +10,9 @@
 namespace quorate::kafka {
 
 void ServeFetch(const Backend& backend, ApiTable* table) {
-  // Followers' fetches are pipelined. To add a partition, a follower can send a new fetch while its previous fetch is
-  // still waiting for records. The broker then responds to the previous fetch at once (K-F11).
+  // Followers' fetches are pipelined. A follower that starts to replicate another partition can thus send a new fetch
+  // at once, even if its previous fetch is still waiting for records. When the new fetch arrives, the broker responds
+  // to the previous fetch (K-F11).
   table->Serve<wire::FetchRequest, wire::FetchResponse>(
       {.pipelined_for_brokers = true},
       [replicas = backend.replicas](const Call& call, wire::FetchRequest request, Reply<wire::FetchResponse> reply) {

@@ -1,5 +1,5 @@
-// FindCoordinator: the broker that coordinates a group or a transactional id. The first request for each key type
-// creates __consumer_offsets or __transaction_state.
+// FindCoordinator: returns the broker that coordinates a group or a transactional id. The first request for a group
+// creates the topic __consumer_offsets. The first request for a transactional id creates __transaction_state.
 #include "wire/messages/find_coordinator.h"
 
 #include <algorithm>
@@ -52,9 +52,9 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
   }
   if (const absl::Status early = CheckLevel(image, type); !early.ok()) {
-    // librdkafka sends old versions of this request. It fails at once on an authorization error, but retries any other
-    // error until it times out. So old versions get an authorization error, which makes librdkafka show the message
-    // without delay.
+    // librdkafka sends old versions of this request. librdkafka gives up at once after an authorization error, but
+    // keeps retrying after any other error. Old versions therefore get an authorization error, so that the user sees
+    // the error message without delay.
     const bool is_old = version < kFirstVersionOfNewClients;
     return Refuse(key, is_old ? wire::kTransactionalIdAuthorizationFailed : wire::kUnsupportedVersion, early.message());
   }
@@ -100,13 +100,13 @@ controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::stri
   topic.name = std::string(name);
   topic.partitions = static_cast<int32_t>(number("num.partitions"));
   topic.replication_factor = static_cast<int32_t>(number("replication.factor"));
-  // Cap the default replication factor of three at the broker count, or a smaller cluster would never get a
-  // coordinator. A configured value isn't capped.
+  // The default replication factor is three. Lower the default if the cluster has fewer brokers, because a small
+  // cluster could otherwise never create the topic. An explicitly configured factor is never lowered.
   if (!properties.contains(absl::StrCat(prefix, "replication.factor"))) {
     topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
   }
-  // The broker's setting may be below the minimum of the topic config segment.bytes. Raise the size to that minimum, or
-  // the topic could never be created.
+  // The segment size in the broker's configuration may be smaller than the topic config segment.bytes allows. In that
+  // case use the smallest allowed size, because creating the topic would otherwise fail.
   const int64_t segment_bytes =
       std::max(number("segment.bytes"), config::FindKey(config::Resource::kTopic, "segment.bytes")->min);
   topic.configs = {{"cleanup.policy", "compact"},

@@ -1,7 +1,7 @@
 // File: kafka/handlers/group_routing.h
 //
-// Routes each group request to its group's coordinator on this broker (broker/coordinator/coordinators.h). A request
-// that names several groups is split, and the responses are merged in request order.
+// Routes each group request to a coordinator on this broker (broker/coordinator/coordinators.h). The request's group id
+// selects the coordinator. A request that names several groups is split, and the responses are merged in request order.
 // Calls may come from any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_
 #define QUORATE_KAFKA_HANDLERS_GROUP_ROUTING_H_
@@ -23,7 +23,7 @@
 
 namespace quorate::kafka {
 
-// Returns the client's details that a coordinator needs. The client's host is formatted as in Kafka, with a leading
+// Returns a description of the client, for the coordinator. The client's host is formatted as in Kafka, with a leading
 // slash and no port ("/127.0.0.1").
 inline groups::Caller CallerOf(const Call& call) {
   absl::string_view host = call.context.client_address;

@@ -1,6 +1,6 @@
 // Heartbeat: a member on the classic protocol extends its session, and learns of rebalances.
-// groups/classic/classic_group.cc does the work, or groups/consumer/consumer_group.cc if the member is in a KIP-848
-// group.
+// A classic group handles the request in groups/classic/classic_group.cc. A KIP-848 group handles it in
+// groups/consumer/consumer_group.cc.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

@@ -1,5 +1,5 @@
-// InitProducerId: assigns a producer id and epoch. broker/node_replicas.cc passes the request to
-// transactions/coordinator.cc if it has a transactional id. Otherwise the id comes from
+// InitProducerId: assigns a producer id and epoch. If the request has a transactional id, broker/node_replicas.cc
+// passes the request to transactions/coordinator.cc. Otherwise the producer id comes from
 // broker/serve/producer_id_pool.cc.
 #include <utility>
 

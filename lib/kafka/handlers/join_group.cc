@@ -1,6 +1,6 @@
-// JoinGroup: a member on the classic protocol joins its group's next generation. groups/classic/classic_group.cc parks
-// the request until the join phase ends. In a KIP-848 group, groups/consumer/consumer_group.cc handles the request
-// instead.
+// JoinGroup: a member on the classic protocol joins its group's next generation. In a classic group, the response is
+// delayed until the join phase ends (groups/classic/classic_group.cc). In a KIP-848 group,
+// groups/consumer/consumer_group.cc handles the request instead.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

@@ -1,6 +1,6 @@
-// LeaveGroup: members on the classic protocol leave their group, or a tool removes them.
-// groups/classic/classic_group.cc does the work, or groups/consumer/consumer_group.cc if the members are in a KIP-848
-// group.
+// LeaveGroup: removes members from a group. The sender is a member on the classic protocol, or an admin tool. A classic
+// group handles the request in groups/classic/classic_group.cc. A KIP-848 group handles it in
+// groups/consumer/consumer_group.cc.
 #include "kafka/handlers/group_routing.h"
 
 namespace quorate::kafka {

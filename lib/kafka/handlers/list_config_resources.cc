@@ -14,7 +14,7 @@
 namespace quorate::kafka {
 namespace {
 
-constexpr int16_t kVersionWithTypes = 1;  // version 0 lists only metrics subscriptions, which quorate lacks
+constexpr int16_t kVersionWithTypes = 1;  // version 0 can list only metrics subscriptions, and quorate has none
 
 wire::ListConfigResourcesResponse List(const MetadataImage& image, std::vector<int8_t> types, int16_t version) {
   wire::ListConfigResourcesResponse response;

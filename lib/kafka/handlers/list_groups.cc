@@ -1,5 +1,5 @@
-// ListGroups: lists the groups that this broker coordinates. This file merges the lists that groups/coordinator.cc
-// builds for each partition of __consumer_offsets.
+// ListGroups: lists the groups that this broker coordinates. Each partition of __consumer_offsets has a coordinator,
+// which builds its own list (groups/coordinator.cc). This file merges the lists.
 #include <algorithm>
 #include <iterator>
 #include <memory>
@@ -21,7 +21,8 @@ void ListGroups(const Backend& backend, const Call& call, const wire::ListGroups
   const auto pending = broker::PendingResponse<wire::ListGroupsResponse>::Make(
       [parts, reply = std::move(reply)](wire::ListGroupsResponse response) mutable {
         for (wire::ListGroupsResponse& part : *parts) {
-          // Skip a partition whose leadership this broker has just lost. The new leader lists that partition's groups.
+          // Skip the partition if this broker has just stopped being its leader. The new leader lists that partition's
+          // groups.
           if (part.error_code == wire::kNotCoordinator) continue;
           if (part.error_code != wire::kNone) response.error_code = part.error_code;
           std::move(part.groups.begin(), part.groups.end(), std::back_inserter(response.groups));

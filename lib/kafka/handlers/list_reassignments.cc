@@ -67,8 +67,8 @@ void ServeListReassignments(const Backend& backend, ApiTable* table) {
       {.listeners = kAllListeners},
       [requests = backend.requests](const Call& call, const ListPartitionReassignmentsRequest& request,
                                     Reply<ListPartitionReassignmentsResponse> reply) {
-        // Use the latest metadata, because a client assumes that a reassignment is complete if the response doesn't
-        // list it.
+        // Use the latest metadata. Stale metadata might lack a new reassignment, and the client would then conclude
+        // that the reassignment is complete.
         requests->FreshImage(call.context, [requests, request, reply = std::move(reply)](
                                                const absl::StatusOr<requests::FreshImage>& fresh) mutable {
           const MetadataImagePtr image = fresh.ok() ? fresh->image : requests->Image();

@@ -1,5 +1,6 @@
-// ListTransactions: lists the transactional ids that this broker coordinates. broker/coordinator/node_transactions.cc
-// merges the lists that transactions/coordinator.cc builds for each partition of __transaction_state.
+// ListTransactions: lists the transactional ids that this broker coordinates. Each partition of __transaction_state has
+// a coordinator, which builds its own list (transactions/coordinator.cc). The lists are merged in
+// broker/coordinator/node_transactions.cc.
 #include "kafka/handlers/transaction_routing.h"
 
 namespace quorate::kafka {

@@ -1,7 +1,8 @@
 // File: kafka/handlers/listener_view.h
 //
-// The cluster as clients of one listener see it. Each broker has the address that it registered for that listener. A
-// broker counts as unreachable if it has no such address or is fenced (K-M6).
+// A ListenerView shows the cluster to the clients of one listener. It shows each broker with the address that the
+// broker registered for that listener. A broker counts as unreachable if it is fenced or has no address for the
+// listener (K-M6).
 //
 // A view is immutable, so any thread may use it. It points into the metadata image, which must outlive the view.
 #ifndef QUORATE_KAFKA_HANDLERS_LISTENER_VIEW_H_
@@ -29,9 +30,9 @@ class ListenerView {
   [[nodiscard]] const std::vector<Broker>& reachable() const { return reachable_; }
   [[nodiscard]] const Broker* Find(NodeId id) const;  // null if the broker is unreachable
 
-  // Returns the id of the broker that clients are shown as the controller, or -1 if no broker is reachable. Any broker
-  // will do, because every broker forwards requests to the controller. `self` is preferred, because the client is
-  // already connected to it.
+  // Returns the broker id to report to clients as the controller id, or -1 if no broker is reachable. Any reachable
+  // broker can be reported, because every broker forwards requests to the real controller. This function prefers
+  // `self`, because the client is already connected to that broker.
   [[nodiscard]] int32_t ControllerId(NodeId self) const;
 
   // The fields of a partition that Metadata and DescribeTopicPartitions responses have in common.
@@ -52,7 +53,8 @@ class ListenerView {
 // Whether this is one of Kafka's internal topics, such as __consumer_offsets.
 bool IsInternalTopic(absl::string_view name);
 
-// Bit masks of all operations on each resource type, as reported to a client that is authorized for everything.
+// Each bit mask lists all operations that exist for one resource type. A client that is authorized for everything gets
+// these masks as its authorized operations.
 inline constexpr int32_t kAllTopicOperations = 0x0df8;
 inline constexpr int32_t kAllClusterOperations = 0x1fa0;
 inline constexpr int32_t kAllGroupOperations = 0x0d48;

@@ -1,5 +1,6 @@
-// Metadata: every client's first request, repeated whenever a leader moves. This node responds from its local copy of
-// the metadata, and contacts the controller only to auto-create topics.
+// Metadata: lists brokers, topics and partition leaders. Every client sends this request when it starts, and again
+// whenever a leader moves. This node responds from its local copy of the metadata, and contacts the controller only to
+// auto-create topics.
 #include "wire/messages/metadata.h"
 
 #include <algorithm>
@@ -23,7 +24,8 @@ using wire::MetadataResponse;
 
 constexpr int16_t kVersionWithNullForAll = 1;
 constexpr int16_t kVersionWithListenerErrors = 6;
-// Versions 10 and 11 already have the topic id field, but Kafka's own brokers mishandled it.
+// The first version in which a request may name a topic by its id. Versions 10 and 11 have the topic id field too, but
+// Kafka's own brokers mishandled that field.
 constexpr int16_t kVersionWithTopicIds = 12;
 
 MetadataResponse::Topic ShowTopic(const MetadataImage& image, const ListenerView& view, const TopicInfo& topic,
@@ -135,14 +137,16 @@ std::vector<std::string> TopicsToCreate(const Backend& backend, const MetadataIm
   std::vector<std::string> names;
   if (!backend.auto_create_topics || !request.allow_auto_topic_creation || !request.topics.has_value()) return names;
   for (const MetadataRequest::Topic& topic : *request.topics) {
-    // Skip internal topics. Each needs special settings, and is created by the handler that uses it.
+    // Skip internal topics. An internal topic needs special settings, so another handler creates it, such as the
+    // FindCoordinator handler.
     if (!topic.name.has_value() || IsInternalTopic(*topic.name) || image.FindTopic(*topic.name).has_value()) continue;
     if (controller::CheckTopicName(*topic.name).ok()) names.push_back(*topic.name);
   }
   return names;
 }
 
-// Removes from `missing` the topics that would exceed quorate.auto.create.topics.max, and returns them.
+// Shortens the list `missing`, so that auto-creating its topics doesn't exceed quorate.auto.create.topics.max. Returns
+// the topics that were removed from the list.
 absl::flat_hash_set<std::string> TakeExcess(const Backend& backend, const MetadataImage& image,
                                             std::vector<std::string>* missing) {
   const size_t room = backend.auto_create_topics_max - std::min(image.topic_count(), backend.auto_create_topics_max);
@@ -151,8 +155,8 @@ absl::flat_hash_set<std::string> TakeExcess(const Backend& backend, const Metada
   return excess;
 }
 
-// Reports POLICY_VIOLATION for the topics over the limit, because UNKNOWN_TOPIC_OR_PARTITION would make the client wait
-// for their creation.
+// Reports POLICY_VIOLATION for the topics that weren't auto-created because of quorate.auto.create.topics.max. With
+// UNKNOWN_TOPIC_OR_PARTITION, the client would keep waiting for these topics to be created.
 MetadataResponse RefuseExcess(MetadataResponse response, const absl::flat_hash_set<std::string>& excess) {
   if (excess.empty()) return response;
   for (MetadataResponse::Topic& topic : response.topics) {

@@ -1,5 +1,5 @@
-// AddRaftVoter and RemoveRaftVoter: add a controller to the quorum, or remove one (KIP-853). requests/request_table.cc
-// passes the change to the quorum's leader.
+// AddRaftVoter and RemoveRaftVoter: these APIs add a controller to the quorum, or remove a controller (KIP-853). The
+// code in requests/request_table.cc passes the change to the quorum's leader.
 #include <optional>
 #include <string>
 #include <utility>

@@ -1,5 +1,5 @@
-// DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554). No response contains a salt or a key. The
-// active controller validates and makes the changes, in controller/security.cc.
+// DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554). No response contains a salt or a key. Changes
+// are forwarded to the active controller, which validates and applies them (controller/security.cc).
 #include <cstdint>
 #include <map>
 #include <set>

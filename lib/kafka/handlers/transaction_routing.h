@@ -1,8 +1,8 @@
 // File: kafka/handlers/transaction_routing.h
 //
-// Routes each transaction request to its transactional id's coordinator on this broker
-// (broker/coordinator/coordinators.h). A request that names several transactional ids is split, and the responses are
-// merged in request order.
+// Routes each transaction request to a coordinator on this broker (broker/coordinator/coordinators.h). The request's
+// transactional id selects the coordinator. A request that names several transactional ids is split, and the responses
+// are merged in request order.
 //
 // Calls may come from any thread.
 #ifndef QUORATE_KAFKA_HANDLERS_TRANSACTION_ROUTING_H_

@@ -1,5 +1,5 @@
-// TxnOffsetCommit: commits a group's offsets as part of a transaction. broker/coordinator/node_transactions.cc verifies
-// the transaction, and groups/committed_offsets.cc stores the offsets.
+// TxnOffsetCommit: commits a group's offsets as part of a transaction. The transaction is verified in
+// broker/coordinator/node_transactions.cc. The offsets are stored in groups/committed_offsets.cc.
 #include <utility>
 
 #include "kafka/handlers/group_routing.h"

@@ -9,7 +9,7 @@ namespace quorate::kafka {
 
 void ServeWriteTxnMarkers(const Backend& backend, ApiTable* table) {
   // WriteTxnMarkers is pipelined between brokers. A broker sends these requests for all its producers over one
-  // connection, so one slow request would otherwise delay every producer.
+  // connection. Without pipelining, one slow request would delay every producer.
   table->Serve<wire::WriteTxnMarkersRequest, wire::WriteTxnMarkersResponse>(
       {.pipelined_for_brokers = true},
       [backend](const Call&, const wire::WriteTxnMarkersRequest& request, Reply<wire::WriteTxnMarkersResponse> reply) {
