@@ -54,9 +54,9 @@ void CheckVoters(const QuorumDescription& quorum, Problems* problems) {
     });
     if (has_new_disk) {
       problems->push_back(
-          {"voter_lost", name + " runs on a new directory, which doesn't vote",
-           absl::StrCat("If that lasts, remove the voter with the directory id ", voter.key.directory.ToString(),
-                        " and add it again (quorate metadata-quorum)")});
+          {"voter_lost", name + " runs on a new directory, so it can't vote",
+           absl::StrCat("If this persists, remove the voter with the directory id ", voter.key.directory.ToString(),
+                        " and add the node again (quorate metadata-quorum)")});
     } else if (is_silent) {
       problems->push_back({"voter_lost",
                            absl::StrCat(name, " doesn't fetch from the leader, node ", quorum.leader.value()),
@@ -134,12 +134,12 @@ void CheckLeaders(const ClusterFacts& facts, Problems* problems) {
     const PartitionFacts::LoneLeader& first = leaders.front();
     problems->push_back({"leader_lacks_records",
                          absl::StrCat("broker ", first.leader.value(), " leads ", first.topic, "-", first.index, state,
-                                      leaders.size() > 1 ? absl::StrCat(", like ", leaders.size() - 1, " more") : ""),
+                                      leaders.size() > 1 ? absl::StrCat(" (and ", leaders.size() - 1, " more)") : ""),
                          remedy});
   };
   report(facts.refusing_leaders, " but doesn't serve it",
-         "If its log has event=leader_lacks_records, stop it and run quorate leader-election --election-type unclean, "
-         "which gives up its newer records");
+         "If the broker has logged event=leader_lacks_records, stop the broker and run quorate leader-election "
+         "--election-type unclean. The election discards that broker's newer records");
   report(facts.damaged_leaders, " with damaged records, which block consumers and followers",
          "Bring back the other replicas, or unregister the brokers that won't return; event=replica_damaged in its log "
          "names the offsets");
@@ -169,7 +169,7 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
   };
   const PartitionFacts& partitions = facts.partitions;
   report("partitions_offline", partitions.offline, "without a leader", "",
-         "; if no replica returns, quorate leader-election --election-type unclean accepts a loss of records");
+         "; if no replica returns, run quorate leader-election --election-type unclean, which may lose records");
   report("under_min_isr", partitions.under_min_isr, "below min.insync.replicas, so acks=all fails", "", "");
   report("under_replicated", partitions.under_replicated, "under-replicated", ", and wait for the replicas to catch up",
          "");

@@ -53,9 +53,8 @@ std::string DescribeAlert(int alert, bool is_server) {
       return absl::StrCat(other, " has no TLS version in common with this side (ssl.enabled.protocols)");
     case SSL_AD_HANDSHAKE_FAILURE:
       if (is_server) break;
-      return "the server refused the handshake: its port isn't a TLS port, or no cipher suite is common, or it "
-             "requires "
-             "a client certificate";
+      return "the server refused the handshake: its port isn't a TLS port, or no cipher suite is common to both "
+             "sides, or the server requires a client certificate";
     default:
       break;
   }

@@ -596,7 +596,7 @@ void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   // check it here.
   if (failed_directories_ > 0 && image.quorate_version() < metadata::kQuorateVersionOfflineReplicas) {
     return Fail(MakeError(Reason::kStorage, Outcome::kNotApplied,
-                          absl::StrCat("one of log.dirs is offline, which needs level ",
+                          absl::StrCat("one of log.dirs is offline, and running without it needs level ",
                                        metadata::kQuorateVersionOfflineReplicas, " of quorate.version")));
   }
   Listen();

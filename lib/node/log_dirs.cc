@@ -294,8 +294,9 @@ absl::Status CheckUnlisted(const std::vector<journal::UnlistedPartition>& unlist
     if (!topic.has_value()) continue;
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat(found.path, " has records of the topic ", topic->name,
-                                  ", but this broker didn't write them there. Move the directory back. Or move it out "
-                                  "of log.dirs, and use quorate storage import-partition if it is the only copy"));
+                                  ", but this broker didn't write them there. Move the directory back to where it came "
+                                  "from, or out of log.dirs. If it holds the only copy of the records, import them "
+                                  "with quorate storage import-partition"));
   }
   return absl::OkStatus();
 }

@@ -371,8 +371,7 @@ absl::Status Transfer::CheckOutside() const {
     if (!ours.ok()) return ours.status();
     if (absl::StartsWith(absl::StrCat(*theirs, "/"), absl::StrCat(*ours, "/"))) {
       if (is_export_) return Bad(absl::StrCat(import_.directory, " is this node's own: name Kafka's directory"));
-      return Bad(absl::StrCat(import_.directory,
-                              " lies in this node's own data directory, where it is in the way: move it elsewhere"));
+      return Bad(absl::StrCat(import_.directory, " lies in this node's own data directory: move it elsewhere first"));
     }
   }
   return absl::OkStatus();
@@ -392,7 +391,7 @@ absl::Status Transfer::CheckPlaces() {
     return Bad(
         absl::StrCat(name_, " has records here, or had some: its next offset is ", known.end.value(),
                      ". You can import only into a partition that never had records; delete the topic and create it "
-                     "anew, or import into another one"));
+                     "anew, or import into another topic"));
   }
   return absl::OkStatus();
 }
@@ -505,7 +504,7 @@ absl::StatusOr<ExportedPartition> Transfer::Export() {
     if (known == directory.partitions.end() || known->end == Offset(0)) continue;
     if (known->damaged) {
       return MakeError(Reason::kCorruption, Outcome::kNotApplied,
-                       absl::StrCat(name_, " is damaged here: export another replica, or let this one be repaired"));
+                       absl::StrCat(name_, " is damaged here: export another replica, or repair this replica first"));
     }
     return WriteKafkaPartition(journal::JoinPath(directory.path, name_), *known, import_);
   }

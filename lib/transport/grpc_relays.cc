@@ -82,7 +82,7 @@ std::optional<int> GrpcRelays::Add(net::Connection connection, int descriptors_m
 absl::StatusOr<int> GrpcRelays::TryAdd(net::Connection* connection, int descriptors_max) {
   const MutexLock lock(mutex_);
   if (std::ssize(entries_) >= std::max(descriptors_max / kDescriptorsPerRelay, kRelaysMin)) {
-    return absl::ResourceExhaustedError("each gRPC connection takes three descriptors here: raise ulimit -n");
+    return absl::ResourceExhaustedError("too few descriptors, since each gRPC connection takes three: raise ulimit -n");
   }
   if (thread_ == nullptr) {
     absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start("quorate-relay");
