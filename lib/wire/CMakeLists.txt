@@ -1,4 +1,4 @@
-# wire: Kafka's bytes, without behaviour: descriptions of messages, codec, record batches, compression, error numbers.
+# wire: Kafka's wire format. It covers messages and their encoding, record batches, compression and error codes.
 quorate_room(wire
   SOURCES api.cc batch_builder.cc batch_check.cc codec.cc compression.cc coordinator_key.cc
           frame.cc reader.cc record_batch.cc records.cc writer.cc messages/fetch.cc messages/produce.cc

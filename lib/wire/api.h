@@ -98,9 +98,9 @@ struct Api {
   int16_t min_version;
   int16_t max_version;
   int16_t flexible_since;  // the first version that uses compact lengths and tagged fields (KIP-482)
-  // Versions below served_since are advertised in ApiVersions, but a request in such a version closes the connection.
-  // Only Produce needs this distinction. No current client sends Produce v0, but librdkafka 2.0 compresses its batches
-  // only if the broker advertises that version.
+  // The oldest version that the broker really serves. ApiVersions advertises the versions from min_version on, but a
+  // request older than served_since closes the connection. The two numbers differ only for Produce. No current client
+  // sends Produce v0, but librdkafka 2.0 compresses its batches only if the broker advertises v0.
   int16_t served_since = min_version;
 
   [[nodiscard]] constexpr bool Serves(int16_t version) const {

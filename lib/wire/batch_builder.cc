@@ -23,8 +23,8 @@ int64_t NullableBytes(const std::optional<absl::string_view>& bytes) {
   return ZigZagBytes(length) + length;  // null takes one byte, as an empty value does
 }
 
-// Collects a record's varints on the stack, so that they reach the Writer in few calls. Each call to a Writer costs a
-// capacity check and a size update.
+// Collects a record's varints in a small stack buffer, and passes several of them to the Writer at once. Each call to a
+// Writer costs a capacity check and a size update.
 class SmallFields {
  public:
   void ZigZag(int64_t value) {

@@ -55,7 +55,7 @@ class BatchBuilder {
 
  private:
   BatchHeader header_;
-  Writer batch_;  // space for the header, then the records
+  Writer batch_;  // the batch so far: a placeholder for the header, followed by the records
 };
 
 // Builds a batch that occupies one offset but holds no records. Such a batch stands in for records that are missing

@@ -15,7 +15,7 @@ namespace quorate::wire {
 namespace {
 
 constexpr int16_t kProduceVersionWithZstd = 7;
-constexpr int32_t kBatchLengthMin = 14;  // Kafka checks this minimum before it reads the magic byte
+constexpr int32_t kBatchLengthMin = 14;  // the smallest batch length that Kafka accepts in any record format
 constexpr size_t kMagicEnd = 17;
 constexpr int16_t kProducerBits = kCompressionBits | kLogAppendTimeBit | kTransactionalBit;
 constexpr size_t kRecordErrorsMax = 100;  // caps the errors reported, since a batch can have a million bad records
@@ -80,7 +80,8 @@ void CheckRecord(const RecordView& record, int64_t timestamp, const BatchRules& 
                                                   now_ms, " (message.timestamp.after.max.ms, before.max.ms)"));
 }
 
-// Checks that all records parse, that their count matches the header, and that nothing follows them (K-L7 to K-L9).
+// Checks three things (K-L7 to K-L9): every record can be parsed, the number of records matches the header, and no
+// bytes follow the last record.
 BatchError CheckRecords(const BatchHeader& header, absl::string_view records, const BatchRules& rules, int64_t now_ms,
                         Findings* findings) {
   RecordReader reader(records);

@@ -1,8 +1,8 @@
 // File: wire/batch_check.h
 //
 // Validates a producer's records for one partition, and prepares them for storage. The checks are stricter than
-// Kafka's: they refuse some nonsensical batches that Kafka would store (K-L12). Once stored, such a batch would
-// trouble consumers for as long as the log keeps it.
+// Kafka's: they refuse some nonsensical batches that Kafka would store (K-L12). If a nonsensical batch were stored, it
+// would cause problems for consumers until the log deleted it.
 //
 //   Batch batch;
 //   BatchError error = TakeProducedBatch(records, api_version, &batch);       // before the topic is looked at

@@ -11,8 +11,8 @@ namespace {
 
 using Kind = Type::Kind;
 
-// Reads one struct. One call of the struct's Describe function reads the untagged fields in order. Describe is then
-// called again for each tagged field in the input, to find the member with that tag.
+// Reads one struct. One call of the struct's Describe function reads the untagged fields in order. For each tagged
+// field in the input, the reader then calls Describe again, to find the struct member that has the field's tag.
 class FieldReader final : public Fields {
  public:
   FieldReader(Reader* in, int16_t version, bool flexible) : Fields(version), in_(*in), flexible_(flexible) {}
@@ -170,7 +170,7 @@ class FieldWriter final : public Fields {
   }
 
  private:
-  // Writes the tagged fields that aren't at their default.
+  // Writes each tagged field whose value differs from its default.
   class Tagged final : public Fields {
    public:
     Tagged(Writer* out, int16_t version) : Fields(version), out_(*out) {}

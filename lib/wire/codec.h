@@ -45,7 +45,8 @@ absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16
 
 // Fails with InvalidArgument if a field is truncated or invalid; the caller must then close the connection. Bytes after
 // a complete message are ignored, as in Kafka (K-B3). Fields that the version lacks keep their defaults. Records aren't
-// copied: they point into `body`. `owner` keeps `body` alive; if `owner` is null, the caller must do so.
+// copied: they point into `body`. The message holds on to `owner` to keep `body` alive. If `owner` is null, the caller
+// must keep `body` alive.
 template <typename Message>
 absl::StatusOr<Message> Decode(absl::string_view body, int16_t version, std::shared_ptr<const void> owner = nullptr) {
   absl::StatusOr<Message> message(absl::in_place);  // decoded in place, so that returning it moves nothing
@@ -60,8 +61,8 @@ void Encode(const Message& message, int16_t version, Writer* out) {
   WriteFields(MessageValue(message), version, ApiOf(Message::kKey).IsFlexible(version), out);
 }
 
-// Returns the version's fields as JSON with Kafka's field names, for logs and tests. Records appear only as their size
-// in bytes.
+// Returns the message as JSON with Kafka's field names, for logs and tests. Fields that the version lacks are left out.
+// Records appear only as their size in bytes.
 template <typename Message>
 std::string ToText(const Message& message, int16_t version) {
   return PrintFields(MessageValue(message), version);

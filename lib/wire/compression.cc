@@ -25,8 +25,8 @@ absl::Status TooLarge(size_t max) {
   return absl::ResourceExhaustedError(absl::StrCat("the records decompress to more than ", max, " bytes"));
 }
 
-// The decompression buffer. It doubles as it fills, up to the limit plus one byte. The extra byte reveals output that
-// exceeds the limit.
+// The decompression buffer. Its size doubles whenever it is full, up to `max + 1` bytes. If the decompressor fills that
+// last byte, the output exceeds the limit `max`.
 class Output {
  public:
   Output(size_t compressed, size_t max) : max_(max) { bytes_.resize(std::min(max + 1, compressed * 4 + 64)); }
@@ -92,7 +92,8 @@ std::string GzipCompress(absl::string_view bytes, int level) {
 // The framing of Java's snappy library: these magic bytes, two version numbers, then length-prefixed blocks.
 constexpr absl::string_view kSnappyMagic("\x82SNAPPY\0", 8);
 constexpr size_t kSnappyFrameHeader = 16;
-// A valid block never expands by more than this ratio. A block that claims more is rejected before memory is allocated.
+// A valid snappy block never expands by more than this ratio. If a block's header declares a larger expansion, the
+// block is rejected before memory is allocated.
 constexpr size_t kSnappyRatioMax = 64;
 
 absl::Status AppendSnappyBlock(absl::string_view block, size_t max, std::string* out) {
@@ -172,8 +173,8 @@ constexpr uint8_t kLz4ContentSize = 0x08;
 constexpr uint8_t kLz4BlockChecksums = 0x10;
 constexpr uint8_t kLz4IndependentBlocks = 0x20;
 
-// Kafka's Java client stops reading at the first empty block. It would miss any data after that block, so the first
-// empty block must end the input.
+// Kafka's Java client stops reading at the first empty block. The client would miss any data after that block. So LZ4
+// data counts as portable only if it ends with its first empty block.
 bool IsPortableLz4(absl::string_view compressed) {
   if (!HasPortableLz4Prefix(compressed)) return false;
   const auto flags = static_cast<uint8_t>(compressed[kLz4PrefixBytes - 1]);

@@ -22,12 +22,13 @@ namespace quorate::wire {
 
 inline constexpr int32_t kDecompressionRatioDefault = 200;
 
-// Returns the size to which a block of `compressed` bytes may expand: min(configured_max, max(compressed * ratio_max,
-// 16 MiB)). The default ratio leaves a margin: even repetitive logs compress only about 100-fold.
+// Returns the largest decompressed size allowed for a block of `compressed` bytes. The limit is the larger of
+// `compressed * ratio_max` and 16 MiB, but it never exceeds `configured_max`. The default ratio of 200 is generous,
+// because even repetitive logs compress only about 100-fold.
 size_t DecompressedBytesMax(size_t compressed, int64_t configured_max, int32_t ratio_max = kDecompressionRatioDefault);
 
 // Fails with kResourceExhausted if the output exceeds `max` bytes, and with kInvalidArgument if the block is malformed
-// or has trailing bytes. kNone returns the bytes unchanged.
+// or has trailing bytes. For Compression::kNone, returns the bytes unchanged.
 absl::StatusOr<std::string> Decompress(Compression compression, absl::string_view compressed, size_t max);
 
 // The compression.*.level settings, with Kafka's defaults.
@@ -40,8 +41,8 @@ struct CompressionLevels {
 // Compresses `bytes` into a form that every Kafka client can read.
 std::string Compress(Compression compression, absl::string_view bytes, const CompressionLevels& levels = {});
 
-// Returns whether Kafka's Java client can read `compressed`, which must be valid input for Decompress. For LZ4, Java
-// reads only a single frame of independent blocks.
+// Returns whether Kafka's Java client can read `compressed`. The argument must be valid input for Decompress. For LZ4,
+// Java reads only a single frame of independent blocks.
 bool IsPortable(Compression compression, absl::string_view compressed);
 // HasPortableLz4Prefix is a partial IsPortable check. It reads only the first kLz4PrefixBytes of an LZ4 frame.
 inline constexpr size_t kLz4PrefixBytes = 5;

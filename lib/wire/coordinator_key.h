@@ -1,8 +1,8 @@
 // File: wire/coordinator_key.h
 //
 // Maps a group id to a partition of __consumer_offsets, or a transactional id to a partition of __transaction_state.
-// The leader of that partition is the id's coordinator (K-M7). Kafka's tools and brokers compute the same mapping, so
-// the result must match theirs.
+// The leader of that partition is the id's coordinator (K-M7). Kafka's tools and brokers also compute this mapping, so
+// quorate must get the same result as they do.
 // The function keeps no state and has no side effects.
 #ifndef QUORATE_WIRE_COORDINATOR_KEY_H_
 #define QUORATE_WIRE_COORDINATOR_KEY_H_

@@ -9,10 +9,10 @@
 //   }
 //   QUORATE_WIRE_MESSAGE(MetadataRequest)
 //
-// Fields have the order and the names of Kafka's schema. A member's C++ type decides its type on the wire. A
-// std::optional is nullable. A std::string is text, unless the third argument is kBytes. An absl::string_view or a
-// Records holds record batches. If only some versions have a field, the third argument names those versions. List
-// tagged fields in the order of their tags.
+// Fields have the order and the names of Kafka's schema. The C++ type of a field determines its type on the wire. A
+// std::optional is a nullable field. A std::string is Kafka's STRING, or BYTES if the third argument of `f` is kBytes.
+// A field of type absl::string_view or Records holds record batches. If a field exists only in some versions, the third
+// argument names those versions, as in Since(10). List tagged fields in the order of their tags.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_WIRE_DESCRIBE_H_

@@ -1,5 +1,5 @@
-// Implements PrintFields (wire/codec.h). It rarely runs, so it has its own file, which the build optimizes only
-// lightly.
+// Implements PrintFields (wire/codec.h). PrintFields rarely runs. It is in a separate file so that the build can
+// compile it with less optimization.
 #include <algorithm>
 
 #include "absl/strings/ascii.h"

@@ -1,9 +1,9 @@
 // File: wire/fields.h
 //
 // Connects a struct's Describe function (wire/describe.h) to the code that reads, writes and prints messages. Each
-// field is passed as an address and a constant that describes its type. This type erasure lets the reader, writer and
-// printer be compiled once for all messages. A new message adds only about one function call per field to the compiled
-// code.
+// field is passed as a pair: the field's address, and a Type constant that describes the field's type. This type
+// erasure lets the reader, writer and printer be compiled once for all messages. A new message adds only about one
+// function call per field to the compiled code.
 //
 // If the reader, writer and printer were templates, they would be instantiated for each of 330 structs. The result
 // would be half a megabyte of code, and compiling it would be the longest step of the build.
@@ -143,7 +143,8 @@ QUORATE_WIRE_TYPE(absl::string_view, kView)
 QUORATE_WIRE_TYPE(Records, kRecords)
 #undef QUORATE_WIRE_TYPE
 
-// Casts const away, because one Describe function serves reading, writing and printing. Only reading changes the value.
+// Casts const away, because the decoder, the encoder and the printer all share one Describe function, which takes a
+// non-const struct. Only the decoder modifies the struct.
 template <typename T>
 Value ValueOf(const T& value) {
   return {const_cast<T*>(&value), &kTypeOf<T>};

@@ -43,9 +43,9 @@ struct RequestFrame {
 // unknown API; then the connection has to be closed (K-B1).
 absl::StatusOr<RequestFrame> DecodeRequestFrame(absl::string_view frame);
 
-// Kafka's error codes don't say whether a failed change may still take effect. An absl::Status carries that
-// information. If a request with this client id fails as a whole, the server therefore puts the encoded status into a
-// tagged field of the response header.
+// The client id of quorate's own admin client. This client needs to know whether a failed change may still take effect.
+// A Kafka error code doesn't say so, but an absl::Status does. So when a request from this client fails as a whole, the
+// server also sends the encoded status, in a tagged field of the response header.
 inline constexpr absl::string_view kAdminClientId = "quorate-admin";
 
 struct ResponseFrame {

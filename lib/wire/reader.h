@@ -3,9 +3,9 @@
 // Reads Kafka's primitive types from the front of a frame. After the first truncated or malformed value, ok() stays
 // false and all further values are zero or empty. The caller therefore needs to check ok() only once, at the end.
 //
-// The lengths in a frame are untrusted. A length is accepted only if that many bytes are left, and the caller must call
-// TakeMemory before it allocates an array. So a message never takes more memory than a small multiple of its frame's
-// size.
+// The lengths in a frame are untrusted. The Reader accepts a length only if the frame has that many bytes left. The
+// caller must also call TakeMemory before it allocates an array. These two checks limit a decoded message's memory to a
+// small multiple of the frame's size.
 //
 // Not thread-safe; the frame must outlive the reader.
 #ifndef QUORATE_WIRE_READER_H_
@@ -21,16 +21,17 @@
 
 namespace quorate::wire {
 
-// The memory limit for the arrays of one message. In the worst case, an array element takes 4 bytes in the frame and 72
-// bytes in memory. The limit for a small frame allows for that expansion. The limit for a large frame is tighter,
-// because no real client sends megabytes of such elements.
+// Returns the memory limit for the decoded arrays of one message. In the worst case, an array element takes 4 bytes in
+// the frame and 72 bytes in memory. A small frame may consist entirely of these worst-case elements, and still stays
+// within the limit. A large frame gets less memory per byte, because no real client sends megabytes of worst-case
+// elements.
 constexpr size_t ArrayMemoryMax(size_t frame_bytes) {
   return std::min<size_t>(frame_bytes * 40, frame_bytes * 4 + (size_t{16} << 20));
 }
 
 class Reader {
  public:
-  // `owner` keeps the frame alive for those parts of a message that point into it.
+  // A decoded message may point into the frame. `owner` keeps the frame alive for that message.
   explicit Reader(absl::string_view frame, std::shared_ptr<const void> owner = nullptr)
       : rest_(frame), memory_(ArrayMemoryMax(frame.size())), owner_(std::move(owner)) {}
 

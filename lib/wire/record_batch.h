@@ -1,12 +1,13 @@
 // File: wire/record_batch.h
 //
 // Reads and changes the header of a record batch (magic 2) in place. Logs, Produce requests and Fetch responses all
-// hold consecutive batches in this format. wire/records.h reads their records, and wire/batch_check.h validates a
-// producer's batches.
+// hold consecutive batches in this format. wire/records.h reads the records inside a batch, and wire/batch_check.h
+// validates a producer's batches.
 //
 //   for (absl::string_view rest = bytes; std::optional<Batch> batch = TakeBatch(&rest);) …
 //
-// The broker can set the base offset and the leader epoch without recomputing the CRC, which doesn't cover them.
+// The CRC doesn't cover the base offset or the leader epoch, so the broker can set both fields without recomputing the
+// CRC.
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_WIRE_RECORD_BATCH_H_

@@ -79,7 +79,7 @@ size_t ParseRecord(absl::string_view bytes, RecordView* record) {
 }  // namespace
 
 std::optional<RecordView> RecordReader::Next() {
-  std::optional<RecordView> record;  // filled in place, since a copy would cost more than the parsing
+  std::optional<RecordView> record;  // parsed in place, since copying a record costs more than parsing it
   if (!in_.ok() || in_.rest().empty()) return record;
   if (const size_t size = ParseRecord(in_.rest(), &record.emplace()); size > 0) {
     in_.Bytes(size);
@@ -108,7 +108,7 @@ absl::StatusOr<absl::string_view> DecompressRecords(const Batch& batch, std::str
   const auto codec = static_cast<Compression>(batch.header.codec());
   const absl::string_view compressed = batch.records();
   if (codec == Compression::kNone) return compressed;
-  // Decompress without a limit, because the batch may have been written under higher limits than the current ones.
+  // Don't apply the configured decompression limits. The limits may have been higher when the batch was stored.
   absl::StatusOr<std::string> records = Decompress(codec, compressed, INT32_MAX);
   if (!records.ok()) return records.status();
   *memory = *std::move(records);

@@ -36,7 +36,7 @@ class RecordReader {
  public:
   explicit RecordReader(absl::string_view records) : in_(records) {}
 
-  // Returns nullopt at the end, or if the next record is truncated or inconsistent; ok() tells the two apart.
+  // Returns nullopt after the last record. If the next record is malformed, returns nullopt and makes ok() false.
   std::optional<RecordView> Next();
   [[nodiscard]] bool ok() const { return in_.ok(); }
   [[nodiscard]] absl::string_view rest() const { return in_.rest(); }
@@ -85,9 +85,10 @@ std::optional<std::string> MakePortable(const Batch& batch);
 std::optional<bool> CommitsTransaction(const Batch& control);
 // The epoch of the coordinator that wrote a transaction marker; -1 if the batch has none.
 int32_t CoordinatorEpochOf(const Batch& marker);
-// Detects that the marker of an open transaction was lost. The transaction's records have producer epoch `open_epoch`,
-// and the transaction's marker has that epoch or the next higher one. `epoch` and `is_marker` describe a later batch of
-// the same producer. Returns true if `epoch` is too high for the batch to belong to the open transaction.
+// Returns true if a batch shows that the commit or abort marker of an open transaction is missing from the log.
+// `open_epoch` is the producer epoch of the transaction's records. `epoch` and `is_marker` describe a later batch from
+// the same producer. The transaction's own marker has epoch `open_epoch` or `open_epoch + 1`. So the marker is missing
+// if a data batch has an epoch above `open_epoch`, or if a marker has an epoch above `open_epoch + 1`.
 constexpr bool FollowsLostMarker(int16_t epoch, bool is_marker, int16_t open_epoch) {
   return epoch > open_epoch + (is_marker ? 1 : 0);
 }

@@ -18,8 +18,9 @@ namespace quorate::wire {
 struct Rule {
   int16_t since = 0;
   int16_t until = std::numeric_limits<int16_t>::max();
-  int16_t nullable_since = 0;  // the first version that allows null; an optional struct must leave this at 0
-  bool bytes = false;          // true if a std::string field has Kafka's type BYTES, not STRING
+  // The first version in which the field may be null; must be 0 if the field is a nullable struct.
+  int16_t nullable_since = 0;
+  bool bytes = false;  // true if a std::string field has Kafka's type BYTES, not STRING
 
   [[nodiscard]] constexpr Rule Since(int version) const {
     Rule rule = *this;
@@ -44,8 +45,8 @@ constexpr Rule Until(int version) { return Rule().Until(version); }
 constexpr Rule NullableSince(int version) { return Rule().NullableSince(version); }
 inline constexpr Rule kBytes{.bytes = true};
 
-// A tagged field: it is written at the end of its struct, and only if it differs from its default. Tag is a separate
-// type from Rule, so that untagged fields generate no code for handling tags.
+// Marks a tagged field. A tagged field is written at the end of its struct, and only if its value differs from the
+// default. Tag is a separate type from Rule, so that the compiler generates tag-handling code only for tagged fields.
 struct Tag {
   constexpr explicit Tag(uint32_t tag, int first_version = 0, int64_t of_number = 0)
       : number(tag), since(first_version), default_value(of_number) {}

@@ -7,7 +7,8 @@ namespace {
 
 // Writer::Append copies a slice of up to this size, because the copy costs less than one more iovec entry.
 constexpr size_t kCopiedBytesMax = 512;
-// Writer::Grow adds at least this much extra space. Most responses are smaller, so they need only one allocation.
+// Writer::Grow adds at least this much extra space. Most responses fit into that space, and so need only one
+// allocation.
 constexpr size_t kSpareBytes = 128;
 constexpr size_t kSpareBytesMax = 4096;  // the most extra space that Grow adds
 

@@ -1,8 +1,8 @@
 // File: wire/writer.h
 //
 // Encodes Kafka's primitive types into a list of buffer slices for a socket. Small values are copied into one buffer.
-// Large record batches aren't copied: the list only refers to them, and they stay in their owner's memory or file.
-// These references are called "foreign" slices.
+// Large record batches aren't copied: they stay in their owner's memory or file, and the list only refers to them. A
+// slice that refers to such a batch is called a "foreign" slice.
 //
 // Not thread-safe.
 #ifndef QUORATE_WIRE_WRITER_H_
@@ -33,7 +33,8 @@ class Writer {
   void Reserve(size_t bytes) { own_.reserve(bytes); }
 
   [[nodiscard]] size_t size() const { return used_ + foreign_bytes_; }
-  // The bytes that were copied, without the foreign slices. Valid until the next write.
+  // Returns the bytes in the writer's own buffer, which excludes the foreign slices. The view is valid until the next
+  // write.
   [[nodiscard]] absl::string_view own() const { return {own_.data(), used_}; }
   // Overwrites the four bytes at `position`, which must come before the first foreign slice.
   void PatchInt32(size_t position, int32_t value) { WriteBigEndian(value, own_.data() + position); }

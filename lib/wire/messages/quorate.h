@@ -18,9 +18,9 @@ namespace quorate::wire {
 // A node lists quorate's own APIs only if the client's ApiVersions request has this ClientSoftwareName.
 inline constexpr absl::string_view kQuorateSoftwareName = "quorate";
 
-// Carries a call to quorate's admin API. It is used for calls that Kafka's own requests can't express. Examples are
-// calls that need a linearizable read, partition epochs, or a dry run of a voter change. If the method fails, its
-// status is in the response's header (wire/frame.h).
+// Carries a call to quorate's admin API. The client uses this request when Kafka's own requests lack a feature that the
+// call needs. Examples of such features are linearizable reads, partition epochs, and the dry run of a voter change. If
+// the method fails, its status is in the response's header (wire/frame.h).
 struct QuorateAdminRequest {
   static constexpr ApiKey kKey = ApiKey::kQuorateAdmin;
   std::string method;   // "/quorate.v1.Admin/DescribeTopics"
