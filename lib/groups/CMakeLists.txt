@@ -1,4 +1,4 @@
-# groups: coordinators of consumer groups as pure state machines over the log of __consumer_offsets.
+# groups: the coordinators of consumer groups. Each is a pure state machine whose log is in __consumer_offsets.
 quorate_room(groups
   SOURCES committed_offsets.cc coordinator.cc records.cc requests.cc classic/classic_group.cc classic/classic_members.cc
           classic/classic_protocol.cc classic/classic_rebalance.cc consumer/assignor.cc consumer/consumer_epochs.cc

@@ -26,7 +26,7 @@ bool HasPartition(const std::optional<TopicInfo>& topic, int32_t index) {
 }
 
 constexpr int16_t kTxnCommitVersionWithTopicIds = 6;
-// The sender of a TxnOffsetCommit is validated by the rules for this version of OffsetCommit.
+// A group validates the sender of a TxnOffsetCommit as if the request were an OffsetCommit of this version.
 constexpr int16_t kCommitVersionForTransactions = 9;
 
 wire::OffsetCommitRequest AsPlainCommit(const wire::TxnOffsetCommitRequest& request) {
@@ -108,13 +108,13 @@ wire::TxnOffsetCommitResponse CommittedOffsets::CommitPending(Event* event, cons
   const wire::OffsetCommitRequest plain = AsPlainCommit(request);
   const bool is_newest = caller.version >= kTxnCommitVersionWithTopicIds;
   wire::ErrorCode refused = wire::kNone;
-  // Check the group membership only if the request carries a member's id or epoch. A producer that sends neither can be
-  // fenced only through its transactional id.
+  // Check the group membership only if the request carries a member's id or epoch. If the request carries neither, only
+  // the transactional id can fence the producer.
   if (plain.generation_id_or_member_epoch >= 0 || !plain.member_id.empty() || plain.group_instance_id.has_value()) {
     refused = group->CheckCommit(event, {kCommitVersionForTransactions, caller.client_id, caller.host}, plain);
   }
-  // Accept a transactional commit during a rebalance. This is safe, because the partition's next owner fetches its
-  // offset with require_stable, and so waits until the transaction has ended.
+  // Accept a transactional commit during a rebalance. This is safe because the partition's next owner sets
+  // require_stable in its OffsetFetch request. That owner therefore gets no offset until the transaction has ended.
   if (refused == wire::kRebalanceInProgress) refused = wire::kNone;
   if (refused == wire::kGroupIdNotFound && !empty()) refused = wire::kUnknownMemberId;
   const wire::OffsetCommitResponse written =
@@ -321,7 +321,8 @@ bool CommittedOffsets::Drop(Event* event, const Group& group, Drops drops) {
   for (auto topic = topics_.begin(); topic != topics_.end();) {
     const std::optional<TopicInfo> known = event->image->FindTopic(topic->first);
     for (auto offset = topic->second.begin(); offset != topic->second.end();) {
-      // Skip a partition with a pending offset, because the tombstone would delete that offset too.
+      // Skip the partition if an open transaction has a pending offset for it. A tombstone would delete the pending
+      // offset along with the committed offset.
       if (IsPending(topic->first, offset->first) || !drops(topic->first, known, offset->second)) {
         ++offset;
         continue;

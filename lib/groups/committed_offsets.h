@@ -7,7 +7,8 @@
 // at once, and deleted soon after (DropUnused).
 //
 // An offset that is committed in a transaction stays pending until the transaction ends. If two commits are for the
-// same partition, the later one in the log wins, regardless of which transaction ends first.
+// same partition, the commit that comes later in the log wins. The order in which their transactions end doesn't
+// matter.
 //
 // Only one thread at a time may use each object.
 #ifndef QUORATE_GROUPS_COMMITTED_OFFSETS_H_
@@ -80,8 +81,10 @@ class CommittedOffsets {
 
   TopicIds& known_;
   size_t size_ = 0;
-  std::map<std::string, std::map<int32_t, OffsetValue>, std::less<>> topics_;  // by topic and partition
-  std::map<std::pair<std::string, int32_t>, std::vector<Pending>> pending_;    // by topic and partition; in log order
+  // Committed offsets by topic and partition.
+  std::map<std::string, std::map<int32_t, OffsetValue>, std::less<>> topics_;
+  // The offsets of open transactions, by topic and partition, in log order.
+  std::map<std::pair<std::string, int32_t>, std::vector<Pending>> pending_;
 };
 
 }  // namespace quorate::groups

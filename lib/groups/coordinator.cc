@@ -28,7 +28,7 @@ namespace quorate::groups {
 namespace {
 
 // Validates the group id. JoinGroup, SyncGroup, Heartbeat and LeaveGroup need a non-empty id. Other requests may have
-// an empty id, because old consumers that never join a group send one (K-C33).
+// an empty id. Old consumers send an empty id if they don't join a group (K-C33).
 wire::ErrorCode CheckName(const std::string& id, const Request& request) {
   const bool joins = std::holds_alternative<wire::JoinGroupRequest>(request) ||
                      std::holds_alternative<wire::SyncGroupRequest>(request) ||
@@ -37,8 +37,8 @@ wire::ErrorCode CheckName(const std::string& id, const Request& request) {
   return id.size() > kRecordTextMax || (joins && id.empty()) ? wire::kInvalidGroupId : wire::kNone;
 }
 
-// Returns the response to a describe or delete request for a group that doesn't exist. Returns nullopt for all other
-// requests, which GroupTable passes to a temporary empty group.
+// Returns the response to a describe or delete request for a group that doesn't exist. Returns nullopt for any other
+// request. GroupTable then creates a temporary empty group to handle that request.
 std::optional<Response> ResponseForUnknown(const std::string& id, int16_t version, const Request& request) {
   Response response = Refuse(request, version, wire::kGroupIdNotFound);
   const std::string message = absl::StrCat("Group ", id, " not found.");
@@ -68,13 +68,13 @@ bool Passes(const std::vector<std::string>& filter, const std::string& value) {
                                        [&](const std::string& f) { return absl::EqualsIgnoreCase(f, value); });
 }
 
-// Sweep removes expired offsets and groups in short steps (slices). It waits this long between two slices, so that
-// requests can be handled.
+// GroupTable::Sweep removes expired offsets and groups in short steps, called slices. This is the delay between two
+// slices. It leaves the coordinator time to handle requests.
 constexpr absl::Duration kBackoff = absl::Milliseconds(5);
-// The number of offsets checked in one slice, which takes a few milliseconds.
+// The number of offsets that one slice checks. Checking them takes a few milliseconds.
 constexpr size_t kOffsetsPerSlice = 20'000;
-// An empty group is kept at least this long, or for offsets_check_interval if that is shorter. A tool can then
-// still see the group in the state Empty after its last member has left.
+// The minimum time for which an empty group is kept, so that a tool can still see the group in the state Empty. If
+// offsets_check_interval is shorter, that interval is the minimum instead.
 constexpr absl::Duration kEmptyMin = absl::Minutes(1);
 
 bool IsExpiredGroup(const Event& event, const Group& group) {
@@ -111,7 +111,7 @@ class GroupTable final : public Coordinator {
     Entry(const std::string& id, TopicIds* known);
     std::unique_ptr<Group> group;
     CommittedOffsets offsets;
-    Instant wake = Instant::Infinite();  // the time under which this group is listed in wakes_
+    Instant wake = Instant::Infinite();  // when this group's timer is due; the group's key in wakes_
     std::vector<uint64_t> deletions;     // tokens of the DeleteGroups requests that wait for this group
     size_t counted_members = 0;          // this entry's share of total_members_
     size_t counted_offsets = 0;
@@ -255,8 +255,9 @@ absl::Status GroupTable::ReplayGroup(GroupKind kind, const std::string& id, absl
   const auto entry = Enter(id);
   Entry& known = entry->second;
   absl::Status status;
-  // A group can change between the classic and the consumer protocol. Only a record with a value changes the group's
-  // GroupKind. A tombstone doesn't, because the old protocol's tombstones may come after the new protocol's records.
+  // A group can change between the classic and the consumer protocol. During replay, a record of the other protocol
+  // switches the group to that protocol. A tombstone never switches the group, because the old protocol's tombstones
+  // may come after the new protocol's records.
   if (known.group->kind() != kind && value.has_value()) {
     if (std::unique_ptr<Group> other = MakeGroup(kind, id)) known.group = std::move(other);
   }

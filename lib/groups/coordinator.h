@@ -5,13 +5,13 @@
 // sockets or clock; its owner appends the records and sends the responses.
 //
 //   the broker becomes the partition's leader:  Replay every record up to the end, then Start
-//   a request arrives:                          Handle → append → commit → send the responses that waited
+//   a request arrives:                          Handle → append the records → wait for their commit → respond
 //   next_deadline() passes:                     OnTime
-//   an append fails, or the leader changes:     discard the coordinator and fail its requests. Replay to resume
+//   an append fails, or the leader changes:     fail all pending requests, and discard the coordinator
 //
-// The state in memory runs ahead of the log. When Handle makes a change, the next request already sees it. However, no
-// response reveals the change before its records are committed. A failed append needs no rollback, because the owner
-// rebuilds the coordinator from the log.
+// The coordinator changes its state in memory before the records of that change are committed. The next request
+// therefore already sees the change. However, no client learns of the change until the records are committed. A failed
+// append needs no rollback, because the owner rebuilds the coordinator from the log.
 //
 // A coordinator holds two kinds of groups. In a classic group, the members assign partitions themselves
 // (classic_group.h). In a KIP-848 group, the broker assigns them (consumer_group.h).
@@ -66,8 +66,9 @@ struct Effects {
   std::vector<Reply> responses;
   const char* limit_reached = nullptr;          // the configuration key of the limit that refused a request
   std::vector<RebalanceStart> rebalances = {};  // for the operator's log
-  std::optional<TransactionalProducer> producer = std::nullopt;  // `append` is in this producer's transaction
-  std::optional<MarkerRequest> marker = std::nullopt;            // a transaction marker to append
+  // If set, the records in `append` are part of this producer's transaction.
+  std::optional<TransactionalProducer> producer = std::nullopt;
+  std::optional<MarkerRequest> marker = std::nullopt;  // a transaction marker to append
 };
 
 struct Options {
@@ -118,8 +119,8 @@ class Coordinator {
   virtual void Handle(Now now, const Caller& caller, uint64_t token, Request request, Effects* out) = 0;
   virtual void OnTime(Now now, Effects* out) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
-  // Call OnMetadata when topics were created, deleted or given more partitions. The next OnTime calls drop the offsets
-  // of deleted topics. A KIP-848 group notices the change at a later heartbeat.
+  // Call OnMetadata when topics were created, deleted or given more partitions. Later calls to OnTime then drop the
+  // offsets of deleted topics. A KIP-848 group notices the change at a later heartbeat.
   virtual void OnMetadata(Now now, MetadataImagePtr image, Effects* out) = 0;
   // Replaces Options::batch_bytes_max, for the events that follow.
   virtual void SetBatchBytesMax(size_t /*bytes*/) {}

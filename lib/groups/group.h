@@ -4,8 +4,9 @@
 // its offsets. There are two kinds, classic groups (classic_group.h) and KIP-848 groups (consumer_group.h). The
 // coordinator itself stores the committed offsets, in the same way for both kinds.
 //
-// Like the coordinator, a group is a pure state machine: an Event supplies the time and the metadata, and collects
-// records and responses. Each token passed to Handle gets exactly one response, at once or from a later event.
+// Like the coordinator, a group is a pure state machine. Each call gets an Event, which supplies the time and the
+// metadata, and collects the records and responses that the group produces. A token identifies each request that is
+// passed to Handle. Each request gets exactly one response, either at once or during a later event.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_GROUP_H_
@@ -41,9 +42,9 @@ struct Event {
   Effects& out;
   size_t appended_bytes = 0;
 
-  // All records of one event go into one batch. The batch's size limit is split into two parts. Small records may
-  // together take SliceBytes(), and one large record may take RecordBytesMax(). Code that appends several records must
-  // check `appended_bytes`, so that the batch doesn't overflow.
+  // All records of one event go into one batch. The batch's size limit is the sum of two budgets. SliceBytes() is the
+  // budget for all small records together. RecordBytesMax() is the budget for one large record. Code that appends
+  // several records must check `appended_bytes`, so that the batch doesn't overflow.
   [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max - SliceBytes(); }
   [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= SliceBytes(); }
   [[nodiscard]] size_t SliceBytes() const { return std::min<size_t>(options.batch_bytes_max / 10, 100'000); }
@@ -107,8 +108,8 @@ class Group {
   // Returns NONE if an offset of `topic` may be deleted. Returns GROUP_SUBSCRIBED_TO_TOPIC if a member may be reading
   // the topic. Returns NON_EMPTY_GROUP if the group has members that aren't consumers.
   [[nodiscard]] virtual wire::ErrorCode CheckDelete(absl::string_view topic) const = 0;
-  // Returns the wall-clock time from which an offset of `topic` counts as unused, for expiry. `committed_ms` is the
-  // offset's commit time. Returns nullopt if the offset is still in use.
+  // Returns the wall-clock time at which an offset of `topic` became unused. The offset's retention period starts at
+  // that time. `committed_ms` is the offset's commit time. Returns nullopt if the offset is still in use.
   [[nodiscard]] virtual std::optional<int64_t> UnusedSince(absl::string_view topic, int64_t committed_ms) const = 0;
 
   // ---- For tools ----
@@ -119,7 +120,7 @@ class Group {
   [[nodiscard]] virtual size_t member_count() const = 0;
 
   // ---- Deletion ----
-  // Whether the log has any record of the group that isn't a committed offset.
+  // Whether the log has any records of the group, not counting committed offsets.
   [[nodiscard]] virtual bool logged() const = 0;
   // Whether the group must be kept even without records in the log, for example because it has issued a member id.
   [[nodiscard]] virtual bool busy() const = 0;

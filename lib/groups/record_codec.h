@@ -7,8 +7,8 @@
 //   void Describe(wire::Fields& f, GroupKey& m) { f("group", m.group); }
 //   std::string key = EncodeKey(RecordType::kGroup, GroupKey{id});
 //
-// A key consists of a record type and then fields. The type alone determines the layout of those fields. A value
-// consists of a version and then fields. Keys have no tagged fields. Values have tagged fields only in "flexible"
+// A key begins with the record type, which alone determines the fields that follow. A value begins with a version
+// number, followed by the value's fields. Keys have no tagged fields. Values have tagged fields only in "flexible"
 // versions (KIP-482).
 //
 // The functions keep no state, so any thread may call them.

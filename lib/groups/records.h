@@ -1,7 +1,8 @@
 // File: groups/records.h
 //
-// The records of __consumer_offsets in Kafka's format, so that Kafka's tools can read them: committed offsets, and the
-// members of classic groups. The records of KIP-848 groups are in consumer_records.h.
+// Encodes and decodes two kinds of records of __consumer_offsets: committed offsets, and classic groups with their
+// members. The format is Kafka's, so that Kafka's tools can read the records. The records of KIP-848 groups are in
+// consumer_records.h.
 //
 // The encoders write the same versions as Kafka 4.4. The decoders read all versions.
 //
@@ -40,7 +41,8 @@ struct RecordHead {
   std::string group;
 };
 absl::StatusOr<RecordHead> ReadRecordHead(absl::string_view key);
-// Returns whether `key` belongs to a committed offset, as most keys do. Decodes only the key's record type.
+// Returns whether `key` belongs to a committed offset. The check is cheap, because it decodes only the key's record
+// type.
 bool IsOffsetKey(absl::string_view key);
 
 // The longest string that a record can hold, because a string's length is stored in two bytes.

@@ -29,8 +29,8 @@ CommitResponse RefuseCommit(const CommitRequest& request, wire::ErrorCode error)
   return response;
 }
 
-// Builds an OffsetFetch response that reports `error`. Versions 0 and 1 have an error code per partition, versions 2 to
-// 7 have one for the whole response, and later versions have one per group.
+// Builds an OffsetFetch response that reports `error`. Versions 0 and 1 have an error code for each partition. Versions
+// 2 to 7 have a single error code for the whole response. Later versions have an error code for each group.
 OffsetFetchResponse RefuseFetch(const OffsetFetchRequest& request, int16_t version, wire::ErrorCode error) {
   OffsetFetchResponse response;
   if (version >= 8) {

@@ -1,8 +1,8 @@
 // File: groups/requests.h
 //
-// The requests and responses of a group coordinator. They are Kafka's own messages, but each must be about a single
-// group. If a client's request names several groups, the caller splits the request and merges the responses.
-// These types only hold data, and do no locking.
+// The requests and responses of a group coordinator. They are Kafka's own messages, but each request must name at most
+// one group. If a client's request names several groups, the caller splits the request and merges the responses. These
+// types only hold data, and do no locking.
 #ifndef QUORATE_GROUPS_REQUESTS_H_
 #define QUORATE_GROUPS_REQUESTS_H_
 
@@ -52,13 +52,13 @@ struct Caller {
   std::shared_ptr<const TopicFilter> topic_filter = {};  // the topics that this client's regexes may match
 };
 
-// Returns the group that a request is about, which determines the partition of __consumer_offsets. OffsetFetch,
-// DescribeGroups, DeleteGroups and ConsumerGroupDescribe must already have been split to name one group each.
-// ListGroups names no group, and goes to every partition.
+// Returns the id of the group that a request names. That id determines which partition of __consumer_offsets handles
+// the request. OffsetFetch, DescribeGroups, DeleteGroups and ConsumerGroupDescribe must already have been split to name
+// one group each. ListGroups names no group, and goes to every partition.
 const std::string& GroupOf(const Request& request);
 
-// Returns a response that carries only `error`, in the field where this request version expects it. OffsetCommit, for
-// example, gets the error in each partition.
+// Returns a response that only reports `error`. The error code goes into the field that a client of this `version`
+// reads. For example, an OffsetCommit response carries the error code in each partition.
 Response Refuse(const Request& request, int16_t version, wire::ErrorCode error);
 
 }  // namespace quorate::groups

@@ -48,7 +48,7 @@ class ClassicJoin {
  public:
   ClassicJoin(ClassicMembers* members, ClassicRebalance* rebalance) : members_(*members), rebalance_(*rebalance) {}
 
-  // Responds at once, or parks the request until the join phase ends.
+  // Either responds at once, or delays the response until the join phase ends.
   void Join(Event* event, const Joining& joining);
 
  private:
@@ -114,8 +114,9 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   if (!HasCapacity(event, known)) return wire::kGroupMaxSizeReached;
   if (!HasCommonProtocol(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
-  // Refuse new members once the group is too large to store in one record. metadata_bytes() counts every protocol that
-  // a member lists, but the record stores only the chosen protocol. The factor 4 makes up for that overcount.
+  // Refuse new members once the group is too large to store in one record. metadata_bytes() overestimates the record's
+  // size: it counts every protocol that a member lists, but the record stores only the chosen protocol. The limit is
+  // multiplied by 4 to compensate.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;
 }
@@ -151,7 +152,7 @@ void ClassicJoin::Admit(Event* event, const Joining& joining, const std::string&
 
 void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember* member) {
   const bool same = IsSame(member->protocols, joining.request.protocols);
-  // The leader of a stable group rejoins to request a rebalance, for example when topics have changed.
+  // If the leader of a stable group rejoins, it is requesting a rebalance, for example because topics have changed.
   const bool wants_rebalance = rebalance_.state() == ClassicState::kStable && member->id == members_.leader();
   if (rebalance_.state() != ClassicState::kPreparing && same && !wants_rebalance) {
     members_.KeepAlive(event, member);
@@ -164,7 +165,7 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
 
 // Handles the JoinGroup of a static member that has restarted. The member gets a new member id, and requests with the
 // old id are fenced. In a stable group the member keeps its assignment without a rebalance (KIP-345). If the leader is
-// still computing the assignment, the group rebalances, because that assignment would name the old id.
+// still computing an assignment, that assignment will name the old id. In that case the group rebalances.
 void ClassicJoin::RejoinStatic(Event* event, const Joining& joining, const std::string& old_id) {
   const bool led = members_.leader() == old_id;
   ClassicMember* member =
@@ -178,8 +179,8 @@ void ClassicJoin::RejoinStatic(Event* event, const Joining& joining, const std::
     if (joining.caller.version >= 9) {
       response.skip_assignment = led;
     } else if (led) {
-      // Versions before 9 have no skip_assignment, so report the old member id as the leader. Otherwise this member
-      // would see itself as the leader, and compute an assignment that isn't needed.
+      // Versions before 9 have no skip_assignment, so report the old member id as the leader. If the response named the
+      // new id, this member would see itself as the leader and compute an unnecessary assignment.
       response.leader = old_id;
       response.members.clear();
     }
@@ -189,8 +190,9 @@ void ClassicJoin::RejoinStatic(Event* event, const Joining& joining, const std::
   rebalance_.OnChange(event, "a static member restarted");
 }
 
-// Returns the member's subscribed topics. They are sorted for comparison, because clients list them in any order. The
-// list is empty unless the protocol type is "consumer", because the broker can't parse the metadata of other types.
+// Returns the member's subscribed topics. The list is sorted so that two lists can be compared, whatever order the
+// client used. The list is empty unless the protocol type is "consumer", because the broker can't parse the metadata of
+// other types.
 std::vector<std::string> ClassicJoin::TopicsOf(const ClassicMember& member) const {
   if (rebalance_.protocol_type() != kConsumerProtocolType) return {};
   std::vector<std::string> topics =

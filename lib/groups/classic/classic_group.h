@@ -8,9 +8,9 @@
 // classic_rebalance.h.
 //
 // No member can block a group for ever. The join phase lasts at most as long as the largest rebalance timeout of any
-// member. After the join phase, each member has the same amount of time to send SyncGroup, or it is removed. A member
-// is also removed when its session times out. A member id that was issued with MEMBER_ID_REQUIRED expires if it isn't
-// used within the session timeout.
+// member. After the join phase, that timeout starts again, and a member is removed if it doesn't send SyncGroup in
+// time. A member is also removed when its session times out. A member id that was issued with MEMBER_ID_REQUIRED
+// expires if it isn't used within the session timeout.
 //
 // Rules: K-C1 to K-C37. Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_GROUP_H_

@@ -12,7 +12,8 @@
 namespace quorate::groups {
 namespace {
 
-// Limits how many member ids of a group may be pending: issued with MEMBER_ID_REQUIRED, but not yet used to join.
+// The limit on the number of pending member ids in a group. An id is pending if the coordinator has sent it in a
+// MEMBER_ID_REQUIRED response, and the client hasn't joined with it yet.
 constexpr size_t kPendingMax = 10'000;
 // How long a new member may wait for the join phase to end. Without this limit, clients that time out and rejoin as new
 // members would fill the group.
@@ -189,7 +190,8 @@ void ClassicMembers::ChooseLeader() {
   }
 }
 
-// Returns the protocol that most members prefer, among those that all members support.
+// Chooses among the protocols that all members support. Each member votes for its favourite among them, and the
+// protocol with the most votes wins.
 std::string ClassicMembers::ChooseProtocol() const {
   std::map<absl::string_view, size_t> votes;
   for (const auto& [id, member] : members_) {

@@ -1,9 +1,9 @@
 // File: groups/classic/classic_members.h
 //
-// ClassicMembers holds the members of a classic group, with their sessions, protocols and pending requests, and knows
-// which member is the leader. ClassicMembers also tracks reserved member ids. An id is reserved from the
-// MEMBER_ID_REQUIRED response until the client joins with it. ClassicRebalance (classic_rebalance.h) tracks the group's
-// generation.
+// ClassicMembers holds the members of a classic group, with their sessions, protocols and pending requests. It knows
+// which member is the leader. ClassicMembers also tracks reserved member ids. An id becomes reserved when the
+// coordinator sends it in a MEMBER_ID_REQUIRED response. It stays reserved until the client joins with that id, or the
+// reservation expires. ClassicRebalance (classic_rebalance.h) tracks the group's generation.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_MEMBERS_H_
@@ -80,7 +80,8 @@ class ClassicMembers {
   void ChooseLeader();
   [[nodiscard]] std::string ChooseProtocol() const;
   [[nodiscard]] absl::Duration RebalanceTimeout() const;
-  // Whether one of these protocols is supported by all members except `known`, which may be null.
+  // Returns true if `protocols` contains a protocol that every member supports. The member `known` is left out of the
+  // check. `known` may be null.
   [[nodiscard]] bool OthersKnowOneOf(const ClassicMember::Protocols& protocols, const ClassicMember* known) const;
 
   // ---- Looking up ----
@@ -110,8 +111,8 @@ class ClassicMembers {
   StaticMembers instances_;
   std::string leader_;
   std::map<std::string, size_t, std::less<>> supporters_;  // protocol → how many members support it
-  size_t metadata_bytes_ = 0;                              // total over all members and protocols
-  size_t joins_ = 0;                                       // members that wait for the end of the join phase
+  size_t metadata_bytes_ = 0;                              // the total size of all members' protocol metadata
+  size_t joins_ = 0;                                       // how many members await a JoinGroup response
   std::map<std::string, Instant> pending_;                 // issued member ids, and when they expire
 };
 

@@ -22,7 +22,8 @@
 namespace quorate::groups {
 
 // From this version of JoinGroup on, a new client first gets a member id and then joins with that id (KIP-394). In
-// older versions, a client that misses the response retries without an id, and so leaves a stale member behind.
+// older versions a client joins in one step. If that client misses the response, it retries as a new member, and its
+// first attempt remains in the group as a stale member.
 inline constexpr int16_t kJoinWithId = 4;
 
 inline wire::JoinGroupResponse RefuseJoin(wire::ErrorCode error, const std::string& member_id) {
@@ -61,14 +62,14 @@ inline wire::LeaveGroupResponse LeaveEach(
 }
 
 // The functions below encode and decode the subscriptions and assignments of protocol type "consumer". In a classic
-// group the broker just relays these messages. The broker reads only the list of subscribed topics, so that it can keep
-// the offsets of those topics from expiring. In a KIP-848 group the broker computes the assignment itself, and encodes
-// it for the members that use the classic protocol (consumer_group.cc).
+// group the broker just relays these messages. The broker reads only the list of subscribed topics, because the offsets
+// of subscribed topics must not expire. In a KIP-848 group the broker computes the assignment itself, and encodes it
+// for the members that use the classic protocol (consumer_group.cc).
 
 inline constexpr absl::string_view kConsumerProtocolType = "consumer";
 
-// Returns the topics of a member's subscription, or nullopt if they can't be parsed. Missing fields after the topics
-// are tolerated, because some clients omit fields that the subscription's version requires.
+// Returns the topics of a member's subscription, or nullopt if they can't be parsed. The fields after the topic list
+// may be missing, because some clients omit them even in versions that require them.
 std::optional<std::vector<std::string>> SubscribedTopics(absl::string_view subscription);
 
 struct NamedPartitions {

@@ -1,7 +1,7 @@
 // File: groups/classic/classic_rebalance.h
 //
-// The state machine of a classic group. It runs each rebalance, from the change that triggers it to the new assignment,
-// and writes the group's record to __consumer_offsets.
+// The state machine of a classic group. It runs each rebalance, from the membership change to the new assignment. It
+// also writes the group's record to __consumer_offsets.
 //
 //   Empty ──join──▶ Preparing ──all members joined──▶ Completing ──the leader's assignment──▶ Stable
 //     ▲                 │ ▲                               │                                      │
@@ -38,7 +38,7 @@ class ClassicRebalance {
   void OnNewcomer(Event* event);
   void OnChange(Event* event, const char* reason);  // call it when a member joins, leaves or resubscribes
   void OnTime(Event* event);
-  void EndJoinPhase(Event* event);  // does nothing if the phase isn't over yet
+  void EndJoinPhase(Event* event);  // does nothing while the group must still wait for members
   void TakeAssignment(Event* event, const wire::SyncGroupRequest& request);
   [[nodiscard]] wire::JoinGroupResponse Joined(const ClassicMember& member) const;
   [[nodiscard]] wire::SyncGroupResponse Synced(const ClassicMember& member) const;
@@ -83,7 +83,8 @@ class ClassicRebalance {
 
   // ---- Preparing ----
   Instant join_ends_;
-  // The first join phase of an empty group is extended while new members keep arriving, but not beyond this time.
+  // When members join an empty group, the join phase is extended as long as more new members keep arriving. This field
+  // holds the time beyond which the phase isn't extended.
   std::optional<Instant> gather_until_;
   bool member_joined_ = false;
   // ---- Completing and Stable ----

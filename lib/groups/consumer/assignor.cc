@@ -13,8 +13,8 @@
 namespace quorate::groups {
 namespace {
 
-// The assignors' working state. It numbers all partitions of the subscribed topics consecutively, so that an array can
-// hold their owners.
+// The assignors' working state. It numbers all partitions of the subscribed topics consecutively, so that one array can
+// hold the owner of every partition.
 //
 // Calls must come from one thread at a time.
 class AssignorBoard {
@@ -73,7 +73,8 @@ class AssignorBoard {
   std::vector<uint32_t> owner_;  // the owner of each partition
 };
 
-// Returns the subscribers of each topic. `order` lists all subscriber indexes, and each result list follows that order.
+// Returns the subscribers of each topic. `order` holds the indexes of all subscribers. Each topic's subscribers are
+// returned in the order given by `order`.
 inline std::vector<std::vector<uint32_t>> SubscribersOf(size_t topics, absl::Span<const Subscriber> subscribers,
                                                         absl::Span<const uint32_t> order) {
   std::vector<std::vector<uint32_t>> out(topics);
@@ -87,18 +88,19 @@ constexpr Assignor kAssignors[] = {{"uniform", AssignUniformly}, {"range", Assig
 
 // The uniform assignor.
 //
-// If all members subscribe to the same topics, each member's share is known in advance: the partition count divided by
-// the member count, with the remainder handed out one per member. Members above their share give up the excess, and
-// unassigned partitions go to the members below their share.
+// If all members subscribe to the same topics, each member's share is known in advance. For example, with 10 partitions
+// and 3 members, the shares are 4, 3 and 3. A member with more than its share gives up the excess. The unassigned
+// partitions then go to the members with less than their share.
 //
 // If subscriptions differ, the shares are unknown, so partitions are moved until no move improves the balance. A
 // subscriber's load is its total number of partitions. Within each topic, partitions move from the most loaded
-// subscriber to the least loaded one, until their loads differ by at most one. Each move reduces the sum of the squared
-// loads, so the loop ends. Balancing one topic takes time in proportion to its subscribers and partitions. Each topic
-// is balanced a few times.
+// subscriber to the least loaded one, until their loads differ by at most one. The loop must end, because each move
+// reduces the sum of the squared loads. Balancing one topic takes time in proportion to its subscribers and partitions.
+// Each topic is balanced a few times.
 
-// A round visits each topic once. Two or three rounds usually suffice, because one move rarely makes another possible.
-// If the assignment is still slightly uneven after the last round, it is used as it is.
+// The limit on balancing rounds. One round balances each topic once. Two or three rounds usually suffice, because
+// balancing one topic rarely unbalances another topic. If the assignment is still slightly uneven after the last round,
+// it is used as it is.
 constexpr int kRoundsMax = 64;
 
 std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscriber> subscribers) {
@@ -106,7 +108,7 @@ std::vector<Partitions> AssignAlike(AssignorBoard board, absl::Span<const Subscr
   const uint32_t share = board.size() / count;
   uint32_t one_more = board.size() % count;
   std::vector<uint32_t> wants(count, share);
-  std::vector<uint32_t> content;  // members limited to `share`; some get one extra if partitions are left over
+  std::vector<uint32_t> content;  // the members that may still get one partition more than `share`
   for (uint32_t i = 0; i < count; ++i) {
     std::vector<uint32_t> kept = board.StillOwned(subscribers[i]);
     if (kept.size() > share && one_more > 0) {
@@ -193,8 +195,9 @@ class Balance {
   // Balances one topic's partitions, and returns whether any was moved.
   bool Even(size_t topic) {
     if (readers_[topic].empty() || board_.begin_of(topic) == board_.end_of(topic) || IsEven(topic)) return false;
-    // Collect each subscriber's partitions of this topic. Partitions that the subscriber owned before this rebalance go
-    // to the front of its list. They move last, because the loop below takes partitions from the back.
+    // Collect each subscriber's partitions of this topic. The loop below takes partitions from the back of each list.
+    // So put the partitions that the subscriber owned before this rebalance at the front, where they are the last to be
+    // moved.
     std::vector<std::vector<uint32_t>> read(readers_[topic].size());
     for (uint32_t i = 0; i < readers_[topic].size(); ++i) at_[readers_[topic][i]] = i;
     for (const bool old : {true, false}) {
@@ -209,8 +212,8 @@ class Balance {
       if (!read[at_[owner]].empty()) busy.emplace(load_[owner], owner);
       idle.emplace(load_[owner], owner);
     }
-    // When a load changes, a new entry is pushed, and the outdated entry stays in the queue. `is_old` detects the
-    // outdated entries.
+    // When a subscriber's load changes, the loop pushes a new entry into each queue, and leaves the subscriber's
+    // outdated entries there. `is_old` detects the outdated entries.
     const auto is_old = [&](const Entry& entry) { return entry.first != load_[entry.second]; };
     while (true) {
       while (!busy.empty() && (is_old(busy.top()) || read[at_[busy.top().second]].empty())) busy.pop();
@@ -249,7 +252,8 @@ const Assignor* FindAssignor(absl::string_view name) {
   return nullptr;
 }
 
-// Static members come first, ordered by instance id, so that their position survives a restart.
+// The range assignor. Static members come first, sorted by instance id. A static member thus gets the same ranges after
+// a restart, although its member id has changed.
 std::vector<Partitions> AssignRanges(absl::Span<const SubscribedTopic> topics,
                                      absl::Span<const Subscriber> subscribers) {
   std::vector<uint32_t> order(subscribers.size());

@@ -1,6 +1,7 @@
 // File: groups/consumer/assignor.h
 //
-// Server-side assignors for groups on the consumer protocol (KIP-848). There are two, with Kafka's names and results:
+// Server-side assignors for groups on the consumer protocol (KIP-848). There are two assignors, which have the same
+// names and results as in Kafka:
 //
 //   uniform  The members' partition counts differ by at most one, as far as subscriptions allow. It is sticky:
 //            a partition moves only if the balance requires it. This is the default assignor.

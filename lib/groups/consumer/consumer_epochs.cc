@@ -20,8 +20,8 @@ bool StillOwns(const Partitions* owned, const std::vector<OwnedPartition>& revok
 
 struct Difference {
   std::vector<OwnedPartition> kept;
-  std::vector<OwnedPartition> gone;  // not in the target
-  Partitions missing;                // only in the target
+  std::vector<OwnedPartition> gone;  // assigned partitions that aren't in the target assignment
+  Partitions missing;                // partitions of the target assignment that aren't assigned yet
 };
 
 Difference Compare(const std::vector<OwnedPartition>& assigned, const Partitions& target) {
@@ -63,7 +63,8 @@ MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& t
     return next;
   }
   next.epoch = target.epoch;
-  const auto is_own = [&](const PartitionId& id) {  // this member revoked it, and no other member has it yet
+  // True if this member has just revoked the partition, which no other member owns yet.
+  const auto is_own = [&](const PartitionId& id) {
     const auto at = std::lower_bound(now.revoking.begin(), now.revoking.end(), OwnedPartition{id, INT32_MIN});
     return at != now.revoking.end() && at->id == id;
   };
@@ -103,8 +104,9 @@ void ConsumerEpochs::BeginAssigned(Event* event, int32_t epoch) {
   LogTargetEpoch(event);
 }
 
-// Bumps the group epoch. An empty group has nothing to assign, so its target epoch is bumped at once too. The retention
-// period of an empty group's offsets starts at the timestamp in the target epoch's record.
+// Bumps the group epoch. If the group is empty, the assignor has nothing to do, so this function also bumps the target
+// epoch (the epoch of the target assignment). The target epoch's record has a timestamp. For an empty group, the
+// retention period of the offsets starts at that timestamp.
 void ConsumerEpochs::BeginEpoch(Event* event, const char* reason) {
   event->out.rebalances.push_back({members_.group_id(), reason});
   ++epoch_.epoch;
@@ -171,7 +173,8 @@ const char* ConsumerEpochs::State() const {
   return stable ? "Stable" : "Reconciling";
 }
 
-// Returns the assignor that the most members request, or the default assignor if no member requests one.
+// Each member may request an assignor. Returns the assignor with the most requests, or the default assignor if there
+// are no requests.
 const Assignor& ConsumerEpochs::ChosenAssignor() const {
   const Assignor* chosen = &Assignors().front();
   int64_t most = 0;
@@ -202,7 +205,8 @@ std::vector<Partitions> ConsumerEpochs::ComputeTargets(const MetadataImage& imag
     added.member_id = member_id;
     if (member.info.instance_id.has_value()) added.instance_id = *member.info.instance_id;
     added.assigned = &member.target;
-    // Most members have the same subscription, so reuse the previous member's list.
+    // Most members have the same subscription. If this member's subscription equals the previous member's, reuse the
+    // previous member's list of topics.
     if (last != nullptr && last->topics == member.info.topics && last->regex == member.info.regex) {
       added.topics = subscribers[subscribers.size() - 2].topics;
       continue;

@@ -5,11 +5,12 @@
 // Three epochs track the group's progress:
 //
 //   group epoch    rises when members join, leave or change their subscription, and when their topics change
-//   target epoch   the group epoch at the last run of the assignor (assignor.h); by default runs are 1 s or more apart
+//   target epoch   the group epoch for which the assignor (assignor.h) last computed the targets
 //   member epoch   the epoch of the target that the member has reached
 //
-// The group's state is Assigning while the target epoch is behind the group epoch, Reconciling while a member is behind
-// its target, and otherwise Stable.
+// By default the assignor runs at most once a second. The group's state is Assigning while the target epoch is lower
+// than the group epoch. The state is Reconciling while some member hasn't reached its target. Otherwise the state is
+// Stable.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CONSUMER_CONSUMER_EPOCHS_H_
@@ -35,9 +36,9 @@ namespace quorate::groups {
 //
 //   kStable ──a new target──▶ kUnrevoked ──the member has revoked──▶ kUnreleased ──the others have revoked──▶ kStable
 //
-// A member skips the states in which it has nothing to do. It moves to the target's epoch as soon as it has revoked
-// every partition outside its target. From then on, an offset commit for a revoked partition is refused if it carries
-// an older member epoch.
+// A member skips the states in which it has nothing to do. Once the member has revoked every partition outside its
+// target, its member epoch becomes the target epoch. From then on, the coordinator refuses a late offset commit for a
+// revoked partition, because that commit carries the old member epoch.
 
 // A member's target assignment, and the group epoch in which it was computed.
 struct Target {
@@ -45,8 +46,8 @@ struct Target {
   int32_t epoch = 0;
 };
 
-// Returns a member's next state. `owned` lists the partitions that the member reports owning, or is null if its
-// heartbeat has no such list. `is_free` returns true for a partition that no member owns.
+// Returns a member's next state. `owned` is the list of owned partitions from the member's heartbeat, or null if the
+// heartbeat omits the list. `is_free` returns true for a partition that no member owns.
 MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& target, const Partitions* owned,
                                absl::FunctionRef<bool(const PartitionId&)> is_free);
 
@@ -68,7 +69,7 @@ class ConsumerEpochs {
   // due.
   void Refresh(Event* event, bool members_changed);
   // Updates the member's subscription and settings from `info`, and moves the member one step towards its target.
-  // `owned` lists the partitions that the member reports owning, or is null if its heartbeat has no such list.
+  // `owned` is the list of owned partitions from the member's heartbeat, or null if the heartbeat omits the list.
   void Advance(Event* event, ConsumerMember* member, MemberValue info, bool members_changed, const Partitions* owned);
   void OnTime(Event* event);
   void Delete(Event* event);

@@ -42,7 +42,8 @@ wire::LeaveGroupResponse LeaveClassic(ConsumerMembers& members, ConsumerEpochs& 
 [[nodiscard]] wire::ErrorCode CheckClassic(const ConsumerMembers& members, const std::string& member_id,
                                            const std::optional<std::string>& instance_id, int32_t generation);
 
-// Imports the members of a classic group into a new group. If that is impossible, changes nothing and returns false.
+// Imports the members of a classic group into a new group. If the members can't be imported, changes nothing and
+// returns false.
 bool ImportClassic(ConsumerMembers& members, ConsumerEpochs& epochs, Event* event, const GroupValue& classic);
 
 namespace {
@@ -368,8 +369,8 @@ wire::ErrorCode ConsumerGroup::CheckCommit(Event* event, const Caller& caller,
 }
 
 // A member may send a commit just before it learns its next epoch from a heartbeat response. Such a commit carries a
-// stale epoch. The coordinator accepts the commit for each partition that the member has owned ever since the stale
-// epoch.
+// stale epoch. The coordinator still accepts a partition's offset if the member has owned that partition ever since the
+// stale epoch.
 bool ConsumerGroup::HasOwnedSinceEpoch(const wire::OffsetCommitRequest& request, const PartitionId& id) const {
   const MemberAssignmentValue& has = members_.Find(request.member_id)->has;
   const int32_t epoch = request.generation_id_or_member_epoch;

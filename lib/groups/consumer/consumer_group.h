@@ -5,12 +5,13 @@
 // assignment.
 //
 // A group consists of its topics, its members and its epochs (consumer_topics.h, consumer_members.h,
-// consumer_epochs.h). This class forwards requests to those three parts, and passes them their records when the log is
-// replayed. It also validates offset requests, and describes the group for ListGroups and ConsumerGroupDescribe.
+// consumer_epochs.h). This class forwards requests to those three parts. When the log is replayed, it passes each
+// record to the part that the record belongs to. This class also validates offset requests, and describes the group for
+// ListGroups and ConsumerGroupDescribe.
 //
 // A member is removed if its session expires, or if it doesn't revoke partitions within its rebalance timeout. A static
 // member can leave temporarily by sending member epoch -2. The next member that joins with the same instance id
-// inherits its assignment.
+// inherits the absent member's assignment.
 //
 // Target assignments are computed during heartbeats, so an idle group costs nothing. The only background work is
 // matching regular expressions against a large number of topics (consumer_topics.h).
@@ -57,8 +58,8 @@ class ConsumerGroup final : public Group {
   [[nodiscard]] bool busy() const override { return !members_.empty(); }
   void Delete(Event* event) override { epochs_.Delete(event); }
 
-  // Imports the members of a classic group into this new group. If that is impossible, changes nothing and returns
-  // false.
+  // Imports the members of a classic group into this new group. If the members can't be imported, changes nothing and
+  // returns false.
   bool Import(Event* event, const GroupValue& classic);
 
  private:

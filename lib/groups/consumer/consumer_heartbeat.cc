@@ -103,8 +103,8 @@ ConsumerMembers::Refusal CheckEpoch(const ConsumerMember& member, const Consumer
                                                known, "). The member must abandon all its partitions and rejoin.")};
   };
   if (request.member_epoch > known) return fenced("greater");
-  // A member that missed the last response still sends the previous epoch. Accept that epoch if the member's current
-  // assignment includes all partitions in `owned`.
+  // A member that missed the last response still sends the previous epoch. Accept the previous epoch, provided that
+  // every partition that the member reports (`owned`) is still assigned to the member.
   if (request.member_epoch == member.has.previous_epoch && owned.has_value() && HasAll(member.has, *owned)) return {};
   return fenced("smaller");
 }

@@ -54,8 +54,8 @@ ConsumerMember* ConsumerMembers::Join(Event* event, const Newcomer& newcomer, Re
     ConsumerMember* const old = &members_.at(*owner);
     const bool is_away = old->has.epoch == kEpochOfAbsence;
     if (old->id == newcomer.id && !is_away) return old;  // the member is retrying after a lost response
-    // A static member on the classic protocol doesn't announce that it is leaving. So the instance id can be taken over
-    // at any time if the old or the new member uses that protocol.
+    // A static member on the classic protocol doesn't announce that it is leaving. So if either the old or the new
+    // member uses the classic protocol, the new member may take over the instance id at any time.
     if (is_away || old->info.classic.has_value() || newcomer.is_classic) return TakeOver(event, old, newcomer.id);
     *refusal = {wire::kUnreleasedInstanceId,
                 absl::StrCat("Static member ", newcomer.id, " with instance id ", *newcomer.instance_id,
@@ -84,7 +84,8 @@ ConsumerMember* ConsumerMembers::Add(const std::string& id, const std::optional<
 
 // Replaces the static member `old`, whose client has stopped. The new member inherits the old member's assignment.
 ConsumerMember* ConsumerMembers::TakeOver(Event* event, ConsumerMember* old, const std::string& member_id) {
-  // If another member already has the new member id, that member is left over from an earlier join of the same client.
+  // An earlier join of the same client may have left a stale member behind under the new member id. Remove that stale
+  // member.
   if (member_id != old->id && members_.contains(member_id)) Remove(event, member_id);
   ConsumerMember taken = std::move(*old);
   members_.erase(taken.id);
@@ -215,7 +216,8 @@ void ConsumerMembers::Hold(const MemberAssignmentValue& assignment, int32_t by) 
     for (const OwnedPartition& partition : *partitions) {
       const auto held = held_.try_emplace(std::pair(partition.id.topic, partition.id.partition), 0).first;
       held->second += by;
-      // A negative count could let a member get a partition that another member still reads.
+      // `held_` counts the owners of each partition. If a count were too low, a member could get a partition that
+      // another member still reads.
       QUORATE_INVARIANT(held->second >= 0, "topic=", partition.id.topic.ToString(),
                         " partition=", partition.id.partition);
       if (held->second <= 0) held_.erase(held);

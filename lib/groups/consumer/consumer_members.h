@@ -34,8 +34,8 @@ struct ConsumerMember {
   MemberAssignmentValue has;
   Partitions target;
   Instant alive_until;
-  // The deadline by which the member must revoke partitions. For a member on the classic protocol, it is the deadline
-  // for its next JoinGroup or SyncGroup.
+  // The deadline by which the member must revoke partitions. A member on the classic protocol must instead send its
+  // next JoinGroup or SyncGroup by this deadline.
   Instant done_by = Instant::Infinite();
   bool is_logged = false;  // whether `info` has been written to __consumer_offsets
 };
@@ -78,7 +78,7 @@ class ConsumerMembers {
   bool Update(Event* event, ConsumerMember* member, MemberValue info);
   void SetTarget(Event* event, ConsumerMember* member, Partitions target);
   void SetAssignment(Event* event, ConsumerMember* member, MemberAssignmentValue next);
-  // Returns true if no member owns the partition. A member owns a partition until it has finished revoking it.
+  // Returns true if no member owns the partition. A member that is still revoking the partition counts as its owner.
   [[nodiscard]] bool IsFree(const PartitionId& id) const { return !held_.contains({id.topic, id.partition}); }
 
   // ---- Looking up ----

@@ -90,8 +90,8 @@ std::vector<OwnedPartition> Flat(const std::vector<TopicPartitions>& topics, int
   return out;
 }
 
-// ---- The member record is encoded by hand, because its tagged field is a nullable struct. Kafka writes such a field
-// as a varint (0 or 1) followed by the struct. ----
+// The member record is encoded without a Describe function, because its tagged field is a nullable struct. Kafka writes
+// that field as a varint (0 for null, otherwise 1), followed by the struct.
 
 void PutText(wire::Writer* out, absl::string_view text) {
   out->Uvarint(static_cast<uint32_t>(text.size() + 1));
@@ -250,8 +250,8 @@ absl::StatusOr<Partitions> DecodeTarget(absl::string_view value) {
   return out;
 }
 
-// An unknown member state may come from a newer release. It is decoded as kUnreleased, which makes the next heartbeat
-// reconcile the member again.
+// An unknown member state may come from a newer release. This function decodes an unknown state as kUnreleased. The
+// coordinator then reconciles the member's assignment again at the member's next heartbeat.
 absl::StatusOr<MemberAssignmentValue> DecodeMemberAssignment(absl::string_view value) {
   const absl::StatusOr<AssignmentFields> fields = DecodeValue<AssignmentFields>(value, kOnlyVersion);
   if (!fields.ok()) return fields.status();

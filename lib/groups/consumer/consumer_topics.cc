@@ -27,8 +27,9 @@ RE2::Options OptionsForTopics() {
   return options;
 }
 
-// A regular expression is resolved again after each metadata change. The delay before the next search is this duration
-// times the number of slices in the last search. The delay keeps searches to a small share of the coordinator's time.
+// A regular expression is resolved again after each metadata change. To keep searches from taking much of the
+// coordinator's time, the next search is delayed by kDelayPerSlice for each slice of the last search. For example, a
+// search that took three slices delays the next search by three seconds.
 constexpr absl::Duration kDelayPerSlice = absl::Seconds(1);
 
 }  // namespace
@@ -184,7 +185,8 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
                   .metadata_offset = search->image()->provenance().end.value(),
                   .resolved_ms = event->now.wall_ms};
   const std::string value = EncodeRegex(regex->value);
-  // A very long list of topics isn't written to the log. The next coordinator then resolves the regex again.
+  // A very long list of topics isn't written to the log. After a failover, the new coordinator therefore resolves the
+  // regex again.
   const bool fits = value.size() < event->options.batch_bytes_max / 8;
   if (fits || regex->logged) {
     event->Append(EncodeConsumerKey(RecordType::kConsumerRegularExpression, group_id_, text),
@@ -193,8 +195,9 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
   regex->logged = fits;
 }
 
-// If the metadata has changed, this function starts to resolve the first regular expression right away, since most
-// groups have only one. The group's timer resolves any further regular expressions later, through ContinueSearches.
+// After a metadata change, the group's regular expressions must be resolved again. Most groups have at most one regex,
+// so this function starts on the first regex right away. The group's timer resolves any other regexes later, through
+// ContinueSearches.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (checked_at_ == newest || event->now.time < next_check_) return false;

@@ -33,7 +33,8 @@ absl::Status CheckRegex(const std::string& regex);
 // Clients can send any regular expression, and a cluster can have many topics. Two things keep a search from blocking
 // the coordinator. First, RE2 never backtracks, so matching a name costs at most the name's length times the size of
 // the regex. Second, a search runs in slices of a few milliseconds, and the coordinator does other work in between.
-// Most searches need one slice, because they scan only the range of names that can match.
+// Most searches need only one slice, because a search skips the names that can't match. For example, "orders-.*" scans
+// only the names that begin with "orders-".
 //
 // Calls must come from one thread at a time.
 class TopicSearch {
@@ -95,7 +96,7 @@ class ConsumerTopics {
   struct Regex {
     RegexValue value;
     bool known = false;   // whether `value` is resolved
-    bool logged = false;  // whether the log has `value`; a very long list of topics isn't logged
+    bool logged = false;  // whether `value` is in __consumer_offsets; false for a very long list of topics
     int32_t members = 0;  // how many members subscribe to this regex
     bool is_old = false;  // whether this regex must be resolved again
     std::unique_ptr<TopicSearch> search;
