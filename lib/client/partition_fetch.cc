@@ -168,7 +168,7 @@ void PartitionFetch::Fetch(Instant now) {
 
 void PartitionFetch::OnFetched(wire::FetchResponse response) {
   if (response.responses.size() != 1 || response.responses[0].partitions.size() != 1) {
-    return Fail(wire::kNotLeaderOrFollower, "it is being closed");
+    return Fail(wire::kNotLeaderOrFollower, "the partition is being closed");
   }
   wire::FetchResponse::PartitionData& data = response.responses[0].partitions[0];
   // If this node's replica is a follower, it may be lagging or may have lost records. Fetch from the leader before

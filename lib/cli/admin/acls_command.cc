@@ -379,7 +379,7 @@ void AddAclsCommand(CLI::App* app, Context* context) {
        {"prefixed", AclPatternType::kPrefixed},
        {"any", AclPatternType::kAny},
        {"match", AclPatternType::kMatch}},
-      "literal (default) or prefixed; --list and --remove also take any, or match (all patterns that cover the name)")
+      "'literal' (default) or 'prefixed'; --list and --remove also take 'any', or 'match' (all matching patterns)")
       ->type_name("TYPE");
   add_texts("--allow-principal", &args->allow_principals, "PRINCIPAL", "Allow User:NAME, or User:* for all");
   add_texts("--deny-principal", &args->deny_principals, "PRINCIPAL",

@@ -142,7 +142,8 @@ void AddClusterCommand(CLI::App* app, Context* context) {
     return command;
   };
   add("cluster-id", "Print the cluster's id", &PrintId);
-  add("list-endpoints", "List the brokers' endpoints; with --bootstrap-controller, the controllers'", &ListEndpoints)
+  add("list-endpoints", "List the endpoints of the brokers, or of the controllers with --bootstrap-controller",
+      &ListEndpoints)
       ->add_flag("--include-fenced-brokers", args->fenced, "Also list fenced brokers");
   AddRebalanceCommand(cluster, context);
   add("unregister", "Unregister a broker that won't come back", &Unregister)

@@ -24,7 +24,8 @@ constexpr absl::Duration kMovePollInterval = absl::Milliseconds(250);
 // The command keeps waiting if the cluster is unreachable for up to this long. That is enough to restart all nodes.
 constexpr absl::Duration kMoveOutageMax = absl::Minutes(10);
 constexpr size_t kInternalReplicasMax = 3;  // by default, the controller grows an internal topic to this many replicas
-constexpr absl::string_view kResumeHint = "Moves that have started go on; run the same command again to resume";
+constexpr absl::string_view kResumeHint =
+    "Moves that have started continue in the cluster; run the same command again to resume";
 
 // Shows the progress of the moves. On a terminal it redraws a progress bar. Otherwise it prints a line when the
 // progress changes, at most once per kLineInterval.
@@ -76,7 +77,7 @@ absl::Status EndThrottles(const ReplicaAssignments& targets, const ClusterPlacem
   const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return ongoing.status();
   if (!ongoing->empty()) {
-    Warn(context, "the throttles stay, because other reassignments are in progress");
+    Warn(context, "the throttles weren't cleared, because other reassignments are in progress");
     return absl::OkStatus();
   }
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);

@@ -35,7 +35,7 @@ struct Layout {
 };
 
 inline constexpr char kInternalTopicHint[] =
-    "The controller restores the replicas of an internal topic, unless the leaving broker is cordoned first: "
+    "The controller adds replicas back to an internal topic. To prevent that, cordon the leaving broker first: "
     "quorate configs --alter --broker ID --add-config 'cordoned.log.dirs=*'";
 
 // If a function below fails, it may leave the layout partly changed.

@@ -146,7 +146,7 @@ std::string Misuse(const TopicsArgs& args) {
              "--replication-factor N";
     }
     if (args.replication_factor && (args.partitions || !args.replica_assignment.empty())) {
-      return "change the partitions and the replication factor in two commands";
+      return "use two commands: one to change the partitions, and one to change the replication factor";
     }
   } else if (args.if_exists) {
     return "--if-exists goes with --describe, --alter and --delete; with --create, use --if-not-exists";

@@ -312,7 +312,7 @@ absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<s
          absl::StrSplit(WithoutTrailingCommas(absl::string_view(text).substr(colon + 1)), ',')) {
       int32_t partition = 0;
       if (!absl::SimpleAtoi(part, &partition) || partition < 0 || partition >= count) {
-        return bad(absl::StrCat("--topic: '", part, "' is no partition of '", name, "', which has ", count,
+        return bad(absl::StrCat("--topic: '", part, "' isn't a partition of '", name, "', which has ", count,
                                 ", numbered from 0"));
       }
       selected.insert({name, partition});
@@ -378,7 +378,7 @@ void AddConsumerGroupsCommand(CLI::App* app, Context* context) {
             args->state = true;
             args->states = states;
           },
-          "With --describe: the state; with --list: show states, and list only groups in the given ones")
+          "Show each group's state; with --list, a value selects only the groups in these states")
       ->type_name("STATE,...")
       ->expected(0, 1);
   command

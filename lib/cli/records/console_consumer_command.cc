@@ -389,7 +389,7 @@ class Printer {
       }
       if (message != nullptr && message->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) {
         Write();
-        return Fail(context_, rd_kafka_message_errstr(message.get()), "auto.offset.reset allows no reset");
+        return Fail(context_, rd_kafka_message_errstr(message.get()), "auto.offset.reset forbids an automatic reset");
       }
       if (message != nullptr && (message->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
                                  message->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)) {
@@ -516,9 +516,8 @@ void AddConsoleConsumerCommand(CLI::App* app, Context* context) {
   AddPropertyFlag(command, &args->kafka, "--isolation-level", "isolation.level", "LEVEL",
                   "read_committed hides the records of open and aborted transactions [read_uncommitted]");
   command
-      ->add_option(
-          "--formatter-property,--property", args->formatter_properties,
-          "The output format: print.key=true, print.timestamp=true, key.separator=, and so on; may be repeated")
+      ->add_option("--formatter-property,--property", args->formatter_properties,
+                   "The output format, for example print.key=true or print.timestamp=true; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
   command->add_option("--formatter-config", args->formatter_files, "A file of formatter properties")

@@ -259,7 +259,7 @@ void AddConsoleProducerCommand(CLI::App* app, Context* context) {
   command->add_option("--topic", args->topic, "The topic")->type_name("NAME")->required();
   command
       ->add_option("--reader-property,--property", args->reader_properties,
-                   "How lines are read: parse.key=true, key.separator=, and so on; may be repeated")
+                   "How lines are parsed, for example parse.key=true; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
   command->add_option("--reader-config", args->reader_files, "A file of reader properties")

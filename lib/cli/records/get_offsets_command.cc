@@ -127,9 +127,10 @@ void AddGetOffsetsCommand(CLI::App* app, Context* context) {
                    "A comma-separated list of TOPIC, TOPIC:N, TOPIC:N-M (excluding M), TOPIC:N-, TOPIC:-M")
       ->type_name("LIST");
   command
-      ->add_option("--time", args->time,
-                   "latest (-1): the end; earliest (-2): the first record; max-timestamp (-3): the newest record; or "
-                   "milliseconds since 1970: the first record from then on")
+      ->add_option(
+          "--time", args->time,
+          "latest (-1): the end; earliest (-2): the first record; max-timestamp (-3): the highest timestamp; or "
+          "milliseconds since 1970: the first record at or after that time")
       ->type_name("TIME");
   command->add_flag("--exclude-internal-topics", args->exclude_internal, "Leave out internal topics");
   command->callback([args, context] { context->exit_code = RunGetOffsets(*args, *context); });

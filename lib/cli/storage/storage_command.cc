@@ -114,7 +114,9 @@ void PrintMetadataLoss(const std::vector<Survivor>& survivors, const Context& co
     *context.out << ", which the missing voters (" << VoterIdsText(missing) << ") may have committed";
   *context.out << ".\n";
   if (missing.size() * 2 < best.voters.size()) {
-    Warn(context, "these directories are a majority of the voters. Unless they are backups, start them as they are");
+    Warn(context,
+         "these directories are a majority of the voters. Unless they are backups, no recovery is needed: just start "
+         "these nodes");
   }
 }
 
@@ -235,8 +237,8 @@ struct Findings {
 void CheckQuorumKind(const NodeOptions& options, const DirectoryIdentity& identity, Findings* findings) {
   if (identity.initial_voters && !options.static_voters.empty()) {
     findings->problems.emplace_back(
-        "The directory was formatted for a dynamic quorum, and the configuration has controller.quorum.voters, which "
-        "is ignored then; use controller.quorum.bootstrap.servers.");
+        "The directory was formatted for a dynamic quorum, so controller.quorum.voters in the configuration is "
+        "ignored; use controller.quorum.bootstrap.servers.");
   }
 }
 
@@ -261,7 +263,7 @@ void Look(const Context& context, const NodeOptions& options, const std::string&
         absl::StrCat(path, " belongs to node ", found.node_id.value(), ", and node.id is ", options.id.value(), "."));
   }
   if (findings->identity && findings->identity->cluster_id != found.cluster_id) {
-    problem(absl::StrCat(path, " belongs to cluster ", cluster, ", and another directory to cluster ",
+    problem(absl::StrCat(path, " belongs to cluster ", cluster, ", but another directory belongs to cluster ",
                          findings->cluster, "."));
   }
   if (path == options.metadata_dir()) CheckQuorumKind(options, found, findings);
@@ -412,7 +414,7 @@ void AddFormat(CLI::App* storage, Context* context) {
   command->add_flag("-s,--standalone", args->standalone, "Start a dynamic quorum with this controller alone");
   command
       ->add_option("-I,--initial-controllers", args->initial_controllers,
-                   "Start a dynamic quorum with these controllers: the same list on each of them")
+                   "Start a dynamic quorum with these controllers; give each of them the same list")
       ->type_name("ID@HOST:PORT:DIRECTORY_ID,...");
   command->add_flag("-N,--no-initial-controllers", args->no_initial_controllers,
                     "Format a controller that will join an existing quorum");
