@@ -35,31 +35,35 @@ void FreeSpace::Refresh() {
   const Instant now = options_.clock->Now();
   {
     const MutexLock lock(mutex_);
-    if (now < next_check_) return;
-    next_check_ = now + kCheckInterval;  // until then, all threads use the cached values
+    if (now.nanos() < next_query_) return;
+    next_query_ = (now + kCheckInterval).nanos();  // until then, all threads use the cached values
   }
   const absl::StatusOr<uint64_t> free = options_.files->FreeBytes(options_.path);
   const uint64_t unsettled = catalog_->With([](const Catalog& catalog) { return catalog.unsettled_bytes; });
   const MutexLock lock(mutex_);
   if (!free.ok()) return;  // the next write will report the error
+  enough_below_ = 0;
   free_ = *free;
   unsettled_ = unsettled;
-  taken_before_ = std::exchange(taken_, 0);
+  taken_before_ = taken_.exchange(0);
 }
 
 uint64_t FreeSpace::Expected() const { return unsettled_ + kCopies * (taken_ + taken_before_); }
 
 FreeSpace::State FreeSpace::Check() {
   if (options_.reserve_bytes == 0) return State::kEnough;
+  if (taken_ < enough_below_ && options_.clock->Now().nanos() < next_query_) return State::kEnough;
   Refresh();
   RelockableLock lock(mutex_);
   const uint64_t wanted = state_ == State::kEnough ? options_.reserve_bytes : ResumeBytes(options_.reserve_bytes);
+  const uint64_t taken = taken_;  // read before Expected, so that a concurrent Take can only lower enough_below_
   const uint64_t expected = Expected();
   const State state = free_ < expected + options_.reserve_bytes / 2 ? State::kNone
                       : free_ < expected + wanted                   ? State::kShort
                                                                     : State::kEnough;
   const State before = std::exchange(state_, state);
   const bool enough = state == State::kEnough;
+  enough_below_ = enough ? taken + (free_ - expected - options_.reserve_bytes) / kCopies : 0;
   if ((before == State::kEnough) == enough) return state;
   const std::string figures = absl::StrCat(" path=", options_.path, " free_bytes=", free_,
                                            " unsettled_bytes=", expected, " reserve_bytes=", options_.reserve_bytes);
@@ -69,10 +73,7 @@ FreeSpace::State FreeSpace::Check() {
   return state;
 }
 
-void FreeSpace::Take(uint64_t bytes) {
-  const MutexLock lock(mutex_);
-  taken_ += bytes;
-}
+void FreeSpace::Take(uint64_t bytes) { taken_ += bytes; }
 
 bool FreeSpace::HasFreeSpaceFor(uint64_t bytes) {
   Refresh();
@@ -104,10 +105,10 @@ bool FreeSpace::Borrow(uint64_t bytes, uint64_t floor) {
 
 void FreeSpace::GiveBack(uint64_t bytes) {
   const MutexLock lock(mutex_);
-  const uint64_t recent = std::min(taken_, bytes / kCopies);
+  const uint64_t recent = std::min(taken_.load(), bytes / kCopies);
   taken_ -= recent;
   taken_before_ -= std::min(taken_before_, bytes / kCopies - recent);
-  next_check_ = Instant();
+  next_query_ = 0;
 }
 
 void FreeSpace::AllowReserve(const PartitionKey& key) {

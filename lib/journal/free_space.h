@@ -6,10 +6,11 @@
 // once there is more space (F-D10).
 //
 // Thread-safe. It queries the file system at most a few times a second. Between queries, it estimates the free space
-// from the bytes that callers report.
+// from the bytes that callers report. While there is enough space, Check and Take need no lock.
 #ifndef QUORATE_JOURNAL_FREE_SPACE_H_
 #define QUORATE_JOURNAL_FREE_SPACE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -64,13 +65,16 @@ class FreeSpace {
 
   const JournalOptions& options_;
   const SharedCatalog* const catalog_;
+  std::atomic<uint64_t> taken_{0};  // record bytes accepted since the last query of the file system
+  // These two are changed only under mutex_.
+  std::atomic<int64_t> next_query_{0};     // an Instant, in nanoseconds
+  std::atomic<uint64_t> enough_below_{0};  // the state stays kEnough while taken_ is below this value
+
   Mutex mutex_;
-  Instant next_check_ QUORATE_GUARDED_BY(mutex_);
   uint64_t free_ QUORATE_GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t unsettled_ QUORATE_GUARDED_BY(mutex_) = 0;
-  uint64_t taken_ QUORATE_GUARDED_BY(mutex_) = 0;  // record bytes accepted since the last check
-  // Record bytes accepted between the last two checks. These bytes may not have been on disk at the last check, so they
-  // are still subtracted from `free_`.
+  // Record bytes accepted between the last two queries. These bytes may not have been on disk at the last query, so
+  // they are still subtracted from `free_`.
   uint64_t taken_before_ QUORATE_GUARDED_BY(mutex_) = 0;
   State state_ QUORATE_GUARDED_BY(mutex_) = State::kEnough;
 

@@ -27,6 +27,7 @@ void JournalSegments::AddUsed(JournalSegment segment) {
   const MutexLock lock(mutex_);
   QUORATE_INVARIANT(used_.empty() || segment.position >= used_.back().end(), "position=", segment.position,
                     " after=", used_.back().end());
+  used_bytes_ += segment.capacity;
   used_.push_back(std::move(segment));
 }
 
@@ -95,6 +96,7 @@ void JournalSegments::Release(uint64_t position, const std::vector<uint64_t>& pi
       ++i;
       continue;
     }
+    used_bytes_ -= used_[i].capacity;
     free_.push_back(std::move(used_[i]));
     used_.erase(used_.begin() + static_cast<ptrdiff_t>(i));
   }
@@ -119,8 +121,7 @@ void JournalSegments::RemoveSurplus() {
   std::vector<JournalSegment> surplus;
   {
     const MutexLock lock(mutex_);
-    uint64_t bytes = 0;
-    for (const JournalSegment& segment : used_) bytes += segment.capacity;
+    uint64_t bytes = used_bytes_;
     for (JournalSegment& segment : std::exchange(free_, {})) {
       // Keep a free file whose position lies beyond the used segments. Begin() may be about to give a new segment the
       // same file name, so a removal by name could delete the new segment.

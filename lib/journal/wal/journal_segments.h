@@ -66,8 +66,8 @@ class JournalSegments {
 
   // The segment that holds `position`.
   [[nodiscard]] std::optional<JournalSegment> Find(uint64_t position) const;
-  [[nodiscard]] uint64_t used_bytes() const { return BytesBelow(UINT64_MAX); }
-  [[nodiscard]] uint64_t BytesBelow(uint64_t position) const;  // size of the used segments below `position`
+  [[nodiscard]] uint64_t used_bytes() const { return used_bytes_; }  // takes no lock
+  [[nodiscard]] uint64_t BytesBelow(uint64_t position) const;        // size of the used segments below `position`
   [[nodiscard]] size_t file_count() const;
 
  private:
@@ -78,6 +78,7 @@ class JournalSegments {
   uint64_t segment_bytes_ = 0;
   uint64_t journal_bytes_ = 0;
   std::atomic<uint64_t> generation_{0};
+  std::atomic<uint64_t> used_bytes_{0};  // the total capacity of used_; changed only under mutex_
 
   mutable Mutex mutex_;
   std::deque<JournalSegment> used_ QUORATE_GUARDED_BY(mutex_);  // sorted by position

@@ -81,7 +81,12 @@ WriteLoop::WriteLoop(const JournalOptions& options, const Parts& parts, const Re
 Settler::Hooks WriteLoop::SettlerHooks() {
   Settler::Hooks hooks;
   hooks.durable_end = [this] { return writer_.durable_end(); };
-  hooks.freed = [this] { runner_->Post([this] { WakeWaiters(); }); };
+  hooks.freed = [this] {
+    runner_->Post([this] {
+      MeasureFill();
+      WakeWaiters();
+    });
+  };
   hooks.failed = [this](const absl::Status& status) {
     runner_->Post([this, status] {
       GoOffline(status);
@@ -94,7 +99,7 @@ Settler::Hooks WriteLoop::SettlerHooks() {
 
 void WriteLoop::OnAppended(uint64_t bytes) {
   if (settler_->stalled()) return;
-  pacer_.Charge(bytes, segments_->BytesBelow(writer_.durable_end()), settler_->bytes_per_second());
+  pacer_.Charge(bytes, durable_bytes_.load(std::memory_order_relaxed), settler_->bytes_per_second());
 }
 
 void WriteLoop::StopDirectWrites(Task next) {
@@ -154,6 +159,7 @@ void WriteLoop::Drain() {
   if (ReasonOf(status) == Reason::kDiskFull) return WaitForDisk(status, has_waited);
   if (!status.ok()) GoOffline(std::move(status));
   queue_.FinishGroup(calls_, /*is_durable=*/writer_.unflushed_bytes() == 0);
+  MeasureFill();
   CloseObsoleteFiles();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) GoOffline(std::move(broken));
   for (const SendScope sends; Call & call : calls_) {
@@ -431,6 +437,10 @@ void WriteLoop::ArmReview() {
     if (absl::Status status = direct_.Review(); !status.ok()) GoOffline(std::move(status));
     ArmReview();
   });
+}
+
+void WriteLoop::MeasureFill() {
+  durable_bytes_.store(segments_->BytesBelow(writer_.durable_end()), std::memory_order_relaxed);
 }
 
 void WriteLoop::WakeWaiters() {

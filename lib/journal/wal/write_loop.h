@@ -94,6 +94,7 @@ class WriteLoop {
   void ArmTimer();
   void OnTimer();
   void ArmReview();
+  void MeasureFill();
   void WakeWaiters();
 
   const JournalOptions& options_;
@@ -105,6 +106,7 @@ class WriteLoop {
   Executor* const read_executor_;
   Settler* settler_ = nullptr;
   AppendPacer pacer_;
+  std::atomic<uint64_t> durable_bytes_{0};  // the journal's fill level, cached so that OnAppended needs no lock
   std::atomic<bool> is_offline_{false};
 
   // Only the writer's thread uses the members below.

@@ -287,17 +287,13 @@ void WriteQueue::AddWaiter(Task ready) {
   if (!stopping_) hooks_.waiter_added();
 }
 
-uint64_t WriteQueue::bytes() const {
-  const MutexLock lock(mutex_);
-  return bytes_;
-}
-
 absl::Duration WriteQueue::WriteAge() const {
   const MutexLock lock(mutex_);
   return scheduled_ && !waits_for_disk_ ? clock_->Now() - progress_at_ : absl::ZeroDuration();
 }
 
 WriteQueue::Health WriteQueue::health() const {
+  if (is_healthy_) return {};
   const MutexLock lock(mutex_);
   return {failure_, waits_for_disk_};
 }
@@ -332,11 +328,12 @@ void WriteQueue::TakeGroup(uint64_t bytes_max, std::vector<Call>* calls) {
 void WriteQueue::FinishGroup(const std::vector<Call>& calls, bool is_durable) {
   const MutexLock lock(mutex_);
   waits_for_disk_ = false;
+  is_healthy_ = failure_.ok();
   progress_at_ = clock_->Now();
   for (const Call& call : calls) {
     // Calls complete in order, each once.
     QUORATE_INVARIANT(call.number > written_call_, "call=", call.number, " after=", written_call_);
-    QUORATE_INVARIANT(bytes_ >= call.bytes, "call=", call.bytes, " of=", bytes_);
+    QUORATE_INVARIANT(bytes_ >= call.bytes, "call=", call.bytes, " of=", bytes_.load());
     written_call_ = std::max(written_call_, call.number);
     bytes_ -= call.bytes;
     if (const auto* truncation = std::get_if<TruncateCall>(&call.body)) {
@@ -400,11 +397,13 @@ std::vector<PartitionKey> WriteQueue::QueuedRemovals() const {
 void WriteQueue::WaitForDisk() {
   const MutexLock lock(mutex_);
   waits_for_disk_ = true;
+  is_healthy_ = false;
 }
 
 void WriteQueue::Fail(absl::Status cause) {
   const MutexLock lock(mutex_);
   failure_ = std::move(cause);
+  is_healthy_ = false;
 }
 
 }  // namespace quorate::journal

@@ -9,6 +9,7 @@
 #ifndef QUORATE_JOURNAL_WAL_WRITE_QUEUE_H_
 #define QUORATE_JOURNAL_WAL_WRITE_QUEUE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -122,7 +123,7 @@ class WriteQueue {
   void PushChange(const PartitionKey& key, std::optional<Change> change, Journal::Done done);
   void AddWaiter(Task ready);  // `ready` runs when the queue has space
 
-  [[nodiscard]] uint64_t bytes() const;  // size of the calls that haven't completed
+  [[nodiscard]] uint64_t bytes() const { return bytes_; }  // size of the calls that haven't completed
   [[nodiscard]] Health health() const;
   [[nodiscard]] absl::Duration WriteAge() const;  // how long the writer has been busy without progress
 
@@ -163,10 +164,13 @@ class WriteQueue {
   const SharedCatalog* const catalog_;
   Hooks hooks_;
 
+  // Every append reads these two without a lock. They are changed only under mutex_.
+  std::atomic<uint64_t> bytes_{0};
+  std::atomic<bool> is_healthy_{true};  // failure_ is OK, and waits_for_disk_ is false
+
   mutable Mutex mutex_;
   Tail tail_ QUORATE_GUARDED_BY(mutex_);
   std::deque<Call> calls_ QUORATE_GUARDED_BY(mutex_);
-  uint64_t bytes_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t last_call_ QUORATE_GUARDED_BY(mutex_) = 0;
   uint64_t written_call_ QUORATE_GUARDED_BY(mutex_) = 0;
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;  // the writer isn't idle
