@@ -1,12 +1,17 @@
 // File: base/send_scope.h
 //
-// Combines sends when a thread completes many requests in a row. While a SendScope exists, a connection may defer its
-// sends until the scope ends. The connection then sends all its responses with one system call.
+// Controls the sends of a thread that completes many requests in a row. While a SendScope exists, a connection may
+// defer its sends until the scope ends. The connection then sends all its responses with one system call.
 //
-// A scope belongs to the thread that created it. Scopes may nest, and the outermost one runs the deferred sends.
+// A scope can also limit how much its thread sends. The connections' own I/O threads then send the rest in parallel.
+// The journal's thread uses such a limit, because the writes of all partitions wait while that thread sends.
+//
+// A scope belongs to the thread that created it. Scopes may nest. The outermost scope sets the limit, and runs the
+// deferred sends.
 #ifndef QUORATE_BASE_SEND_SCOPE_H_
 #define QUORATE_BASE_SEND_SCOPE_H_
 
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -16,8 +21,14 @@ namespace quorate {
 
 class SendScope {
  public:
+  struct Limit {
+    uint64_t sends = UINT64_MAX;
+    uint64_t bytes = UINT64_MAX;
+  };
+
   // The code inside a scope must not block, and the thread must hold no lock when the scope ends.
-  SendScope() {
+  SendScope() : SendScope(Limit()) {}
+  explicit SendScope(Limit limit) : left_(limit) {
     if (outermost_ == nullptr) outermost_ = this;
   }
   ~SendScope() {
@@ -34,8 +45,19 @@ class SendScope {
     outermost_->deferred_.push_back(std::move(send));
   }
 
+  // Returns true if this thread may send `bytes` itself, and counts that send against the limit.
+  [[nodiscard]] static bool TakeSend(uint64_t bytes) {
+    if (outermost_ == nullptr) return true;
+    Limit& left = outermost_->left_;
+    if (left.sends == 0 || bytes > left.bytes) return false;
+    --left.sends;
+    left.bytes -= bytes;
+    return true;
+  }
+
  private:
   static inline thread_local SendScope* outermost_ = nullptr;
+  Limit left_;
   std::vector<Task> deferred_;
 };
 

@@ -53,14 +53,17 @@ class Connection::Request final : public Exchange {
 
  private:
   void Finish(End how, std::vector<BufferSlice> frame, absl::string_view reason) {
+    const uint64_t bytes = SizeOf(frame);
     if (metrics != nullptr) {
       metrics->duration.Observe(arrived, connection_->state_->options.clock->Now());
-      metrics->response_bytes.Add(SizeOf(frame));
+      metrics->response_bytes.Add(bytes);
     }
-    const std::optional<size_t> in_flight = connection_->Complete(this, how, std::move(frame), reason);
-    if (!in_flight.has_value()) return;
+    const std::optional<Completion> completion = connection_->Complete(this, how, std::move(frame), reason);
+    if (!completion.has_value()) return;
     share_ = net::BudgetShare();
-    if (*in_flight <= 1) return connection_->OnEnded();
+    if (*completion == Completion::kSendIsScheduled) return;
+    if (!SendScope::TakeSend(bytes)) return SendScope::Defer([connection = connection_] { connection->PostSend(); });
+    if (*completion == Completion::kOnlyRequest) return connection_->OnEnded();
     // This thread may be about to complete the connection's other requests too. Deferring OnEnded lets all their
     // responses go out in one write.
     SendScope::Defer([connection = connection_] { connection->OnEnded(); });
@@ -334,8 +337,8 @@ void Connection::OnLoginTimeout() {
 
 // ---- Responses -----------------------------------------------------------------------------------------------
 
-std::optional<size_t> Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame,
-                                           absl::string_view reason) {
+std::optional<Connection::Completion> Connection::Complete(Request* request, End how, std::vector<BufferSlice> frame,
+                                                           absl::string_view reason) {
   const MutexLock lock(mutex_);
   // A request must complete only once. The client would take a second response as the response to its next request.
   if (!QUORATE_INVARIANT(request->end == End::kNone, "ended=", static_cast<int>(request->end),
@@ -345,7 +348,13 @@ std::optional<size_t> Connection::Complete(Request* request, End how, std::vecto
   request->end = how;
   request->response = std::move(frame);
   request->why = std::string(reason);
-  return in_flight_.size();
+  if (std::exchange(is_send_scheduled_, true)) return Completion::kSendIsScheduled;
+  return in_flight_.size() <= 1 ? Completion::kOnlyRequest : Completion::kOneOfSeveral;
+}
+
+void Connection::PostSend() {
+  const MutexLock lock(mutex_);
+  if (!closed_) thread_->Post([self = shared_from_this()] { self->OnEnded(); });
 }
 
 void Connection::OnEnded() {
@@ -353,6 +362,7 @@ void Connection::OnEnded() {
   std::shared_ptr<Request> refused;
   {
     const MutexLock lock(mutex_);
+    is_send_scheduled_ = false;
     std::vector<BufferSlice> responses;
     while (!closed_ && !in_flight_.empty() && in_flight_.front()->end != End::kNone) {
       std::shared_ptr<Request> request = std::move(in_flight_.front());

@@ -6,7 +6,7 @@
 //
 // The thread that produces a response also writes it to the socket. That thread wakes the I/O thread only if another
 // request is waiting to begin. So if a client waits for each response before it sends its next request, no wake-up is
-// needed.
+// needed. The exception is a thread that has reached the limit of its SendScope: it lets the I/O thread send.
 //
 // kafka/server.cc creates the connections. A connection receives requests on its I/O thread. Responses may come from
 // any thread.
@@ -135,9 +135,15 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   [[nodiscard]] bool MayBeginLocked(const Request& request) const QUORATE_REQUIRES(mutex_);
   void BeginLocked(const std::shared_ptr<Request>& request) QUORATE_REQUIRES(mutex_);
-  // Stores the outcome of a request. Returns the number of requests in flight, or nullopt if the request has already
-  // completed.
-  std::optional<size_t> Complete(Request* request, End how, std::vector<BufferSlice> frame, absl::string_view reason);
+  enum class Completion : uint8_t {
+    kOnlyRequest,      // no other request is in flight
+    kOneOfSeveral,     // other requests are in flight
+    kSendIsScheduled,  // an earlier completion has scheduled OnEnded, which will see this request too
+  };
+  // Stores the outcome of a request. Returns nullopt if the request has already completed.
+  std::optional<Completion> Complete(Request* request, End how, std::vector<BufferSlice> frame,
+                                     absl::string_view reason);
+  void PostSend();  // runs OnEnded on the I/O thread
   // Called when a request completes. Sends the finished responses in request order, up to the first request that is
   // still running.
   void OnEnded();
@@ -164,6 +170,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
   bool may_be_node_ QUORATE_GUARDED_BY(mutex_) = false;
   Executor::TimerId mute_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;  // set while throttled
   Instant muted_until_ QUORATE_GUARDED_BY(mutex_);
+  bool is_send_scheduled_ QUORATE_GUARDED_BY(mutex_) = false;  // a call of OnEnded is about to follow
   bool finishing_ QUORATE_GUARDED_BY(mutex_) = false;
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
 };

@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "absl/synchronization/notification.h"
 #include "base/send_scope.h"
 #include "kafka/test_client.h"
 #include "kafka/test_port.h"
@@ -175,6 +176,32 @@ TEST_CASE("Responses that complete inside nested send scopes are all sent, in re
   }
   CHECK(has_run);
   for (int i = 0; i < kInFlight; ++i) CHECK(client.Receive<ProduceResponse>(kProduceVersion, i).throttle_time_ms == i);
+}
+
+TEST_CASE("A thread that has reached its send limit leaves the other responses to the I/O threads", "[kafka]") {
+  const SendScope::Limit limit = GENERATE(SendScope::Limit{.sends = 1}, SendScope::Limit{.bytes = 20});
+  Parked parked;
+  TestPort port(parked.Table());
+  TestClient first(port.port());
+  TestClient second(port.port());
+  first.Send(Produce(1), kProduceVersion, 1);
+  REQUIRE(WaitUntil([&] { return parked.count() == 1; }, absl::Seconds(20)));
+  for (const int id : {2, 3}) second.Send(Produce(id), kProduceVersion, id);
+  REQUIRE(WaitUntil([&] { return parked.count() == 3; }, absl::Seconds(20)));
+
+  // While the I/O threads are blocked, only the responses that this thread sends can arrive.
+  const auto unblocked = std::make_shared<absl::Notification>();
+  for (size_t i = 0; i < port.threads->size(); ++i) {
+    port.threads->Next()->Post([unblocked] { unblocked->WaitForNotificationWithTimeout(absl::Seconds(20)); });
+  }
+  {
+    const SendScope sends(limit);
+    for (int i = 0; i < 3; ++i) parked.AnswerOne(0);
+  }
+  CHECK(first.Receive<ProduceResponse>(kProduceVersion, 1).throttle_time_ms == 1);
+  CHECK(second.IsSilentFor(absl::Milliseconds(20)));
+  unblocked->Notify();
+  for (const int id : {2, 3}) CHECK(second.Receive<ProduceResponse>(kProduceVersion, id).throttle_time_ms == id);
 }
 
 TEST_CASE("K-B4: a request for a different API waits until all earlier requests have their responses", "[kafka]") {

@@ -15,6 +15,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/time/time.h"
 #include "support/catch.h"
 #include "wire/frame.h"
 
@@ -51,6 +52,11 @@ class TestClient {
   template <typename Request>
   void Send(const Request& request, int16_t version, int32_t correlation_id) {
     Write(Encode(request, version, correlation_id));
+  }
+
+  [[nodiscard]] bool IsSilentFor(absl::Duration time) const {
+    pollfd readable{fd_, POLLIN, 0};
+    return ::poll(&readable, 1, static_cast<int>(absl::ToInt64Milliseconds(time))) == 0;
   }
 
   // Returns the next frame without its length prefix. Returns nullopt if the server closed the connection or sent

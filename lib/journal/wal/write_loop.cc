@@ -25,6 +25,9 @@ constexpr uint64_t kGroupBytes = 4u << 20;          // a group takes no more cal
 constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone, this many unflushed bytes force a flush
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
 constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
+// After each group, this thread sends a few responses itself, which saves a lightly loaded broker a wake-up. The I/O
+// threads send the rest, so that many producers or consumers don't delay the next group.
+constexpr SendScope::Limit kOwnSends{.sends = 4, .bytes = 128u << 10};
 
 constexpr double kPacedRateMax = 2;  // a multiple of the rate at which the Settler empties the journal
 constexpr double kPacedRateMin = 0.125;
@@ -162,7 +165,7 @@ void WriteLoop::Drain() {
   MeasureFill();
   CloseObsoleteFiles();
   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) GoOffline(std::move(broken));
-  for (const SendScope sends; Call & call : calls_) {
+  for (const SendScope sends(kOwnSends); Call & call : calls_) {
     Complete(&call);
     call.body = WatermarksCall{};  // also releases the callback's captures
   }
