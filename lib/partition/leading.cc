@@ -110,16 +110,18 @@ void Leading::CheckInvariants() const {
 
 // ---- Writing ----
 
-bool Leading::HasMinIsr() const {
+bool HasMinIsr(const PartitionInfo& partition, int32_t min_insync_replicas) {
   // min.insync.replicas is capped at the number of replicas (K-P11). Normally that number excludes the replicas that a
   // reassignment is still adding. However, a controller of an older release includes the added replicas when it
   // maintains the list of eligible leader replicas (ELR). To agree with such a controller, this function includes the
   // added replicas if the ELR list has entries.
-  const size_t adding = assignment_.elr.empty() ? assignment_.adding_replicas.size() : 0;
-  const size_t min = std::min(static_cast<size_t>(std::max(options_.min_insync_replicas, 1)),
-                              std::max<size_t>(assignment_.replicas.size() - adding, 1));
-  return assignment_.isr.size() >= min;
+  const size_t adding = partition.elr.empty() ? partition.adding_replicas.size() : 0;
+  const size_t min = std::min(static_cast<size_t>(std::max(min_insync_replicas, 1)),
+                              std::max<size_t>(partition.replicas.size() - adding, 1));
+  return partition.isr.size() >= min;
 }
+
+bool Leading::HasMinIsr() const { return partition::HasMinIsr(assignment_, options_.min_insync_replicas); }
 
 Producers::Verdict Leading::CheckProducer(const BatchInfo& batch, const Write& write) const {
   const Producers& producers = log_.producers();

@@ -30,6 +30,9 @@
 
 namespace quorate::partition {
 
+// Whether the ISR is large enough for writes with acks=all.
+[[nodiscard]] bool HasMinIsr(const PartitionInfo& partition, int32_t min_insync_replicas);
+
 // The last retriable error with which a batch was refused. The producer may already have sent further batches. Until
 // `successors_until`, those batches get the same error, even if this replica has become the leader meanwhile.
 struct LastRefusal {

@@ -324,6 +324,22 @@ TEST_CASE("with too few in-sync replicas, commits fail at once but heartbeats su
   CHECK(Groups::ErrorOf(commit) == 0);
 }
 
+TEST_CASE("commits succeed while a reassignment raises the replication factor to min.insync.replicas", "[groups]") {
+  Groups broker;
+  broker.one.settings[std::string(kGroupsTopic)].min_insync_replicas = 2;
+  broker.Create({NodeId(1)});
+  CHECK(broker.Beat() == 0);
+  metadata::PartitionChangeRecord change;
+  change.id = {broker.topic, 0};
+  change.replicas = ReplicaList{NodeId(1), NodeId(2)};
+  change.adding_replicas = ReplicaList{NodeId(2)};
+  broker.one.Apply({change});
+  broker.machine.Run();
+  const auto commit = broker.Commit(1);
+  broker.machine.Run();
+  CHECK(Groups::ErrorOf(commit) == 0);
+}
+
 TEST_CASE("a new coordinator exposes no uncommitted state, and tells clients to retry", "[groups]") {
   Groups broker;
   broker.Create({NodeId(1), NodeId(2)});

@@ -13,6 +13,7 @@
 #include "base/overloaded.h"
 #include "base/utf8.h"
 #include "broker/batch_walk.h"
+#include "partition/leading.h"
 #include "quorate/status.h"
 #include "wire/batch_builder.h"
 #include "wire/batch_check.h"
@@ -273,10 +274,7 @@ void CoordinatorShard<Kind>::LogLimit(absl::string_view key) {
 template <typename Kind>
 bool CoordinatorShard<Kind>::HasMinIsr() const {
   const std::optional<PartitionInfo> info = context_->table->image()->FindPartition(id_.topic, id_.partition);
-  if (!info.has_value()) return false;
-  if (info->isr.size() == info->replicas.size()) return true;
-  const auto min = static_cast<size_t>(std::max(rules_->settings.min_insync_replicas, 1));
-  return info->isr.size() >= std::min(min, info->replicas.size());
+  return info.has_value() && partition::HasMinIsr(*info, rules_->settings.min_insync_replicas);
 }
 
 template <typename Kind>
