@@ -93,6 +93,13 @@ bool LogReports::Add(NodeId broker, BrokerEpoch epoch, const ReportLogsRequest::
   return true;
 }
 
+void LogReports::AddOffline(NodeId broker, BrokerEpoch epoch, const PartitionId& id) {
+  offline_[{id, broker}] = epoch;
+  const auto known = reports_.find(id);
+  if (known == reports_.end()) return;
+  std::erase_if(known->second, [broker](const Report& report) { return report.broker == broker; });
+}
+
 void LogReports::ForgetTopic(const TopicId& topic) {
   reports_.erase(reports_.lower_bound({topic, 0}), reports_.upper_bound({topic, INT32_MAX}));
   offline_.erase(offline_.lower_bound({{topic, 0}, kNoNode}), offline_.lower_bound({{topic, INT32_MAX}, kNoNode}));

@@ -230,6 +230,30 @@ TEST_CASE("a replica in a failed directory loses its roles, and wins no unclean 
   CHECK(c.At(c.id).leader == NodeId(2));
 }
 
+TEST_CASE("a replica whose directory fails after it has reported the best log isn't elected") {
+  ProofCluster c("2");
+  c.RestartAllWithoutProof();
+  c.Report(1, {4, 100, 100});
+  const ReportLogsRequest offline{NodeId(1), c.Beat(1).epoch, {{c.id, c.At(c.id).leader_epoch, {}, true}}};
+  REQUIRE(c.Take(c.controller().ReportLogs(offline, c.ctx())).ok());
+  c.Report(2, {4, 50, 50});
+  CHECK(absl::StrContains(c.Report(3, {4, 40, 40}), "the logs of these brokers: 1"));
+  REQUIRE(c.At(c.id).leader == kNoNode);
+
+  SECTION("it leads after a restart") {
+    c.Stop({1});
+    c.Restart(1, false);
+    c.Report(1, {4, 100, 100});
+    CHECK(c.At(c.id).leader == NodeId(1));
+  }
+  SECTION("an unclean election takes the next best log") {
+    ElectLeadersRequest request;
+    request.unclean = true;
+    REQUIRE(c.Take(c.controller().ElectLeaders(request, c.ctx())).ok());
+    CHECK(c.At(c.id).leader == NodeId(2));
+  }
+}
+
 TEST_CASE("a broker without proof is removed from many ELRs a few records at a time") {
   ControllerConfig config = TestConfig();
   config.slice_records = 4;
