@@ -180,6 +180,26 @@ TEST_CASE("A temporary read error isn't recorded as damage", "[journal]") {
     machine.files.SetHook(nullptr);
     CHECK(machine.Open(Key(0)).value().snapshot == "all");
   }
+  SECTION("while a producer snapshot is copied from the journal") {
+    Machine& machine = log.machine;
+    const auto save = [&](auto done) {
+      machine.journal->SaveProducerSnapshot(Key(0), Offset(30), "all", std::move(done));
+    };
+    machine.Settle();
+    machine.Stop();
+    REQUIRE(machine.Start() == absl::OkStatus());
+    REQUIRE(machine.Call(save) == absl::OkStatus());
+    machine.files.SetHook([](const testing::FileCallInfo& call) {
+      const bool is_journal = call.call == testing::FileCall::kRead && !absl::StrContains(call.path, "orders-");
+      return is_journal ? ErrnoError("pread", call.path, EIO) : absl::OkStatus();
+    });
+    machine.journal->Settle(absl::Minutes(1), [](const absl::Status& /*status*/) {});
+    machine.RunFor(absl::Seconds(5));
+    machine.files.SetHook(nullptr);
+    machine.Stop();
+    REQUIRE(machine.Start() == absl::OkStatus());
+    CHECK(machine.Open(Key(0)).value().snapshot == "all");
+  }
   SECTION("during a truncation") {
     FailReads(&log);
     CHECK_FALSE(log.machine.Truncate(Key(0), 15).ok());

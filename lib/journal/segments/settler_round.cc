@@ -220,8 +220,11 @@ absl::Status SettlerRound::SettleSnapshots(Visit* visit) {
   for (const ProducerSnapshot& snapshot : snapshots) {
     if (snapshot.position == 0) continue;
     const absl::StatusOr<std::string> text = reader_->ReadSnapshot(visit->key, visit->topic, snapshot);
+    // After a read error, keep the snapshot in the journal. It may hold the only state of a producer whose records were
+    // deleted.
+    if (ErrnoOf(text.status()) != 0) return text.status();
     visit->snapshots.push_back(snapshot);
-    if (!text.ok()) continue;  // without this snapshot, the next startup replays the log instead
+    if (!text.ok()) continue;  // the snapshot is corrupt, so the next startup replays the log instead
     const std::string path = JoinPath(directories_.PathOf(visit->key, visit->topic),
                                       OffsetFileName(snapshot.offset, kProducerSnapshotSuffix));
     if (absl::Status status = visit->writer->WriteSnapshot(path, *text); !status.ok()) return status;

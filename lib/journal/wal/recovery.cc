@@ -560,10 +560,9 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
     const uint64_t length = FrameHeader::kBytes + copy.body_bytes;
     if (pending.corrected.empty()) {
       const JournalSegment& source = last_->file;
-      if (absl::Status status = source.file->ReadAt(copy.position - source.position, length, &frame); !status.ok()) {
-        return status;
-      }
-      if (frame.size() != length) return CorruptionError(source.path, copy.position, "the file shrank during recovery");
+      const uint64_t in_file = copy.position - source.position;
+      if (absl::Status status = source.file->ReadAt(in_file, length, &frame); !status.ok()) return status;
+      if (frame.size() != length) return CorruptionError(source.path, in_file, "the file shrank during recovery");
     } else {
       frame = std::exchange(pending.corrected, {});
       pending.damage.clear();
