@@ -10,6 +10,21 @@
 #include <csignal>
 #include <cstdio>
 
+namespace quorate::platform {
+namespace {
+
+// Some sandboxes refuse the system call for random bytes, but provide the device.
+bool ReadUrandom(uint64_t* value) {
+  const int device = ::open("/dev/urandom", O_RDONLY | O_CLOEXEC);
+  if (device < 0) return false;
+  const bool is_read = ::read(device, value, sizeof(*value)) == static_cast<ssize_t>(sizeof(*value));
+  ::close(device);
+  return is_read;
+}
+
+}  // namespace
+}  // namespace quorate::platform
+
 #if defined(__linux__) && !defined(QUORATE_POSIX_FALLBACKS)
 
 #include <linux/aio_abi.h>
@@ -134,7 +149,7 @@ void WriteAndSync(AioContext context, AioWrite* writes, size_t count) {
 // For requests of up to 256 bytes, getrandom never returns a partial result, so the loop only repeats after an error.
 uint64_t Entropy() {
   uint64_t value = 0;
-  while (::getrandom(&value, sizeof(value), 0) != static_cast<ssize_t>(sizeof(value))) {
+  while (::getrandom(&value, sizeof(value), 0) != static_cast<ssize_t>(sizeof(value)) && !ReadUrandom(&value)) {
   }
   return value;
 }
@@ -221,7 +236,7 @@ void WriteAndSync(AioContext, AioWrite*, size_t) {}
 
 uint64_t Entropy() {
   uint64_t value = 0;
-  while (::getentropy(&value, sizeof(value)) != 0) {
+  while (::getentropy(&value, sizeof(value)) != 0 && !ReadUrandom(&value)) {
   }
   return value;
 }

@@ -47,7 +47,7 @@ void CloseAio(AioContext context);
 // Starts up to kAioWritesMax writes with RWF_DSYNC, and waits for all of them.
 void WriteAndSync(AioContext context, AioWrite* writes, size_t count);
 
-// getrandom. Fallback: getentropy.
+// getrandom. Fallback: getentropy. Reads /dev/urandom if the call fails.
 uint64_t Entropy();
 
 // An eventfd. One thread polls the `read` descriptor, and other threads wake it by calling Wake. Fallback: a pipe.
