@@ -38,7 +38,7 @@ set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 install(EXPORT quorateTargets NAMESPACE quorate:: DESTINATION ${package_dir} COMPONENT development)
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/quorateConfig.cmake.in
   ${PROJECT_BINARY_DIR}/quorateConfig.cmake INSTALL_DESTINATION ${package_dir})
-# Before 1.0 a minor version may change the API.
+# Later releases with the same major version keep the API.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/quorateConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/quorateConfig.cmake ${PROJECT_BINARY_DIR}/quorateConfigVersion.cmake
   ${PROJECT_SOURCE_DIR}/cmake/QuorateDependencies.cmake DESTINATION ${package_dir} COMPONENT development)

@@ -1,8 +1,8 @@
 // File: broker/affected_partitions.h
 //
 // Finds the local partitions that a metadata change affects. The whole scan can be long. A change may list thousands of
-// partitions, and a deleted topic may have had a hundred thousand. When another broker joins or leaves, the change
-// affects every partition that this node leads and that broker replicates. The thread that applies metadata therefore
+// partitions, and a deleted topic may have had a hundred thousand. If a follower's broker joins or leaves the cluster,
+// all partitions that it replicates from this node are affected. The thread that applies metadata therefore
 // only queues the old and the new metadata image, by calling Add. The thread that acts on the change calls Take, which
 // compares the images a few thousand partitions at a time.
 //

@@ -113,7 +113,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   PartitionTable(std::shared_ptr<BrokerContext> context, SettingsOf settings);
 
   // The result of a lookup. An unknown partition gives UNKNOWN_TOPIC_OR_PARTITION, and an unknown topic id gives
-  // UNKNOWN_TOPIC_ID. If neither `error` nor `partition` is set, other brokers hold the partition.
+  // UNKNOWN_TOPIC_ID. If neither `error` nor `partition` is set, the partition exists, but this broker can't serve it
+  // at present. Usually only other brokers have a replica.
   struct LookupResult {
     wire::ErrorCode error = wire::kNone;
     std::shared_ptr<Partition> partition = nullptr;

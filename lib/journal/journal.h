@@ -308,8 +308,8 @@ class Journal {
   // checked. Offsets of `range` that no batch covers become a gap. Records outside the damage stay. `done` gets the
   // offset at which the caller should continue, and may run out of call order. After kOverloaded, try again in a
   // moment.
-  // DamagedRanges isn't updated after each call, but once per segment, when all damage of the range in that segment is
-  // repaired. If the caller stops in the middle of a segment, DamagedRanges is updated soon after the last call.
+  // The journal rewrites one segment at a time. So the repaired offsets leave DamagedRanges only when the caller has
+  // finished their segment, or soon after the caller's last call.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Atomically installs `log`, a copy of another broker's segments, as the partition's log. The partition must never
   // have had a record.

@@ -37,7 +37,8 @@ struct FrameStreamOptions {
   // option. If a client set it too, both sides could stop reading and deadlock.
   bool waits_for_output = false;
   ByteBudget* budget = nullptr;  // outlives the stream; may be null
-  // The stream counts as stalled if the socket accepts no output for this long. See SetResponseBudget.
+  // The stream counts as stalled if the socket accepts no output for this long (see SetResponseBudget). While `budget`
+  // is full, the stream also closes if a partly received frame gets no new bytes for this long.
   absl::Duration stall_timeout = absl::Seconds(2);
 };
 

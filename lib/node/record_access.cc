@@ -236,7 +236,7 @@ void RecordAccess::RouteToCoordinator(const std::string& key, const Request& req
       // Create the internal topic, and then respond with a retriable error, even if the creation succeeds. The client's
       // retry then looks the topic up again.
       return parts_.create_internal_topic(name, [name, done = std::move(*done)]() mutable {
-        std::move(done)(NoCoordinator(absl::StrCat(name, " couldn't be created")));
+        std::move(done)(NoCoordinator(absl::StrCat(name, " doesn't exist yet")));
       });
     }
     const int32_t partition = wire::CoordinatorPartition(key, topic->partition_count);

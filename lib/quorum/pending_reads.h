@@ -54,7 +54,7 @@ class PendingReads {
   // Cancels the backoff, because the cause of the last failure may be gone.
   void RetryNow() { retry_at_ = Instant(); }
 
-  // ---- Completing. Each call completes at most `most` reads, and returns whether more remain. ----
+  // ---- Completing. Each call completes at most `most` reads. A bool result says whether more remain. ----
   // Completes the reads that are confirmed and covered by `applied_end`.
   bool CompleteUpTo(Offset applied_end, size_t most = SIZE_MAX);
   // Fails the overdue reads with kDeadlineExceeded. The message includes the error of the last refused probe.

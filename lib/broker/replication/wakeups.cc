@@ -8,8 +8,9 @@ namespace quorate::broker {
 namespace {
 
 constexpr size_t kWakeupsPerRequest = 1000;
-// A follower needs about this long to open a partition. Before the leader repeats a wake-up, it waits this long for
-// each wake-up that is pending at that follower. Repeating a wake-up earlier would only slow the follower down.
+// A follower needs about this long to open a partition. The leader multiplies this time by the number of wake-ups that
+// are pending at the follower. The result is the delay before the leader repeats a wake-up. Repeating it earlier would
+// only slow the follower down.
 constexpr absl::Duration kTimeToWake = absl::Microseconds(100);
 constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
 

@@ -235,7 +235,8 @@ void AddTransactionsCommand(CLI::App* app, Context* context) {
   find->add_option("--broker-id", args->broker, "Only in partitions with a replica on this broker")
       ->type_name("ID")
       ->transform(WholeNumber(0, INT32_MAX));
-  find->add_option("--max-transaction-timeout", args->timeout_max_minutes, "Only transactions older than this [15]")
+  find->add_option("--max-transaction-timeout", args->timeout_max_minutes,
+                   "Only transactions that have had no write for this long [15]")
       ->type_name("MINUTES")
       ->transform(WholeNumber(0, INT32_MAX));
   add_partition(add("abort", "Abort a hanging transaction in one partition", AbortOneTransaction), true)

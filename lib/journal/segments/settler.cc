@@ -276,9 +276,8 @@ void Settler::Step() {
     catalog.expired_bytes = 0;
     due_below_ = catalog.applied;
   });
-  // While a partition's directory was unusable, its batches kept their journal segments from being freed. Those batches
-  // have been copied by now. Write new catalog files (checkpoints), because the old files still refer to those
-  // segments.
+  // If a partition's directory has become usable again, write new catalog files (checkpoints). The old catalog files
+  // still refer to the partition's batches in the journal, and so keep journal segments from being freed.
   if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
   unusable_.RetryDue(begun);
   absl::Status status = Work();
