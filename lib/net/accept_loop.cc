@@ -359,7 +359,7 @@ bool AcceptLoop::FailHandshake(Pending* pending, const absl::Status& why) {
   // A client such as a health check may complete the handshake and then disconnect. That isn't a failed handshake.
   if (pending->secured && absl::IsUnavailable(why)) return GiveUp(pending);
   ++failed_handshakes_;
-  // Log lines are throttled by a key, which here is the error text. Remove the quoted certificate subject from the key.
+  // Log lines with the same error text are throttled together. Remove the quoted certificate subject from that text.
   // Otherwise a client could flood the log by varying its subject.
   const absl::string_view text = why.message();
   const size_t quote = text.find(" '");

@@ -2,16 +2,17 @@
 //
 // A listening port. It accepts connections, reads their first bytes, and passes each to its protocol's handler.
 //
-// quorate doesn't use gRPC's own listener. In gRPC 1.51, that listener stops accepting for good once accept() has run
-// out of descriptors (a bug like CVE-2023-4785). This loop backs off and recovers. It also keeps one spare descriptor,
-// so that it can refuse a client when descriptors run out, instead of leaving the client to hang. Finally, the loop
-// limits connections per address, responds to HTTP/1 on the wrong port, and lets several protocols share a port.
+// quorate doesn't use gRPC's own listener. In gRPC 1.51, that listener stops accepting permanently once accept() has
+// run out of descriptors (a bug like CVE-2023-4785). This loop backs off and recovers. It also keeps one spare
+// descriptor, so that it can refuse a client when descriptors run out, instead of leaving the client to hang. Finally,
+// the loop limits connections per address, responds to HTTP/1 on the wrong port, and lets several protocols share a
+// port.
 //
 // One thread polls the listening socket, a wake-up eventfd, and the connections that have sent nothing yet. A silent
 // connection therefore costs a descriptor, but never a thread (F-X03). On a port that serves Kafka, a silent connection
 // counts as a Kafka client, and has a Kafka client's idle timeout. If the limit on Kafka clients is reached, a new
-// connection may still come from another node or a quorate tool. The loop waits a short time for that connection's
-// first bytes, and then closes it.
+// connection may still come from another node or a quorate tool. The loop therefore gives that connection a short time
+// to send its first bytes, and closes it if they don't arrive.
 // TLS handshakes run on the loop's thread too. A flood of handshakes therefore takes at most one core, and never
 // occupies a thread that serves records. After a handler has taken a connection, the loop no longer reads from it, and
 // only counts it against the connection limits (ConnectionRegistry).

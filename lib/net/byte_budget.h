@@ -29,9 +29,9 @@ class ByteBudget {
   explicit ByteBudget(size_t limit) : limit_(limit) {}
 
   [[nodiscard]] bool HasRoom() const { return used_.load() < limit_; }
-  // Call when the budget is full. Returns true if `reader` may continue reading, which happens in two cases. Either
-  // space has been freed meanwhile, or `reader` is in the middle of a frame and no other reader exceeds the limit.
-  // Otherwise returns false. The thread that later frees space then runs `again`.
+  // Call when the budget is full. Returns true if `reader` may continue reading. It may do so if space has been freed
+  // meanwhile. It may also do so if it is in the middle of a frame and no other reader exceeds the limit. If the result
+  // is false, `again` runs later, on the thread that frees space.
   bool EnterOrWait(const void* reader, bool in_frame, Task again);
   // Call when `reader` completes a frame. `share` holds the completed frame's bytes. If the reader was allowed to
   // exceed the limit, no other reader may do so until `share` is destroyed.

@@ -35,8 +35,8 @@ class DescriptorBudget {
   // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
   // The node accepts some connections beyond the clients() limit, because a new connection may come from another node.
-  // This method returns the limit on those extra connections. Each listener applies the limit to connections whose
-  // protocol is still unknown. The Kafka server applies the limit again, to connections whose first request hasn't
+  // This method returns the limit on those extra connections. The limit applies twice. Each listener may hold this many
+  // extra connections whose protocol is still unknown. The Kafka server may hold this many whose first request hasn't
   // arrived.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 

@@ -27,8 +27,8 @@ constexpr size_t kReusedFrameBytesMin = 128u << 10;
 // The pool keeps at most this many bytes of unused buffers. That is enough for one fetch response to a follower. It is
 // also enough for the frames that are freed together when the broker evicts recent batches from its cache.
 constexpr size_t kIdleFrameBytesMax = 12u << 20;
-// A frame gets its whole buffer up front if the peer has already sent a frame of similar length. For a frame longer
-// than kUsualFrameBytesMax, the buffer always starts small and grows as the bytes arrive.
+// A frame gets its whole buffer up front if the peer has already sent a frame of similar length. The exception is a
+// frame longer than kUsualFrameBytesMax: its buffer always starts small, and grows as the bytes arrive.
 constexpr size_t kUsualFrameBytesMax = 16u << 20;
 
 absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memory for a frame"); }

@@ -11,7 +11,7 @@
 // the buffer. The caller repeats two steps:
 //
 //   1. Read from the socket into Space(), and let any further bytes go to a scratch buffer.
-//   2. Call Fill with the number of bytes in Space(). Then call Next until the scratch bytes are used up.
+//   2. Call Fill with the number of bytes read into Space(). Then call Next until the scratch bytes are used up.
 //
 // Only one thread may use a FrameReader. The class uses no sockets and no clock.
 #ifndef QUORATE_NET_FRAME_READER_H_
@@ -49,7 +49,7 @@ class FrameReader {
   absl::Span<char> Space();
   // Reports that the caller has read `n` bytes into Space().
   void Fill(size_t n) { arrived_ += n; }
-  // Returns the next whole frame. The frame starts with the bytes received so far, and takes the missing bytes from the
+  // Returns the next whole frame. If the current frame is still incomplete, Next consumes the missing part from the
   // front of `bytes`. Returns nullopt if `bytes` runs out first. Fails with InvalidArgument if the length is negative
   // or above the limit, and with ResourceExhausted if there is no memory. The stream is unusable after either error.
   absl::StatusOr<std::optional<Frame>> Next(absl::string_view* bytes);

@@ -27,12 +27,12 @@ namespace {
 constexpr int kReadsPerTurn = 8;
 // A partly received frame must grow by this much in each FrameStreamOptions::frame_period.
 constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
-// The stream reads input of up to this size even when the request memory budget is full. Such small requests can't use
-// up the memory, because the number of requests in flight is limited.
+// If at most this many bytes wait in the socket, the stream reads them even when the memory budget for requests is
+// full. Such small requests can't use up the memory, because the number of requests in flight is limited.
 constexpr size_t kSmallReadBytes = 4096;
 // A read can run past the end of the current frame, into the next frame. The bytes of the next frame must then be
-// copied to their own buffer. While the peer sends large frames, a read takes at most this many bytes of the next
-// frame.
+// copied to their own buffer. To keep that copy short while the peer sends large frames, a read takes at most this many
+// bytes of the next frame.
 constexpr size_t kNextFrameBytes = 2048;
 // How long a closing connection waits for its last responses to reach the peer, and how often it checks.
 constexpr absl::Duration kHangUpMax = absl::Seconds(1);
@@ -84,8 +84,8 @@ class StreamImpl final : public FrameStream, public ResponseBudget::Holder {
  private:
   // The reason why reading is paused.
   enum class Stop : uint8_t { kNone, kReceiver, kOutput, kBudget, kForGood };
-  // Tracks how fast a partly received frame grows. It holds the stream's byte count at the start of the current
-  // FrameStreamOptions::frame_period, and at the last check.
+  // Tracks how fast a partly received frame grows. It holds two readings of received_bytes(): one from the start of the
+  // current FrameStreamOptions::frame_period, and one from the last check.
   struct FrameProgress {
     uint64_t frame = 0;
     Instant period_ends;

@@ -26,8 +26,8 @@ struct IoThread::Impl {
   // Streams read into the buffer `scratch` before the frame boundaries are known. Only this thread uses the buffer.
   static constexpr size_t kScratchBytes = 64u << 10;
   // TLS needs a larger buffer. A TlsSession returns only whole TLS records, so a read may leave the last part of the
-  // buffer unused. With the extra 32 KiB, a TLS read can return as many bytes as a plain read. The buffer of a large
-  // frame then grows in the same steps with and without TLS.
+  // buffer unused. With the extra 32 KiB, a TLS read can return as many bytes as a plain read. That matters because
+  // FrameReader sizes a large frame's buffer by the bytes that have arrived.
   static constexpr size_t kTlsScratchBytes = kScratchBytes + (32u << 10);
   const std::unique_ptr<char[]> scratch{new char[kTlsScratchBytes]};
 

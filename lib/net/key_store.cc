@@ -287,8 +287,8 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
     }
   }
   // `issuers` holds the certificates that only complete a key's chain. If keytool marked any certificate in a trust
-  // store as trusted, leave `issuers` out, as Java does. The openssl tool never marks certificates, so in a store made
-  // with openssl, `issuers` is trusted too.
+  // store as trusted, leave `issuers` out, as Java does. The openssl tool never marks certificates, so if openssl made
+  // the store, trust the certificates in `issuers` too.
   if (has_marks && !request.wants_keys) return absl::OkStatus();
   for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
   return absl::OkStatus();

@@ -4,9 +4,9 @@
 // needs a descriptor of its own. With a relay, that library gets the local socket, while quorate handles TLS and the
 // connection limits.
 //
-// The relay reads from one side only after the other side has accepted the previous bytes. So each direction buffers
-// the data of at most one read. The relay closes both sockets when either side closes, or when either side accepts no
-// bytes for 30 s.
+// After each read from one side, the relay waits until the other side has accepted those bytes. So each direction
+// buffers the data of at most one read. The relay closes both sockets when either side closes, or when either side
+// accepts no bytes for 30 s.
 //
 // Thread-safe. Close every relay before its IoThread is destroyed.
 #ifndef QUORATE_NET_RELAY_H_

@@ -5,8 +5,8 @@
 // resolved. So a lookup continues after its callers give up, and later callers wait for that same lookup. The result is
 // cached, and callers can use the cached addresses when a later lookup is slow.
 //
-// The resolver can't be interrupted. So each lookup runs on its own thread, and at most kLookupsMax lookups run at
-// once. These threads are never joined, not even at the end of the process.
+// The system's resolver can't be interrupted. So each lookup runs on its own thread, and at most kLookupsMax lookups
+// run at once. These threads are never joined, not even at the end of the process.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_RESOLVER_H_

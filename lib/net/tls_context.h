@@ -64,8 +64,8 @@ class TlsContext {
     absl::Time not_before = {};
     absl::Time not_after = {};
   };
-  // Returns up to two entries. One describes the certificate that expires first in this side's own chain. The other
-  // describes the certificate that expires last in the trust store.
+  // Returns up to two entries. One is for this side's own chain, and describes the certificate that expires first. The
+  // other is for the trust store, and describes the certificate that expires last.
   [[nodiscard]] std::vector<Expiry> Expiries() const;
 
  private:

@@ -103,8 +103,8 @@ void BrokerWatch::Report(controller::BrokerGoneRequest request, Instant refused_
 
 namespace {
 
-// Each broker probes this many other brokers, and is probed by the same number. The controller needs only two reports.
-// So a broker's failure is detected even if two of the four brokers that probe it fail too.
+// Each broker probes this many other brokers, and is probed by the same number. The controller needs reports from only
+// two brokers. So a failure is detected even if two of the four probing brokers have failed too.
 constexpr size_t kProbeTargetsMax = 4;
 // The timeout is short, because the controller that gets the report may hang, too.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
@@ -158,10 +158,10 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   return others;
 }
 
-// `broker` doesn't respond to this node's probes. Returns true if this node needn't report `broker` anyway. That
-// requires two conditions: replica.lag.time.max.ms is short, and probes from `broker` still arrive at this node. In
-// that case `broker` is alive. As in Kafka, `broker` removes unreachable followers from its ISRs after
-// replica.lag.time.max.ms. A broker that hangs or is fully cut off sends no probes, so it is always reported.
+// Called when `broker` doesn't respond to this node's probes. Returns true if this node can skip reporting it. That
+// requires two conditions. First, probes from `broker` still arrive at this node, so `broker` is alive. Second,
+// replica.lag.time.max.ms is short, so `broker` soon removes unreachable followers from its ISRs by itself, as in
+// Kafka. A broker that hangs or is fully cut off sends no probes, so it is always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();

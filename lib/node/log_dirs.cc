@@ -47,8 +47,8 @@ absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::s
 }
 
 // Fails if `path` is a directory of Apache Kafka. The file meta.properties looks the same in Kafka and quorate, so the
-// check searches for two other names that Kafka uses. quorate's own directories can contain those names too. A
-// directory therefore counts as quorate's if it has quorate's election state file or checkpoint file.
+// check searches for two other file names that Kafka uses. A quorate directory can contain those names too. So a
+// directory always passes the check if it has quorate's election state file or checkpoint file.
 absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -215,8 +215,8 @@ absl::Status OpenJournals(const std::vector<journal::JournalOptions>& journals, 
       journal::RoutingJournal::Open(journals, std::move(routing));
   if (!opened.ok()) return opened.status();
   // List the offline directories too, so that the broker registers their ids with the controller. The controller
-  // compares the ids at the broker's next registration. If an id is missing then, the controller treats the restart as
-  // unclean.
+  // compares each registration's ids with those of the broker's previous registration. If an id has disappeared, the
+  // controller treats the restart as unclean.
   for (const journal::UnavailableDirectory& directory : (*opened)->unavailable()) {
     std::erase_if(records->directories, [&](const LogDirs::Directory& other) { return other.path == directory.path; });
     records->directories.push_back({directory.path, directory.id});

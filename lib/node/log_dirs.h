@@ -36,8 +36,8 @@ struct LogDirs {
   std::vector<std::unique_ptr<File>> locks;  // one per directory, except the metadata directory
 };
 
-// Fails unless each available directory is formatted for `cluster` and this node. The error message names the directory
-// and the remedy.
+// Fails if an available directory belongs to a cluster other than `cluster`, or to another node. The error message
+// names the directory and the remedy.
 absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluster, DirectoryId metadata_directory,
                                     FileSystem* files, Clock* clock);
 

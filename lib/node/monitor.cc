@@ -34,8 +34,8 @@ constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
 constexpr absl::Duration kSurveyWait = absl::Seconds(1);
 constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // the timeout of each request in a survey
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(10);
-// How long an HTTP request waits if there is no recent survey. The wait is long enough for a survey that a hanging
-// broker delays. It is also shorter than the ten seconds after which Prometheus and the status page give up.
+// How long an HTTP request waits if there is no recent survey. A survey can finish in this time even if a broker hangs.
+// The wait must stay below ten seconds, because Prometheus and the status page give up after that time.
 constexpr absl::Duration kScrapeWaitMax = absl::Seconds(6);
 constexpr size_t kLagSeriesMax = 2000;
 
@@ -437,8 +437,8 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
 }
 
 // Checks each partition leader that is alone in its ISR. Finds out whether the leader has a damaged log or refuses to
-// lead. To detect a refusal, this function sends ListOffsets, which makes the leader open the partition. Unused
-// partitions should stay closed. So the request includes only partitions for which a running follower holds records.
+// lead. To detect a refusal, this function sends ListOffsets, which makes the leader open the partition. To avoid
+// opening unused partitions, the request includes a partition only if a running follower holds records of it.
 void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
   std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
   for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;

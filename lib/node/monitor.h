@@ -42,8 +42,9 @@ namespace quorate::node {
 // so it also reveals hanging transactions, which no coordinator knows about.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 
-// Adds the disks of the unfenced brokers to `facts`, and marks the brokers that don't respond. Also checks each leader
-// that is alone in its ISR, and adds it to `facts` if it has a damaged log or refuses to lead.
+// Adds the disks of the unfenced brokers to `facts`, and marks the brokers that don't respond. Also checks each
+// partition whose ISR holds only the leader. If that leader has a damaged log or refuses to lead, the partition is
+// added to `facts`.
 void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
 
 struct GroupSurvey {

@@ -39,7 +39,7 @@ class NodeTls {
   // Call LoadListenerTls on `options` first.
   NodeTls(const NodeOptions& options, const NodeDependencies& dependencies);
   ~NodeTls() { Stop(); }
-  // Waits until all key and trust stores that are being loaded have finished loading. A second call does nothing.
+  // Waits for any loading of key stores and trust stores to finish. A second call does nothing.
   void Stop();
 
   void OnImage(const MetadataImage& image);
@@ -49,8 +49,8 @@ class NodeTls {
                     AlterDone done);
 
   // Reloads the stores whose files have changed. A listening port reloads its own stores automatically. This call is
-  // needed for TLS contexts that have no port, and serve only outgoing connections. The call may read files on the
-  // calling thread.
+  // needed for a TLS context that has no port because it serves only outgoing connections. The call may read files on
+  // the calling thread.
   void ReloadChangedFiles() const;
   [[nodiscard]] std::vector<http::CertificateFacts> Certificates() const;
   // Returns Certificates() as read-only broker configs, so that CheckHealth can read them remotely.

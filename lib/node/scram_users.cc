@@ -118,9 +118,9 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
 
 std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
                                                 absl::string_view name) const {
-  // The file records the metadata offset at which it was written. Use the file's users until the node's metadata
-  // reaches that offset. Also stop using them once the node has caught up with the log. After a forced recovery of the
-  // quorum, the log may end before the file's offset.
+  // The file holds the metadata offset at which it was written. Use the file's users until the node's metadata reaches
+  // that offset, or until the node has caught up with the log. The second condition is needed because a forced recovery
+  // of the quorum can leave a log that ends before the file's offset.
   const bool is_behind = stored_ != nullptr && !caught_up_.load() &&
                          (!HasFirstBatch(image) || image.provenance().end < stored_->provenance().end);
   const MetadataImage& source = is_behind ? *stored_ : image;

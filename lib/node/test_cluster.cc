@@ -305,7 +305,7 @@ class Cluster final : public TestCluster {
   absl::Status CheckRunning(int id);
   absl::Status SetIsolated(int id, bool isolated);
   ReachableImages Reachable();
-  // The number of nodes besides `except` that can still vote.
+  // Counts the nodes that can still vote, leaving out the node with the id `except`.
   int CountVoters(bool reachable_only, int except);
   // Calls the function `problem` repeatedly until it returns an empty string. Fails after start_timeout.
   absl::Status Await(absl::FunctionRef<std::string()> problem) const;

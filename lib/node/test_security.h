@@ -2,7 +2,7 @@
 //
 // The certificates, accounts and client files of a secured TestCluster. The nodes authenticate as the super user
 // "node", and clients as the super user "admin". With SASL, both users log in with the PLAIN mechanism. Unlike SCRAM,
-// PLAIN works before the cluster has any metadata. Without SASL, their TLS certificates identify them.
+// PLAIN works before the cluster has any metadata. Without SASL, both users authenticate with TLS certificates.
 //
 // Thread-safe once Open has returned.
 #ifndef QUORATE_NODE_TEST_SECURITY_H_

@@ -10,10 +10,10 @@
 // A host name's addresses are tried in turn (AddressRounds), and a slow DNS lookup may span several attempts
 // (lib/net/resolver.h). The peer is unreachable only when all addresses have failed.
 //
-// A peer's address can change. For example, a quorum may restart at new addresses. Its log then has the old addresses,
-// while its bootstrap servers have the new addresses. The link to a peer's old address fails, but the link to a
-// bootstrap server reaches the same peer. The failing link then borrows the working link's stream. This is called a
-// "detour".
+// A peer's address can change. For example, a quorum may restart at new addresses. The metadata log then still names
+// the old addresses, while the configured bootstrap servers name the new ones. The link to a peer's old address fails,
+// but the link to a bootstrap server reaches the same peer. The failing link then borrows the working link's stream.
+// This is called a "detour".
 //
 // Over gRPC, each attempt makes a new channel, so that the attempt doesn't inherit gRPC's own backoff. The old channel
 // is destroyed on the dialer's thread, because gRPC's threads must not destroy it (lib/transport/grpc_channel.h). When

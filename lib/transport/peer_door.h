@@ -35,7 +35,7 @@ class PeerDoor {
 
   // -- For the streams --
   // Returns the hub that serves this hello, or null if none is running. If no hub belongs to the hello's cluster, an
-  // arbitrary hub is returned. That hub then refuses the stream with an error that says that the cluster ids differ.
+  // arbitrary hub is returned. That hub then refuses the stream, and reports that the cluster ids differ.
   [[nodiscard]] std::shared_ptr<PeerHub> HubFor(const Hello& hello) const;
   // Passes ownership of the stream to the caller. Returns null if PeerDoor doesn't own the stream.
   std::shared_ptr<InboundStream> Release(InboundStream* stream);

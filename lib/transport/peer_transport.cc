@@ -1,6 +1,6 @@
-// The Transport that applications see. It delegates to a PeerHub. The hub must not own the StreamOpeners, so this class
-// owns them. The reason is that the hub may be destroyed on an opener's thread, when a stream drops the last reference
-// to the hub. An opener can't be destroyed on its own thread.
+// The Transport that applications see. It delegates to a PeerHub. This class also owns the StreamOpeners, because an
+// opener must not be destroyed on its own thread. If the hub owned them, that could happen: a stream that runs on an
+// opener's thread may drop the last reference to the hub.
 #include <memory>
 #include <utility>
 

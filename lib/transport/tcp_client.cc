@@ -13,9 +13,9 @@
 namespace quorate::transport {
 namespace {
 
-// The client pings after 1 to 2 s of silence, and closes the connection after 2 more seconds of silence. The client
-// counts liveness checks instead of measuring elapsed time. If the client measured elapsed time, it would mistake a
-// pause of its own process for a silent server.
+// The client pings when the server has been silent for 1 to 2 s, and closes the connection after 2 more seconds of
+// silence. The client counts liveness checks instead of measuring elapsed time. If the client measured elapsed time, it
+// would mistake a pause of its own process for a silent server.
 constexpr absl::Duration kLivenessInterval = absl::Seconds(1);
 constexpr int kSilentChecksUntilPing = 1;
 constexpr int kSilentChecksUntilClose = 3;

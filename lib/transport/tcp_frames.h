@@ -56,7 +56,7 @@ enum class FrameType : uint8_t {
 
 inline constexpr size_t kMethodBytesMax = 1024;
 // The maximum frame size before the login is accepted. On a connection for Raft messages (TcpPurpose::kPeer), this
-// limit applies until the first kMessage, the hello, is accepted too.
+// limit stays in effect after the login, until the server has accepted the hello (the first kMessage).
 inline constexpr size_t kEarlyFrameBytesMax = 16u << 10;
 constexpr size_t FrameBytesMax(TcpPurpose purpose) {
   constexpr size_t kHeaderBytesMax = 16;

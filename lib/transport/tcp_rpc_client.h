@@ -15,9 +15,9 @@ namespace quorate::transport {
 
 // The client uses `security` for its connections, and ignores `options.tls`. `fallback` is a client for another
 // protocol, such as gRPC, and may be null. The fallback must be as secure as `security`.
-// If a server declines the TCP protocol, the client sends that server's calls through `fallback`. Resending is safe,
-// because that server has received none of those calls. TCP is tried again when the fallback loses its connection, or
-// after a minute.
+// If a server declines the TCP protocol, the client sends that server's calls through `fallback`. That includes the
+// calls that were waiting for the TCP connection, because the server has received none of them. TCP is tried again when
+// the fallback loses its connection, or after a minute.
 absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOptions& options, DialSecurity security,
                                                            std::unique_ptr<RpcClient> fallback);
 

@@ -102,7 +102,7 @@ absl::Status TcpServer::Session::Handle(FrameType type, net::Frame body, net::Bu
     if (stream().unsent_bytes() == 0) stream().Send(EncodeFrame(FrameType::kPong));
     return absl::OkStatus();
   }
-  // Only login frames are valid from here on. Limit their size and the backlog of unsent responses. The limits also
+  // Any other frame must be a login frame. Limit its size, and also the backlog of unsent responses. The limits also
   // apply when an accepted client renews its login.
   if (body.bytes.size() > kEarlyFrameBytesMax || stream().unsent_bytes() > kLoginBacklogBytesMax)
     return UnexpectedFrame();
