@@ -74,7 +74,7 @@ absl::StatusOr<std::unique_ptr<Brokers>> Brokers::Make(BrokerOptions options) {
   std::unique_ptr<Brokers> brokers(new Brokers(std::move(options)));
   const int nodes = brokers->options_.nodes;
   std::string folder = absl::StrCat(brokers->options_.folder, "/quorate-data-XXXXXX");
-  if (::mkdtemp(folder.data()) == nullptr) return absl::ErrnoToStatus(errno, "no folder for data can be made");
+  if (::mkdtemp(folder.data()) == nullptr) return absl::ErrnoToStatus(errno, "can't create the data folder");
   brokers->folder_ = folder;
   CleanUpFolder(folder);
   const int ports = (brokers->options_.tls ? 3 : 2) * nodes;

@@ -21,8 +21,8 @@ namespace quorate::bench {
 namespace {
 
 constexpr int kPatienceSeconds = 60;
-// Each read has room for more than a whole TLS record. Otherwise OpenSSL would keep the rest of the record in its own
-// buffer, where poll() can't see it.
+// The minimum free space in the input buffer before a read. It must hold a whole TLS record. With less space, OpenSSL
+// would keep the rest of the record in its own buffer, where poll() can't see it.
 constexpr size_t kSpareInputBytes = 64 << 10;
 
 absl::Status SocketError(absl::string_view what) {

@@ -62,8 +62,8 @@ class Trouble {
   absl::Status status_;  // guarded by mutex_
 };
 
-// The writer numbers its records in one sequence across all keys. For each key, this class stores two such numbers: the
-// last acknowledged record and the last tombstone sent. -1 means that there is no such record.
+// The writer numbers its records in one sequence across all keys. For each key, this class stores the number of the
+// last acknowledged record and the number of the last tombstone sent. Both numbers start at -1.
 class Keys {
  public:
   explicit Keys(int count) : acknowledged_(static_cast<size_t>(count)), deletions_(static_cast<size_t>(count)) {
@@ -186,13 +186,14 @@ absl::Status ReadWhole(const std::string& servers, const CompactedLoad& load, co
     size_t key = 0;
     int64_t number = -1, at = 0;
     if (message->key() == nullptr || !absl::SimpleAtoi(*message->key(), &key) || key >= found.size()) {
-      return absl::DataLossError("a key that nobody wrote");
+      return absl::DataLossError("the topic has a key that the producer never wrote");
     }
     found[key] = Parse(*message, &number, &at) ? number : -1;
   }
   for (size_t key = 0; key < found.size(); ++key) {
     if ((found[key] >= 0 ? found[key] : keys.deletion(key)) >= before[key]) continue;
-    return absl::DataLossError(absl::StrCat("key ", key, " has ", found[key], " instead of ", before[key]));
+    return absl::DataLossError(
+        absl::StrCat("key ", key, " has record number ", found[key], " instead of ", before[key]));
   }
   return absl::OkStatus();
 }

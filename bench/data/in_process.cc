@@ -1,9 +1,11 @@
 // in_process: compares quorate's Producer and Consumer with librdkafka, on a node in this process.
 //
 // The benchmark has several rounds. In each round, the clients run one after another. The table shows each client's
-// median. CPU time is measured for the whole process, so it includes the broker's work. Memory is the growth of the
-// resident set while a client's buffer fills. A producer fills its buffer by writing to a partition that has no leader.
-// A consumer fills its buffer by prefetching without being polled.
+// median number of records per CPU second. CPU time is measured for the whole process, so it includes the broker's
+// work.
+//
+// The memory figure is the growth of the resident set while a client's buffer fills. A producer fills its buffer by
+// writing to a partition that has no leader. A consumer fills its buffer by prefetching without being polled.
 #include <librdkafka/rdkafkacpp.h>
 #include <malloc.h>
 #include <unistd.h>

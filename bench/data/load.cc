@@ -260,7 +260,8 @@ absl::StatusOr<uint64_t> Consume(const Destination& from, const std::atomic<bool
       }
     }
     if (is_at_end) return bytes;
-    if (now - progress_at > kSilenceMaxNanos) return absl::DeadlineExceededError("fetches bring no records");
+    if (now - progress_at > kSilenceMaxNanos)
+      return absl::DeadlineExceededError("no fetch has returned records for a minute");
   }
 }
 

@@ -56,7 +56,9 @@ struct Traffic {
   double seconds = 0;
   Histogram latency = {};
   std::vector<Interval> timeline = {};
-  int reconnects = 0;  // one for each error; the outage is added to the next acknowledged request's latency
+  // The producers reconnect after each error. The time lost counts towards the latency of the next acknowledged
+  // request.
+  int reconnects = 0;
 
   void Record(int64_t at_nanos, uint64_t more_bytes, int64_t latency_nanos);
 };
@@ -64,7 +66,7 @@ struct Traffic {
 // Writes with acks=-1.
 absl::StatusOr<Traffic> Produce(const Destination& to, const Load& load);
 
-// Reads all partitions from node 1, beginning at offset 0, with the fetch sizes of Kafka's consumer. Stops once
+// Reads all partitions from node 1, beginning at offset 0. Uses the default fetch sizes of Kafka's consumer. Stops once
 // `is_complete` is set and every partition has been read to its end. Returns the number of bytes read.
 absl::StatusOr<uint64_t> Consume(const Destination& from, const std::atomic<bool>& is_complete,
                                  const OnBatch& on_batch = nullptr);

@@ -345,7 +345,7 @@ absl::StatusOr<std::vector<Row>> SelectRows(const Flags& flags) {
     }
     if (!is_used)
       return absl::InvalidArgumentError(
-          absl::StrCat("no row '", choice, "' has one of these systems; see --list. Kafka and its tools need --kafka"));
+          absl::StrCat("'", choice, "' matches no row for the chosen systems; see --list. Kafka's rows need --kafka"));
   }
   std::vector<Row> rows;
   for (size_t i = 0; i < all.size(); ++i) {
@@ -408,9 +408,9 @@ int Main(int argc, char** argv) {
   parser.Add("--list", &flags.list, "print the rows and their systems");
   parser
       .Add("--seconds", &flags.seconds,
-           "duration of a sustained row; others are shorter. Default: 30, or longer until quorate has stored 4 GiB")
+           "duration of a sustained load (default: 30, extended for quorate until 4 GiB are written)")
       .Range(0.1, 86'400.0);
-  parser.Add("--warm-up", &flags.warm_up, "Kafka's longest warm-up in seconds, even if the JIT compiler is still busy")
+  parser.Add("--warm-up", &flags.warm_up, "time limit, in seconds, for warming up Kafka's JIT compiler")
       .Range(0.0, 3600.0);
   parser.Add("--set", &flags.settings, "KEY=VALUE for quorate's configuration");
   parser.Add("--gigabytes", &flags.gigabytes, "disk space for a row's topics; each journal takes another 1 GiB")

@@ -30,7 +30,7 @@ struct Measurement {
 
 struct Extent {
   absl::Duration time;
-  uint64_t bytes_min = 0;   // a sustained load runs past `time` to write at least this much
+  uint64_t bytes_min = 0;   // a sustained load runs longer than `time` if it hasn't yet written this much
   uint64_t disk_bytes = 0;  // the most disk space that a topic may use
 };
 
@@ -40,8 +40,8 @@ struct Extent {
 // first figure is the throughput in MB/s.
 Measurement DescribeWrites(const System& system, const Traffic& traffic, const Resources& before);
 
-// Runs a set of workloads in rounds, until the JIT compiler of Kafka's JVM is nearly idle. No round begins after
-// `time_max`.
+// Runs a set of workloads in rounds, until the JIT compiler of Kafka's JVM is nearly idle. No new round begins once
+// `time_max` has passed.
 absl::Status WarmUp(System& system, absl::Duration time_max, bool tls);
 
 absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent, int partitions, size_t batch_bytes,

@@ -1,9 +1,12 @@
 // Compares the CPU cost of several configurations ("variants") of one broker. The costs differ by only 1 or 2 %.
 //
-// Three kinds of noise are larger than that difference. First, the machine's speed drifts. All variants therefore stay
-// running and take turns at short bursts of load, in the order A, B, B, A. Second, the cost of waking a thread depends
-// on the cores involved, so all processes share one core. Third, two processes of the same program differ in memory
-// layout, and thus in speed. Each round therefore starts new processes, and yields one sample of the cost ratio.
+// Three kinds of noise are larger than that difference:
+//
+// 1. The machine's speed drifts. All variants therefore run side by side, and receive short bursts of load in turn, in
+//    the order A, B, B, A.
+// 2. The cost of waking a thread depends on the cores involved. All processes therefore share one core.
+// 3. Two processes of the same program differ in memory layout, and thus in speed. The measurement therefore has many
+//    rounds, each with new processes. A round yields one sample of the cost ratio.
 #include <sched.h>
 
 #include <algorithm>
@@ -105,8 +108,9 @@ absl::Status RunRound(const BrokerOptions& plain, const std::vector<Variant>& va
   return absl::OkStatus();
 }
 
-// Returns the index i at which the median's 95 % confidence interval begins in the sorted samples (sign test). The
-// interval ends at index `count` - 1 - i. With fewer than six samples, even the full range gives less than 95 %.
+// Finds the 95 % confidence interval for the median of `count` sorted samples, using the sign test. If the result is i,
+// the interval runs from index i to index `count` - 1 - i. With fewer than six samples, 95 % confidence is
+// unattainable.
 size_t ConfidenceIndex(size_t count) {
   double exactly = std::pow(0.5, count), at_most = exactly;
   for (size_t index = 0;; ++index) {
@@ -132,7 +136,7 @@ absl::StatusOr<Measurement> CompareVariants(const BrokerOptions& plain, const st
     if (absl::Status ran = RunRound(plain, variants, costs); !ran.ok()) return ran;
   }
   Measurement result;
-  if (rounds < 6) result.notes = {"a confidence of 95 % needs at least 6 seconds"};
+  if (rounds < 6) result.notes = {"for 95 % confidence, --seconds must be at least 6"};
   for (size_t i = 0; i < variants.size(); ++i) {
     result.figures.push_back({variants[i].key + "_us", "CPU per request with " + variants[i].label + ", us",
                               Percentile(Sorted(costs[i]), 50)});
@@ -225,7 +229,7 @@ absl::StatusOr<Measurement> CostOfMetrics(const BrokerOptions& plain, absl::Dura
                            absl::Seconds(10))
             .value_or("");
     if (absl::StrContains(response, "quorate_request_bytes_total")) return absl::OkStatus();
-    return absl::InternalError("a scrape brought no metrics: " + response.substr(0, 200));
+    return absl::InternalError("a scrape returned no metrics: " + response.substr(0, 200));
   };
   return CompareVariants(plain,
                          {{"off", "no listener"},

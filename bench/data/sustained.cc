@@ -81,7 +81,7 @@ Measurement DescribeWrites(const System& system, const Traffic& traffic, const R
     result.notes.push_back(absl::StrCat("the producers reconnected after ", traffic.reconnects, " errors"));
   }
   if (used.compiler_seconds > kWarmCompilerShare * used.cpu_seconds) {
-    result.notes.push_back(absl::StrFormat("Java compiled for %.1f s beside %.1f s of work; raise --warm-up",
+    result.notes.push_back(absl::StrFormat("JIT compilation took %.1f CPU seconds, other work %.1f; raise --warm-up",
                                            used.compiler_seconds, used.cpu_seconds));
   }
   return result;
@@ -94,7 +94,7 @@ absl::Status WarmUp(System& system, absl::Duration time_max, bool tls) {
     if (absl::Status ran = WarmUpRound(system, std::min(time_max / 8, absl::Seconds(1)), tls); !ran.ok()) return ran;
     const Resources now = system.Used();
     const Resources round = now - std::exchange(before, now);
-    absl::FPrintF(stderr, "  Java compiled for %.1f s beside %.1f s of work\n", round.compiler_seconds,
+    absl::FPrintF(stderr, "  JIT compilation took %.1f CPU seconds, other work %.1f\n", round.compiler_seconds,
                   round.cpu_seconds);
     if (round.compiler_seconds < kWarmCompilerShare * round.cpu_seconds) break;
   }
@@ -122,7 +122,7 @@ absl::StatusOr<Measurement> SustainedWrites(System& system, const Extent& extent
                 traffic->seconds, client_cores);
   Measurement result = DescribeWrites(system, *traffic, before);
   if (traffic->bytes >= load.bytes_max) {
-    result.notes.push_back(absl::StrFormat("--gigabytes ended it after %.1f s", traffic->seconds));
+    result.notes.push_back(absl::StrFormat("the load reached the --gigabytes limit after %.1f s", traffic->seconds));
   }
   return result;
 }
@@ -140,8 +140,8 @@ absl::StatusOr<Measurement> OneRecordAtATime(System& system, const Extent& exten
 }
 
 absl::StatusOr<Measurement> CatchUp(System& system, const Extent& extent, bool cold) {
-  // Each of the two reads gets its own topic. A broker may remember which data it has already verified, so a second
-  // read of the same topic could be cheaper.
+  // The consumer reads a backlog twice: first alone, then while a producer writes. Each read gets its own topic. A
+  // broker may remember which data it has already verified, so a second read of the same topic could be cheaper.
   const auto bytes = std::min(static_cast<uint64_t>(absl::ToDoubleSeconds(extent.time) * 100e6), extent.disk_bytes / 4);
   Destination backlogs[2];
   for (Destination& backlog : backlogs) {

@@ -130,7 +130,8 @@ absl::StatusOr<System> System::StartFloor(const std::string& folder, int nodes) 
         testing::Process::Start({"/proc/self/exe", "--directory", folder, "--serve-floor", ports}, "/dev/null");
     const auto is_decided = [&] { return !process->running() || KafkaClient::Connect(port).ok(); };
     if (process == nullptr || !testing::WaitUntil(is_decided, kWaitMax) || !process->running()) {
-      return absl::UnavailableError(absl::StrCat("the floor doesn't start; --serve-floor ", ports, " shows why"));
+      return absl::UnavailableError(
+          absl::StrCat("the floor server didn't start; to see why, run with --serve-floor ", ports));
     }
     system.floors_.push_back(process);
     system.pids_.push_back(process->pid());

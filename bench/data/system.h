@@ -25,8 +25,8 @@ struct Resources {
   double compiler_seconds = 0;  // CPU time of the compiler threads of a Java virtual machine
   double written_bytes = 0;     // write_bytes in /proc/PID/io
   double read_bytes = 0;        // read_bytes in /proc/PID/io: reads that missed the page cache
-  // Bytes that the block device has written for the whole machine, plus the dirty pages that it has yet to write. The
-  // value is 0 if the device is unknown.
+  // Bytes that any process has written to the data folder's block device, plus the bytes in the machine's dirty pages.
+  // The value is 0 if the device is unknown.
   double device_bytes = 0;
 
   Resources operator-(const Resources& before) const;
@@ -45,7 +45,7 @@ class System {
  public:
   static absl::StatusOr<System> Start(BrokerOptions options);
   static absl::StatusOr<System> StartFloor(const std::string& folder, int nodes);
-  // Returns a copy that shares this system's processes, and adds this setting to the topics that it creates.
+  // Returns a copy that shares this system's processes. Topics created through the copy get the given setting.
   [[nodiscard]] System WithTopicConfig(const std::string& key, const std::string& value) const;
 
   [[nodiscard]] int nodes() const { return static_cast<int>(pids_.size()); }

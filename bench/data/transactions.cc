@@ -84,7 +84,7 @@ absl::Status CreateTopic(const std::string& servers, const std::string& name, in
     if (count > 0) problem = rd_kafka_topic_result_error_string(topics[0]);
   }
   absl::Status status =
-      problem == nullptr ? absl::OkStatus() : absl::UnavailableError(absl::StrCat("no topic is created: ", problem));
+      problem == nullptr ? absl::OkStatus() : absl::UnavailableError(absl::StrCat("can't create the topic: ", problem));
   rd_kafka_event_destroy(event);
   rd_kafka_queue_destroy(queue);
   rd_kafka_NewTopic_destroy(topic);

@@ -155,8 +155,10 @@ class Measurement {
 
   const LastingOptions& options_;
   Results* const results_;
-  Table table_{
-      "lasting", "Trouble that stays; virtual time, but for the reads", {"trouble", "what is counted", "figure"}, {}};
+  Table table_{"lasting",
+               "Persistent faults; only the rows with reads use real time",
+               {"trouble", "what is counted", "figure"},
+               {}};
 };
 
 }  // namespace

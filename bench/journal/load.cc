@@ -205,7 +205,8 @@ absl::StatusOr<absl::Duration> StartAfterKill(const std::string& directory, uint
   if (child == 0) AppendAndDie(directory, bytes);
   int status = 0;
   ::waitpid(child, &status, 0);
-  if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) return absl::InternalError("the load before the start failed");
+  if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
+    return absl::InternalError("the child process failed to fill the journal");
   if (cold) {
     if (absl::Status forgotten = ForgetCached(directory); !forgotten.ok()) return forgotten;
   }

@@ -52,10 +52,11 @@ class Folder {
 };
 
 absl::Status Appends(const Flags& flags, Results* results) {
-  Table table{"appends",
-              absl::StrFormat("Appends to %d partitions, %d at a time", flags.partitions, flags.in_flight),
-              {"batch", "MB/s", "MB per CPU s", "without the load", "appends per flush", "p50 ms", "p99 ms"},
-              {}};
+  Table table{
+      "appends",
+      absl::StrFormat("Appends to %d partitions, %d at a time", flags.partitions, flags.in_flight),
+      {"batch", "MB/s", "MB per CPU s", "same, journal's threads only", "appends per flush", "p50 ms", "p99 ms"},
+      {}};
   for (const journal::FlushMode flush : {journal::FlushMode::kJournal, journal::FlushMode::kNone}) {
     for (const size_t batch : flags.batches) {
       const Folder folder(flags.directory);
@@ -105,11 +106,10 @@ absl::Status Compacted(const Flags& flags, Results* results) {
 }
 
 absl::Status Starts(const Flags& flags, Results* results) {
-  Table table{
-      "start",
-      absl::StrFormat("Journal::Open after a process was killed that had just written %d MB", flags.restart_megabytes),
-      {"", "ms"},
-      {}};
+  Table table{"start",
+              absl::StrFormat("Journal::Open after a process wrote %d MB and was killed", flags.restart_megabytes),
+              {"", "ms"},
+              {}};
   for (const bool cold : {false, true}) {
     const Folder folder(flags.directory);
     const absl::StatusOr<absl::Duration> took =

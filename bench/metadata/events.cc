@@ -83,7 +83,7 @@ class Brokers {
         if (const auto beat = Beat(id); !beat.ok()) return beat.status();
       }
     }
-    return absl::InternalError(absl::StrCat("broker ", leaves, " may not stop"));
+    return absl::InternalError(absl::StrCat("broker ", leaves, " never got permission to shut down"));
   }
 
   // Each leader sends AlterPartition requests that add all missing replicas back to the ISRs.

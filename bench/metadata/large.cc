@@ -135,8 +135,8 @@ class LargeCluster {
     return took;
   }
 
-  // Restarts the broker that LoseBroker killed, and waits until it is back in the ISRs of a sample of the topics.
-  // Describing all topics would take a good part of the measured time.
+  // Restarts the broker that LoseBroker killed, and waits until it is back in the ISRs. Only a sample of the topics is
+  // checked, because describing all topics would take a good part of the measured time.
   absl::StatusOr<Took> Rejoin() {
     return Measured([&]() -> absl::Status {
       if (absl::Status started = Start(victim_); !started.ok()) return started;
@@ -197,9 +197,9 @@ class LargeCluster {
     return written;
   }
 
-  // Waits until all replicas are in sync in a sample of the topics. The sample has `width` out of every `stride`
-  // topics. The check begins with the second-newest topic, which is the last to get back in sync. The newest topic has
-  // records, and so gets back in sync earlier.
+  // Checks `width` out of every `stride` topics, and waits until all their replicas are in sync. The check begins with
+  // the second-newest topic, which is the last to get back in sync. The newest topic gets back in sync earlier, because
+  // LoseBroker has written records to it.
   absl::Status WaitUntilInSync(int stride, int width) const {
     const auto admin = Admin({1, 2, 3});
     if (!admin.ok()) return admin.status();
@@ -275,13 +275,13 @@ absl::Status Run(const std::string& program, const std::string& folder, int part
   };
   if (absl::Status s = note("created", cluster.Create(partitions)); !s.ok()) return s;
   if (used) {
-    if (absl::Status s = note("each takes a record", cluster.UseAll()); !s.ok()) return s;
+    if (absl::Status s = note("a record is written to each partition", cluster.UseAll()); !s.ok()) return s;
   }
-  if (absl::Status s = note("a broker dies: led by others", cluster.LoseBroker()); !s.ok()) return s;
+  if (absl::Status s = note("a broker dies: new leaders elected", cluster.LoseBroker()); !s.ok()) return s;
   if (used) {
-    if (absl::Status s = note("each takes a record without it", cluster.UseAll()); !s.ok()) return s;
+    if (absl::Status s = note("the same writes while the broker is down", cluster.UseAll()); !s.ok()) return s;
   }
-  if (absl::Status s = note("it is started: in sync again", cluster.Rejoin()); !s.ok()) return s;
+  if (absl::Status s = note("the broker restarts: in sync again", cluster.Rejoin()); !s.ok()) return s;
   if (absl::Status s = cluster.Recover(); !s.ok()) return s;
   if (absl::Status s = note("all are killed: serving again", cluster.Restart()); !s.ok()) return s;
   if (absl::Status s = cluster.Recover(); !s.ok()) return s;

@@ -80,7 +80,7 @@ absl::Status Model::Follow() {
     follower_ = std::move(builder).Build({end, kEpoch}).image;
   }
   if (follower_->digest() == controller_.uncommitted()->digest()) return absl::OkStatus();
-  return absl::InternalError("the follower has another state than the controller");
+  return absl::InternalError("the follower's state differs from the controller's");
 }
 
 }  // namespace quorate::bench

@@ -47,7 +47,8 @@ class Turn {
   const absl::Duration begin_;
 };
 
-// A contiguous part of the log. Its buffers are reserved in advance, so that no reallocation adds to a measured turn.
+// A contiguous part of the log. Its buffers are reserved in advance, so that the measured time includes no
+// reallocation.
 struct Chunk {
   std::string bytes;
   std::vector<size_t> sizes;  // the size of each record
@@ -74,7 +75,7 @@ class Model {
       context.from = *decision->next;
     }
   }
-  // Selects the broker whose failover EventCost::led measures.
+  // Starts watching the failover of `broker`. Once the broker leads no partition, Tick sets EventCost::led.
   void WatchLeaderships(NodeId broker) { watched_ = broker; }
   // Runs the controller's timed work that is due, one turn at a time.
   absl::Status Tick();
