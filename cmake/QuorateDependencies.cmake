@@ -1,8 +1,15 @@
 # Finds the libraries that quorate links. Both quorate's own build and the installed CMake package use this file.
 #
-# The dependencies come in four levels, and each level also needs the previous level. The levels and their targets are
-# `core` (raft, quorum, testing), `tcp` (tcp, member), `grpc` (grpc, service) and `node` (the rest). If the application
-# has already defined a dependency's target, that target is used unchanged. No imported target is made GLOBAL.
+# The dependencies come in four levels, and each level also needs the previous level:
+#
+#   level    needed by quorate's targets
+#   core     raft, quorum, testing
+#   tcp      tcp, member
+#   grpc     grpc, service
+#   node     all others
+#
+# If the application has already defined a dependency's target, that target is used unchanged. No imported target is
+# made GLOBAL.
 
 # Defines the target PkgConfig::NAME through pkg-config. If there is no .pc file, searches for `library` and `header`
 # instead. With the extra argument OR_HEADER_ONLY, finding the header is enough.
@@ -54,8 +61,8 @@ function(quorate_find_dependencies level result)
       list(APPEND missing OpenSSL)
     endif()
     quorate_find_library(LIBRE2 re2 re2 re2/re2.h)
-    # Prefer Protobuf's own CMake package to CMake's FindProtobuf module. gRPC's package loads Protobuf's package, whose
-    # targets would clash with the module's targets.
+    # Try Protobuf's own CMake package first, because gRPC loads that package anyway. CMake's FindProtobuf module would
+    # define targets with the same names, and the two sets would clash.
     if(NOT TARGET protobuf::libprotobuf)
       find_package(Protobuf CONFIG QUIET)
     endif()

@@ -1,6 +1,6 @@
-# Builds modules ("rooms") of lib/ a second time, for the simulator. This build enables the hooks of
-# lib/base/simulation.h: QUORATE_MARK, QUORATE_BUGGIFY and the seeded bugs. The patches in tests/mutants put those bugs
-# into a copy of the sources. No program links both builds of a module.
+# Compiles modules of lib/ (called "rooms" here) a second time, for the simulator. The second build enables the hooks in
+# lib/base/simulation.h, such as QUORATE_MARK and QUORATE_BUGGIFY. It also contains seeded bugs: deliberate bugs that
+# the patches in tests/mutants put into a copy of the sources. No program links both builds of a module.
 #
 #   quorate_simulated(quorate_journal_simulated ROOMS journal DEPENDS quorate::base quorate::wire)
 #

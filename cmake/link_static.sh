@@ -21,6 +21,6 @@ for word in "$@"; do
     *) command+=("$word") ;;
   esac
 done
-# The order of static archives matters, and the command's order only suits shared libraries. --start-group makes the
-# linker search the archives repeatedly, so that any order works.
+# Unlike shared libraries, static archives must be listed in dependency order, and the command may not have that order.
+# --start-group makes the linker search the archives repeatedly, so that any order works.
 exec "${command[0]}" -Wl,--start-group "${command[@]:1}" -Wl,--end-group

@@ -28,7 +28,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A TLS certificate expires soon, or has expired
-          description: Run quorate health for the node and the date.
+          description: Run quorate health to see the affected node and the expiry date.
       - alert: QuorateDiskFillsUp
         expr: predict_linear(quorate_disk_free_bytes[2h], 6 * 3600) < quorate_disk_reserve_bytes
         for: 30m
@@ -40,7 +40,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has corrupt records that it couldn't copy again"
+          summary: "{{ $labels.instance }} has corrupt records that it couldn't restore from another replica"
       - alert: QuorateFrequentElections
         expr: max by (job) (increase(quorate_quorum_leader_changes_total[15m])) > 5
         labels: {severity: warning}
