@@ -44,7 +44,8 @@ class Store : public q::StateMachine {
         result.clear();
         values_.erase(words[1]);
       } else {
-        result = "unknown operation";  // an error from Apply would let one bad client halt every member
+        // Don't return an error here. An error from Apply halts every member, so one bad record would stop the service.
+        result = "unknown operation";
       }
       if (record.result != nullptr) *record.result = std::move(result);
     }
@@ -72,8 +73,8 @@ class Store : public q::StateMachine {
   }
 
  private:
-  using Values =
-      std::map<std::string, std::shared_ptr<const std::string>>;  // ordered: all members write the same bytes
+  // The map is ordered, so that all members write identical snapshots.
+  using Values = std::map<std::string, std::shared_ptr<const std::string>>;
 
   class Snapshot : public q::SnapshotSource {
    public:
@@ -95,8 +96,8 @@ class Store : public q::StateMachine {
 
 class Server {
  public:
-  // Starts a new quorum if `others` is empty. Otherwise this member joins the quorum of `others`. It remains an
-  // observer until AddVoter makes it a voter.
+  // Starts a new quorum if `others` is empty. Otherwise `others` lists the addresses of an existing quorum. This member
+  // then joins that quorum, and remains an observer until AddVoter makes it a voter.
   absl::Status Start(q::NodeId id, const std::string& directory, const q::Endpoint& address,
                      const std::vector<q::Endpoint>& others) {
     const uint64_t high = q::SystemRandom()->Next();
