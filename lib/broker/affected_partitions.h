@@ -10,9 +10,9 @@
 // topics come next. Partitions that are shared with a broker that joined or left are scanned last. A partition may be
 // found more than once.
 //
-// If this node hasn't used a topic (see IsUsed), the scan skips the topic's partitions, which takes a few nanoseconds
-// each. The scan still reports such a partition in two cases. Either the partition must be opened at once (see
-// MayBeDormant), or this node leads the partition and must add a broker to its ISR.
+// If this node hasn't used a topic (see IsUsed), the scan normally skips the topic's partitions. Skipping a partition
+// takes a few nanoseconds. The scan still reports such a partition in two cases. Either the partition must be opened at
+// once (see MayBeDormant), or this node leads the partition and must add a broker to its ISR.
 //
 // Any thread may call Add and empty(). Only one thread at a time may call Take.
 #ifndef QUORATE_BROKER_AFFECTED_PARTITIONS_H_

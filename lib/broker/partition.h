@@ -85,8 +85,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void Assign(const PartitionInfo& partition, std::vector<partition::Peer> peers);
   void SetMinInsyncReplicas(int32_t min);
   void SetCompacted(bool compacted);
-  // The replication throttles that apply to this replica, in bytes per second, or partition::kUnthrottled. A new
-  // rate takes effect with a follower's next fetch response, or after Throttle::kWaitMax.
+  // Sets this replica's replication throttles. Each rate is in bytes per second, or is partition::kUnthrottled. A fetch
+  // that is already waiting for the throttle notices a new rate within Throttle::kWaitMax.
   void SetThrottles(const partition::Settings& settings) {
     leader_rate_ = settings.leader_throttle.RateOf(id_.partition);
     follower_rate_ = settings.follower_throttle.RateOf(id_.partition);

@@ -114,7 +114,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
 
   // The result of a lookup. An unknown partition gives UNKNOWN_TOPIC_OR_PARTITION, and an unknown topic id gives
   // UNKNOWN_TOPIC_ID. If neither `error` nor `partition` is set, the partition exists, but this broker can't serve it
-  // at present. Usually only other brokers have a replica.
+  // at present. The usual reason is that this broker has no replica of the partition.
   struct LookupResult {
     wire::ErrorCode error = wire::kNone;
     std::shared_ptr<Partition> partition = nullptr;

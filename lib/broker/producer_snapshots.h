@@ -26,9 +26,9 @@ class ProducerSnapshots {
 
   void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
-  // Saves the state if it has changed since the newest snapshot. Otherwise the state would have to be rebuilt from the
-  // batches after that snapshot, and those batches may be deleted. So call Flush before the log start offset advances.
-  // Also call it before the replica closes, because retention still runs on a closed log.
+  // Saves the producer state if there are producers and the log has grown since the newest snapshot. Call Flush before
+  // the log start offset advances, because the state can't be rebuilt from deleted batches. Also call it before the
+  // replica closes, because retention still runs on a closed log.
   void Flush(const partition::Replica& replica);
 
  private:

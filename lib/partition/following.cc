@@ -189,8 +189,8 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   const Offset end = std::min(response.batches.back().end(), requested.repair_end);
   if (end <= requested.from) return BackOff(now + kBackoff);
   // Corruption may have changed the record count of this log's last batch. This log then ends in the middle of the
-  // leader's copy of that batch. The damaged range is at the end of the log, so no intact record is lost if the
-  // follower truncates the range and fetches it normally.
+  // leader's copy of that batch. In that case, truncate the damaged range and fetch it normally. No intact record is
+  // lost, because the range is at the end of the log.
   const auto holds_end = [this](const BatchInfo& batch) { return batch.base < log_.end() && batch.end() > log_.end(); };
   if (end == log_.end() && std::ranges::any_of(response.batches, holds_end)) {
     // Members of the ISR and eligible leader replicas (ELR) must not truncate. The controller may elect them, so their

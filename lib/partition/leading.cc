@@ -164,7 +164,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
   if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
   if (verdict.error != wire::kNone) return {.error = verdict.error};
-  // The verification is outdated. Return a retriable error, so that the producer's retry is verified again.
+  // If the verification is outdated, return a retriable error. The producer's retry is then verified again.
   if (write.verification.has_value() && !StillHolds(*write.verification, batch.producer_id)) {
     return {.error = refusal_.Remember(now, wire::kNotEnoughReplicas)};
   }
@@ -260,7 +260,7 @@ ReadPlan Leading::PlanFollowerRead(const FollowerFetch& fetch) const {
     return {.error = fetch.leader_epoch >= 0 ? wire::kUnknownLeaderEpoch : wire::kNotLeaderOrFollower};
   }
   for (const Peer& peer : peers_) {
-    // The fetch is from the broker's previous incarnation, whose records may be gone (KIP-903).
+    // Refuse a fetch that the follower sent before it restarted, because its records may be gone (KIP-903).
     if (peer.id == fetch.replica && peer.active && fetch.epoch != kNoBrokerEpoch && fetch.epoch < peer.epoch) {
       return {.error = wire::kNotLeaderOrFollower};
     }
@@ -280,7 +280,7 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   if (shares_damage && DamageEndOf(fetch.replica, fetch.from) < fetch.high_watermark) {
     shared_damage_.push_back({fetch.replica, {fetch.from, fetch.high_watermark}});
   }
-  // A follower that lags for too long is removed from the ISR. But if no producer is waiting, restart that timeout
+  // A lagging follower is removed from the ISR after a timeout. If no producer is waiting, restart that timeout
   // whenever the follower makes progress.
   const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
   if (gains && committed_writes_.size() == 0 && Contains(assignment_.isr, fetch.replica)) {
@@ -481,9 +481,9 @@ bool Leading::IsCutOff(Instant now) const {
 }
 
 // A leader whose disk hangs refuses writes, so that its producers look for a new leader. The leader's metadata log may
-// hang too, so the leader might never learn that it has been replaced. `disk_stalled_` stays false in that case. The
-// flag is set only after a follower has acknowledged the records, but the followers already fetch from the new leader.
-// So this function also checks `options_.disk_hangs`.
+// hang too, so the leader might never learn that it has been replaced. A replaced leader gets no more fetches. It
+// therefore can't set `disk_stalled_`, which requires that a follower has acknowledged the records. So this function
+// also checks `options_.disk_hangs`.
 bool Leading::DoesOwnDiskHang(Instant now) const {
   return disk_stalled_ || (options_.disk_hangs && assignment_.isr.size() > 1 && IsOwnDiskLate(now));
 }

@@ -3,9 +3,9 @@
 // The leader role of a replica, for one leader epoch. The leader assigns offsets to batches, acknowledges them,
 // advances the high watermark, and decides which followers are in sync.
 //
-// Followers may fetch all records up to the log end, even those that aren't on the leader's disk yet. But for the high
-// watermark, each replica, including the leader, counts only the records on its own disk. So the records that consumers
-// see are on the disks of all in-sync replicas (K-R24).
+// Followers may fetch all records up to the log end, even those that aren't on the leader's disk yet. But the high
+// watermark passes a record only when all in-sync replicas, including the leader, have it on disk. So consumers see
+// only durable records (K-R24).
 //
 // A broker that restarts must not go on leading in the same leader epoch. A crash may lose records that the leader had
 // already sent to followers. If the restarted leader wrote new records with the same offsets and epoch, followers

@@ -124,8 +124,8 @@ class LogState {
  private:
   bool open_ = false;
   Offset start_;
-  // The log start offset as stored on disk. Other replicas get this value instead of start_, because a crash can't
-  // lower it.
+  // The log start offset as stored on disk. Other replicas get this value instead of start_, because a crash can lower
+  // start_.
   Offset durable_start_;
   Offset high_watermark_;
   Offset durable_;

@@ -70,9 +70,9 @@ constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
 constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": with holes or forgotten transactions
 
-// A producer snapshot has no separate flag to say that a producer's next batch may skip sequence numbers. To set that
-// flag, the snapshot stores the coordinator epoch as a value below -1. For example, epoch 0 becomes -3. This function
-// converts in both directions.
+// A producer snapshot must record whether a producer's next batch may skip sequence numbers, but has no field for that.
+// If skipping is allowed, the snapshot therefore stores the coordinator epoch as a value below -1. For example, epoch 0
+// becomes -3. This function converts in both directions.
 int32_t MirrorEpoch(int32_t epoch) { return static_cast<int32_t>(std::max<int64_t>(-3 - int64_t{epoch}, INT32_MIN)); }
 
 absl::Status Damaged(absl::string_view what) {

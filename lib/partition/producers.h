@@ -44,7 +44,7 @@ class Producers {
     wire::ErrorCode error = wire::kNone;
     std::optional<Offset> duplicate_of = std::nullopt;  // the base offset that the same batch got before
     Offset duplicate_end = kNoOffset;
-    // The batch is accepted, although this partition hasn't seen the producer's earlier batches.
+    // True if the batch is accepted although this partition hasn't seen the producer's preceding batches.
     bool begins_late = false;
   };
   // Whether a leader that keeps at most `producers_max` producers may append `batch`.
@@ -62,8 +62,8 @@ class Producers {
 
   // Forgets producers that were idle for `after_ms` and have no open transaction. Idle time normally counts from when
   // this replica last saw the producer. But while a replica copies an old log, every producer in that log looks active,
-  // and the table could fill up. So once the table is half full, idle time counts from the batches' timestamps, as in
-  // Kafka.
+  // and their number could reach `producers_max`. So once half of that limit is reached, idle time counts from the
+  // batches' timestamps, as in Kafka.
   void Expire(int64_t now_ms, int64_t after_ms, size_t producers_max = kProducersMax);
 
   // ---- Transactions ----

@@ -79,8 +79,8 @@ class Replica {
   void OnDurable(Instant now, Offset end, Effects* out);
   void OnEpochDurable(Instant now, int32_t epoch, Effects* out);
 
-  // Deletes the records below `offset` (-1: the high watermark). Effects::finished reports `token` when all live
-  // replicas have the new log start offset (K-L32).
+  // Deletes the records below `offset`. An `offset` of -1 stands for the high watermark. Effects::finished reports
+  // `token` when all live replicas have the new log start offset (K-L32).
   void DeleteRecords(Instant now, Offset offset, uint64_t token, Instant deadline, Effects* out);
   // Deletes the records below `offset` for retention. Unlike in DeleteRecords, no caller waits for the followers.
   void AdvanceLogStart(Offset offset, Effects* out) { log_.AdvanceLogStart(offset, out); }

@@ -2,9 +2,9 @@
 //
 // Manages the CoordinatorShards of one internal topic: one shard for each partition that this broker leads. The shards
 // run independently of each other. A transaction coordinator is always loaded at once. A group coordinator is loaded at
-// once if its partition has followers. Another broker may just have led that partition, so its clients may be about to
-// arrive here. Any other group coordinator is loaded when its first request arrives, or when a periodic timer fires.
-// The timer is needed because old offsets must expire even if no request arrives.
+// once if its partition has followers, because the clients of a previous leader may be about to arrive here. Any other
+// group coordinator is loaded when its first request arrives, or when a periodic timer fires. The timer is needed
+// because old offsets must expire even if no request arrives.
 //
 // Thread-safe. The mutex is never held during a call to a CoordinatorShard.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_

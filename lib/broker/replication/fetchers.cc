@@ -36,7 +36,8 @@ constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 // When a new request supersedes the previous request, the leader discards the records that it has read for the previous
 // request. A follower that is catching up could thus make the leader read the same backlog over and over. To prevent
-// that, the follower delays its new request by this time for each partition that the requests in flight have listed.
+// that, the follower delays its new request. The delay is at least this time multiplied by the number of partitions in
+// the requests in flight.
 constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
 // The request after a failure lists every partition, and is costly to build. So the backoff is at least this time
 // multiplied by the number of partitions. Retries to a dead leader then use little CPU time.
@@ -288,8 +289,8 @@ void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Repli
   }
   if (is_lost) RequestOffsets(leader);
   SendDue(leader);
-  // A request to a leader is held back while any local replica is writing records from that leader. This replica has
-  // stopped following `former_leader`, so it doesn't hold back a request to that broker any more.
+  // A request to a leader is held back while any local replica is writing records from that leader. If this replica has
+  // changed leaders, the request to `former_leader` may therefore have become due.
   if (former_leader != leader && former_leader != kNoNode) SendDue(former_leader);
 }
 
@@ -606,7 +607,7 @@ void Fetchers::Deliver(Delivery delivery) {
     const size_t taken = replica.OnFetched(now, requested, response, context->WallMs(), out);
     if (taken > 0) partition.Store(batches.First(taken), replica.end());
     if (out->repair.has_value()) partition.Repair(requested, *out->repair, std::move(batches.bytes));
-    // Without a backoff the leader would send the same batches again at once.
+    // Back off if the replica has rejected all batches. Otherwise the leader would send the same batches again at once.
     const bool in_vain = taken == 0 && !batches.infos.empty() && replica.NextFetch(now) == requested;
     if (in_vain || replica.backoff_until() > now) replica.BackOff(now + backoff);
     out->fetch = true;

@@ -20,8 +20,8 @@ namespace quorate::broker {
 
 class Throttle {
  public:
-  // An idle throttle builds up credit, but at most the bytes that the rate allows in this time. A single transfer
-  // should not be larger than that maximum.
+  // An idle throttle builds up credit. The credit is limited to kBurst multiplied by the rate. A single transfer should
+  // not exceed that limit.
   static constexpr absl::Duration kBurst = absl::Milliseconds(100);
   // The longest delay that Wait returns. The caller then checks again, because the rate may have changed.
   static constexpr absl::Duration kWaitMax = absl::Seconds(1);

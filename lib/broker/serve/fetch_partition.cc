@@ -32,7 +32,7 @@ PartitionData Failure(int32_t partition, wire::ErrorCode error) {
 
 wire::ErrorCode ErrorOf(const absl::Status& status) {
   if (ReasonOf(status) == Reason::kCorruption) return wire::kCorruptMessage;
-  // Retention has deleted the start of the range since the replica planned the read.
+  // kInvalidArgument means that retention has deleted the requested records since the replica planned the read.
   if (status.code() == absl::StatusCode::kInvalidArgument) return wire::kOffsetOutOfRange;
   return wire::kKafkaStorageError;
 }
@@ -71,7 +71,7 @@ absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* sl
 }
 
 // Chooses the replica from which a consumer reads, as Kafka's RackAwareReplicaSelector does (KIP-392).
-
+//
 // A follower qualifies if it is in sync, is in `client_rack` and holds offset `from`. Returns the qualifying follower
 // with the longest log. Returns kNoNode if `replica` isn't the leader, is in `client_rack` itself, or has no qualifying
 // follower. In these cases `replica` serves the consumer.

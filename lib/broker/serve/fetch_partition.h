@@ -35,8 +35,8 @@ struct FetchParams {
 
 class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
  public:
-  // The fetch session that owns this object. The session calls its partitions entries. The methods below are called
-  // from any thread.
+  // The fetch session that owns this object. In the method names, "entry" means a FetchPartition. The methods are
+  // called from any thread.
   class Owner {
    public:
     virtual ~Owner() = default;
@@ -83,7 +83,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // Whether the read left records behind for lack of space. If so, waiting can't make the result larger. The value is
   // reliable only if FetchParams::accumulates is set.
   [[nodiscard]] bool is_full() const { return is_full_; }
-  // The partition has records, but the response had no space for them.
+  // Whether the partition has records for which the response had no space.
   [[nodiscard]] bool has_more() const { return has_more_; }
   // Whether the high watermark or the log start offset is higher than the value that the client knows.
   [[nodiscard]] bool HasHigherOffsets() const;

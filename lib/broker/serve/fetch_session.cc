@@ -447,8 +447,9 @@ void FetchSessionCache::EvictSessionOf(NodeId follower) {
   sessions_.erase(found);
 }
 
-// Makes space for a new session. Evicts an idle session if there is one, or else a session with fewer partitions than
-// the new session. A follower's active session is evicted only to make space for another follower (K-F13).
+// Makes space for a new session, and returns false if no session may be evicted (K-F13). Idle sessions are evicted
+// first. A new follower session may also evict any consumer session, or a follower session with fewer partitions. A new
+// consumer session may also evict a consumer session with fewer partitions.
 bool FetchSessionCache::EvictFor(bool follower, size_t partitions) {
   if (sessions_.size() < context_->options.fetch_sessions_max) return true;
   if (sessions_.empty()) return false;
