@@ -58,8 +58,8 @@ absl::StatusOr<ConfigMap> PresentConfigs(const ConfigResource& resource, const M
   return *broker == kNoNode ? image.ClusterConfigs() : image.BrokerConfigs(*broker);
 }
 
-// Checks that the topic or broker exists. Call this function after validating the values. If a value is invalid and the
-// resource is missing too, Kafka reports the invalid value.
+// Checks that the topic or broker exists. Call this function after validating the values. That order matches Kafka,
+// which reports an invalid value even if the resource doesn't exist.
 absl::Status CheckExists(const ConfigResource& resource, const MetadataImage& image) {
   if (resource.type == ConfigResourceType::kTopic) {
     if (image.FindTopic(resource.name).has_value()) return absl::OkStatus();

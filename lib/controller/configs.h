@@ -34,8 +34,8 @@ bool IsCordoned(const MetadataImage& image, NodeId broker);
 
 // The functions below handle min.insync.replicas. The high watermark doesn't advance while the ISR is smaller than this
 // value. So a replica that leaves such a small ISR still has all committed records, and becomes an eligible leader
-// replica (ELR, KIP-966). This is safe only if the partition's leader never uses a lower value than the controller
-// does. The controller reads the value from the metadata. A leader uses at least that value.
+// replica (ELR, KIP-966). This reasoning holds only if the leader's min.insync.replicas is at least as high as the
+// controller's. So the controller reads the value from the metadata, and a leader never uses a lower value.
 
 inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 

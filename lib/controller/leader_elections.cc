@@ -118,8 +118,8 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
   return response;
 }
 
-// LeaderBalance scans the partitions in several steps. These constants limit the elections and the checked partitions
-// of one step. A step stops in the middle of a topic only if it reaches kElectionsMax.
+// LeaderBalance scans the partitions in several steps. These constants limit how many leaders one step elects and how
+// many partitions it checks. A step stops in the middle of a topic only if it reaches kElectionsMax.
 constexpr size_t kElectionsMax = 500;
 constexpr size_t kCheckedPartitionsMax = 10'000;
 

@@ -166,9 +166,8 @@ bool PartitionSweeper::Drop(const MetadataImage& image, NodeId broker) {
   return false;
 }
 
-// Queues a sweep, unless the same sweep is already queued. If a kLeaderless sweep is already queued, it restarts from
-// the beginning. The restart is needed because a partition that the sweep has passed may have gained an electable
-// replica.
+// Queues a sweep, unless the same sweep is already queued. Adding a kLeaderless sweep again restarts the queued sweep
+// from the beginning, because a partition that was already checked may have gained an electable replica.
 void PartitionSweeper::Add(Kind kind, NodeId broker) {
   const auto same = [&](const Sweep& sweep) { return sweep.kind == kind && sweep.broker == broker; };
   const auto known = std::find_if(sweeps_.begin(), sweeps_.end(), same);

@@ -74,8 +74,8 @@ absl::Status StartReassignment(const ReassignedPartition& partition, const Repli
 // of the original replicas must have every committed record.
 //
 // If the partition has no leader, there is a second condition: no added replica may be in the ISR or among the eligible
-// leader replicas (ELR). If the original replicas never came back, that added replica would be the only possible
-// leader.
+// leader replicas (ELR). Such a replica must be kept, because it could be the only possible leader if the original
+// replicas never come back.
 bool OriginalsSuffice(const PartitionInfo& partition, const MetadataImage& image) {
   const auto is_added = [&](NodeId replica) {
     return std::ranges::find(partition.adding_replicas, replica) != partition.adding_replicas.end();

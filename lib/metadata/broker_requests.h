@@ -26,9 +26,9 @@ struct BrokerRegistrationRequest {
   std::vector<DirectoryId> log_dirs;   // empty if the broker stores no data
   std::optional<std::string> rack;
   // Tells the controller whether the broker may have lost data. The broker promises that it still has every write that
-  // it acknowledged up to and including this broker epoch. Kafka's brokers can promise that only after a clean
-  // shutdown. A broker that syncs each write before acknowledging it loses nothing in a crash. Such a broker may set
-  // this field to the largest possible epoch.
+  // it acknowledged in broker epoch `previous_epoch` or earlier. Kafka's brokers can make that promise only after a
+  // clean shutdown. But if a broker syncs before each acknowledgement, a crash loses no acknowledged write. Such a
+  // broker may set this field to the largest possible epoch.
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
 };
 struct BrokerRegistrationResponse {

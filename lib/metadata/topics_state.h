@@ -12,8 +12,8 @@
 // Each broker has one index, `replicates`, which lists the partitions that have a replica on that broker. There is no
 // index of a broker's leaderships or ISR memberships. A query finds them by filtering `replicates`, which takes
 // nanoseconds per partition. Separate indexes for leaders and ISRs would triple the memory without noticeably speeding
-// up fencing. Only the number of each broker's leaderships and ISR memberships is stored, because every heartbeat needs
-// these numbers.
+// up fencing. The state does count each broker's leaderships and ISR memberships, because every heartbeat needs these
+// counts.
 //
 // Thread contract: any thread may call the const methods.
 #ifndef QUORATE_METADATA_TOPICS_STATE_H_

@@ -1,9 +1,11 @@
 // File: quorum/application_code.h
 //
 // Runs the application's code, and tracks which of its functions run on which thread. An exception from that code
-// becomes a status (F-H01). The node's Shutdown method waits for all application code to return. If application code
-// calls Shutdown, Shutdown would therefore wait for its own caller for ever. Shutdown uses RunsHere to detect this
-// case. If Shutdown times out, Describe names the code that is still running.
+// becomes a status (F-H01).
+//
+// The node's Shutdown method waits for all application code to return. That wait would never end if application code
+// itself called Shutdown, so Shutdown uses RunsHere to detect such a call. If Shutdown times out, Describe names the
+// code that is still running.
 //
 // Thread-safe.
 #ifndef QUORATE_QUORUM_APPLICATION_CODE_H_

@@ -38,8 +38,8 @@ void PendingCalls::Expire(Instant now, const absl::Status& why) {
 }
 
 void PendingCalls::FailAll(const absl::Status& why) {
-  // Fail only the calls that exist now. A failed call's callback may try to start a new call. The class Calls refuses
-  // the new call, so it never enters this table.
+  // Fail only the calls that exist now. A failed call's callback may try to start a new call, but the class Calls
+  // refuses that call before it reaches this table.
   const uint64_t last = last_id_;
   while (!calls_.empty() && calls_.begin()->first <= last) Complete(calls_.begin()->first, why);
 }
@@ -146,8 +146,8 @@ absl::Status Calls::Refusal() const {
 
 // Checks that all members run a release that can read the records of client sessions. A voter that hasn't connected yet
 // fails the check. Only the quorum's first session needs the check: once a session exists, the quorum refuses
-// connections from older releases. On a follower, only the leader's release is checked. That check keeps the follower
-// from forwarding a session's proposal to a leader that is too old.
+// connections from older releases. A follower checks only its leader's release, to avoid forwarding a session's
+// proposal to a leader that is too old.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;

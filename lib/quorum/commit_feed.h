@@ -50,8 +50,8 @@ class CommitFeed {
   Calls& calls_;
 
   Offset handed_out_;  // all batches below this offset have been passed to the sink
-  // A correct leader never puts the high watermark in the middle of a batch. If a faulty leader does so, the batch
-  // doesn't count as committed yet (F-N17). This field then holds the faulty high watermark.
+  // A faulty leader may put the high watermark in the middle of a batch. That batch doesn't count as committed yet
+  // (F-N17), and this field holds the faulty high watermark.
   Offset high_watermark_in_batch_ = kNoOffset;
   Offset applied_end_;
   int chunks_in_flight_ = 0;

@@ -30,8 +30,8 @@ namespace quorate::quorum {
 // the peer can read (quorate/host_version.h).
 //
 // The cluster may raise quorate.version to a level that all members support. From then on, Introduce() refuses a peer
-// that lacks this level. Such a peer would otherwise halt at the first record that it can't read (fault F-P12). This
-// class only stores the host versions. The application decides what they mean.
+// that lacks this level. Such a peer would otherwise halt at the first record that it can't read (fault F-P12).
+// Introduce() doesn't check host versions, because only the application knows what they mean.
 //
 // Thread-safe.
 class PeerVersions {

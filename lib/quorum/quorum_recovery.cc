@@ -120,8 +120,8 @@ class StoppedReplica {
     kept = storage::JoinPath(options_.path, kept);
     absl::Status status = CopyLog(*names, kept);
     // This replica keeps its directory id but loses the records that it acknowledged, so it must not vote in the old
-    // quorum. To prevent that, pretend that the replica has lost a record of the new epoch. The replica then refuses
-    // every candidate whose log ends in an older epoch (raft/lost_records.h).
+    // quorum. To prevent such a vote, pretend that the replica has lost a record of the new epoch. The replica then
+    // refuses every candidate whose log ends in an older epoch (raft/lost_records.h).
     if (status.ok()) {
       status = storage::RememberLostEnd(files, options_.path, stored_.replica.directory, {epoch, Offset(1)});
     }

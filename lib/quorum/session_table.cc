@@ -76,8 +76,8 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
 void SessionTable::Remember(const ProposalId& id, const Proposed& response) {
   const bool fits = ResultBytesOf(response) <= limits::kSessionResultBytesMax;
   Keep(&sessions_.at(id.session.offset), id.sequence, fits ? response : Proposed{response.base_offset, response.epoch});
-  // This loop never expires the session of the current proposal, because that session is the most recently used. The
-  // loop still gets within the limit, because a single session can't hold that many proposals.
+  // Expire the least recently used sessions until the number of proposals is within the limit. The current proposal's
+  // session is the most recently used, so it is never expired. One session alone can't exceed the limit.
   while (proposals_ > limits::kSessionProposalsMax && sessions_.size() > 1) ExpireOldest();
   while (result_bytes_ > limits::kSessionResultsBytesMax) DropResults(with_results_.begin()->second);
 }

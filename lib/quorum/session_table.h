@@ -5,8 +5,8 @@
 //
 // The table's sessions and proposals depend only on the log, so they are the same on all members (M-30). Otherwise
 // members would disagree about which proposals to apply. The table also keeps the state machine's result for each
-// proposal. If the results take too much memory, the table drops old results. It never expires a session for that
-// reason, because the results' sizes may differ between members.
+// proposal. If the results take too much memory, the table drops old results. The size of the results never decides
+// whether a session expires, because that size may differ between members.
 //
 // Only the apply thread uses the table.
 #ifndef QUORATE_QUORUM_SESSION_TABLE_H_
@@ -94,7 +94,8 @@ struct LoggedProposal {
   uint32_t sessions_max = 0;                    // set only if the proposal opens a session
 };
 
-// The record holds the leader's `sessions_max`, so that all members use the same limit and expire the same sessions.
+// Returns the record that opens a session. The record holds the leader's `sessions_max`, so that all members use the
+// same limit and expire the same sessions.
 std::string EncodeOpenSession(uint32_t sessions_max);
 // Prefixes the records in place. A proposal without an id needs prefixes only if another proposal in its batch has an
 // id.

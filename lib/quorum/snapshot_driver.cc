@@ -46,8 +46,8 @@ void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState> captured) {
         MakeError(Reason::kRefused, Outcome::kNotApplied, "the state machine of this node takes no snapshots"));
     return;
   }
-  // Skip the write unless the captured state is newer than the newest snapshot. Either nothing was applied since that
-  // snapshot, or that snapshot was installed during the capture.
+  // Skip the write if the newest snapshot already covers the captured state. That happens if nothing was applied since
+  // the snapshot was taken, or if a newer snapshot was installed during the capture.
   if (captured->position.end <= context_.core->snapshot().end)
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
   const absl::Status sane = CheckCaptured(*captured);

@@ -36,10 +36,11 @@ namespace quorate::raft {
 // Detects a voter that is elected again and again without committing anything. Such a voter yields: for a while, it
 // lets the other voters win the elections.
 //
-// If no follower can fetch from a leader, the leader resigns and names a successor (M-09). That rule fails if two
-// voters are both unable to serve fetches. Each of the two can depose the other before the other resigns. The healthy
-// voters may then never win, for two reasons. Every new leader writes a record, so a faulty voter always has the most
-// up-to-date log. The faulty voters may also have the highest priorities.
+// If no follower can fetch from a leader, the leader resigns and names a successor (M-09). That rule isn't enough if
+// two voters are faulty and can't serve fetches. These two voters can take turns as leader, each winning an election
+// before the current leader resigns. The healthy voters may then never win, for two reasons. First, every new leader
+// writes a record, so a faulty voter always has the most up-to-date log. Second, the faulty voters may have the highest
+// priorities.
 //
 // Voters yield only in a quorum of five or more. In a smaller quorum, the healthy voters alone wouldn't be a majority.
 class FutileTerms {
@@ -65,8 +66,8 @@ class FutileTerms {
 
 // Statistics on this replica's past rounds of pre-votes and votes. They are kept when the role or the epoch changes.
 struct PastRounds {
-  absl::Duration round_trip;  // how long the last pre-vote round took to win
-  absl::Duration stored_for;  // how long storing the last epoch or vote took
+  absl::Duration round_trip;  // how long it took to win the last pre-vote round
+  absl::Duration stored_for;  // how long it took to store the last epoch or vote
   FutileTerms futile;
   int failed = 0;  // consecutive failed rounds
 };

@@ -69,8 +69,8 @@ void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
 const LeaderInfo& CoreState::LeaderForPeers() const {
   static const auto* const nobody = new LeaderInfo();
   // Report a leader only in the Leader and Follower roles. In other roles `leader` may be stale: a Prospective replica
-  // keeps the leader that it lost, and a Resigned replica keeps itself. After a failed election, a replica may follow
-  // its old leader again. The replica reports that leader only after receiving a new message from it.
+  // still has its old leader in that field, and a Resigned replica has its own id. After a failed election, a replica
+  // may follow its old leader again. The replica reports that leader only after receiving a new message from it.
   const bool known = As<Leader>() != nullptr || (As<Follower>() != nullptr && leader.MayBeNamed());
   return known ? leader.info() : *nobody;
 }

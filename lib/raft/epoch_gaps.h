@@ -12,7 +12,7 @@ namespace quorate::raft {
 // A message counts as corrupt if its epoch is more than this far ahead of the replica's epoch. Adopting such an
 // epoch could leave too few epoch numbers for future elections (F-N17).
 inline constexpr int64_t kEpochJumpMax = 1 << 24;
-// A quorum recovery with FormNewQuorum skips this many epochs (quorate/quorum_recovery.h).
+// A quorum recovery with FormNewQuorum skips up to this many epochs (quorate/quorum_recovery.h).
 inline constexpr int64_t kRecoveryEpochGap = 1 << 19;
 // If a replica is this many epochs behind, the quorum has been recovered without that replica. The replica's log may
 // hold the only copy of some records. The replica therefore halts instead of truncating its log.

@@ -44,9 +44,9 @@ namespace quorate::raft {
 // leader in place.
 //
 // The mean covers only the last few seconds, and misses rare delays that recur. For example, a lost packet on an idle
-// connection may cost a quarter of a second every few minutes. So the timeout is also at least two intervals plus twice
-// the worst delay of the last five to ten minutes. A delay of the same length then causes no election when it happens
-// again.
+// connection may cost a quarter of a second every few minutes. So this class also remembers the worst delay of the last
+// five to ten minutes. The timeout is at least two intervals plus twice that delay. If the same delay happens again, it
+// causes no election.
 //
 // Details:
 //  - A sample is the longest gap within one interval. If every gap were a sample, the thousands of tiny gaps under load
@@ -58,8 +58,8 @@ namespace quorate::raft {
 //    from earlier leaders stay valid, because most delay comes from this machine and the network. Three samples are
 //    enough to adapt to a slow new leader, because the estimate rises quickly.
 //  - A paused leader may be replaced, and then be heard again in a later epoch. The whole pause then counts towards the
-//    worst delay, unless the pause reached the upper bound. Ordinary samples miss such a pause, because they are
-//    capped. Without this rule, every pause that is longer than the lower bound would cause an election.
+//    worst delay, unless the pause reached the timeout's upper bound. Ordinary samples are capped, so they miss long
+//    pauses. Without this rule, every pause longer than the timeout's lower bound would cause an election.
 //
 // Followers needn't agree on the timeout. If one follower times out too early, the other voters still hear the leader,
 // and refuse that follower's pre-vote. The follower then keeps following that leader.

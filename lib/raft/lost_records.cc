@@ -54,8 +54,8 @@ bool LostRecords::OthersHaveNoMore(const VoteTally& tally, const LogPosition& lo
 }
 
 // Lifts the voting restriction on a replica that started with an empty log, once the replica has caught up to the high
-// watermark. The last record below the high watermark must be from the leader's own epoch. Until then, a new leader's
-// high watermark may be too low (M-15).
+// watermark. The high watermark counts only if the last record below it is from the leader's own epoch. A new leader's
+// high watermark may be too low until the leader has committed such a record (M-15).
 void LostRecords::Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark) {
   if (!blank_ || high_watermark <= Offset(0) || log.end_offset() < high_watermark) return;
   if (log.epochs().EpochAt(high_watermark - 1) == epoch) blank_ = false;

@@ -1,15 +1,16 @@
 // Tracks records that a replica has lost, or may have lost, and restricts its vote accordingly.
 //
-// Raft assumes that a voter keeps every record that it has acknowledged. Then every majority in an election includes at
-// least one voter with each committed record. A voter that has lost records could help to elect a candidate that lacks
+// Raft assumes that a voter keeps every record that it has acknowledged. Under that assumption, any majority includes a
+// voter that has a given committed record. But a voter that has lost records could help to elect a candidate that lacks
 // committed records. Until the risk is gone, such a voter therefore refuses any candidate that may lack the lost
 // records.
 //
 // There are two cases. In the first, the replica's last batch is corrupt, and the replica knows where its log had ended
 // (RecoveredState::lost_end). Until its log reaches that position again, the replica refuses every candidate whose log
-// ends before that position. The replica itself campaigns only if all other voters grant its pre-vote. Their grants
-// show that no voter has the batch, so waiting for the batch is pointless. Grants from a majority aren't enough: a
-// voter in that majority may have lost the same batch, while a voter outside the majority still has it.
+// ends before that position. The replica itself campaigns only if all other voters grant its pre-vote. A voter with a
+// longer log would refuse, so the grants show that no voter has the batch. Waiting for the batch is then pointless.
+// Grants from a majority aren't enough: a voter in that majority may have lost the same batch, while a voter outside
+// the majority still has it.
 //
 // In the second case, the replica's disk was replaced, and the new disk was formatted with the old identity. The
 // replica doesn't know what it acknowledged before, and can't distinguish itself from a member of a new cluster. So a

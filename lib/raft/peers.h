@@ -53,7 +53,7 @@ class Peers {
 
   // ---- Connections. -----------------------------------------------------------------------------------
   // Records a new connection. `matters` is true if the peer is a voter, the leader or a bootstrap server. If `matters`
-  // is false, the connection isn't tracked, and Disconnected later returns kNeverStood for it.
+  // is false, the connection isn't tracked, and Disconnected later treats it as a failed attempt to connect.
   void Connected(NodeId peer, bool matters) {
     unreachable_.erase(peer);
     moved_.erase(peer);

@@ -40,9 +40,9 @@ class Roles {
   // Halt and HaltWith stop this replica permanently. HaltWith also notifies the driver, which does the replica's I/O.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
-  // Handles a quorum whose only voter has a reformatted disk. In that case `voter` has the node id of the only voter,
-  // but a different directory id. The method then halts this replica and returns true. A regular voter change can also
-  // change a directory id, so the caller must rule that out first.
+  // Halts this replica and returns true if the quorum has only one voter and that voter's disk was reformatted. The
+  // method assumes a reformatted disk if `voter` has the known voter's node id but a different directory id. A regular
+  // voter change can also change a directory id, so the caller must first rule out a voter change.
   bool HaltIfFormattedAgain(const ReplicaKey& voter);
 
  private:

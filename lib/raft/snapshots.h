@@ -31,8 +31,8 @@ class SendBudget {
 
   // The earliest time for the next chunk.
   [[nodiscard]] Instant ready_at() const;
-  // Returns the maximum size of a chunk. At the configured rate, sending that size takes only a fraction of a second.
-  // So no follower waits long for its next chunk.
+  // Returns the maximum size of a chunk. At the configured rate, a chunk of that size is sent in a fraction of a
+  // second. So no follower waits long for its next chunk.
   [[nodiscard]] uint32_t PieceBytesMax() const;
   // Charges `bytes` that are sent now. `now` must not be before ready_at().
   void Spend(Instant now, uint64_t bytes);

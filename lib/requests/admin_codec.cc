@@ -32,9 +32,9 @@ std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request) {
     to->set_name(topic.name);
     to->set_partitions(topic.partitions);
     to->set_replication_factor(topic.replication_factor);
-    // Sort the assignments, because release 0.1 accepts them only in partition order. A partition number is sent only
-    // if it differs from the assignment's position in the list. That happens only if the numbers aren't 0, 1, 2 and so
-    // on, and the server then refuses the request.
+    // Sort the assignments, because release 0.1 accepts them only in partition order. In a valid request, each
+    // partition number then equals its position in the list, and needn't be sent. A number that differs from its
+    // position is sent, so that the server can refuse the request.
     std::vector<controller::CreateTopicsRequest::Assignment> partitions = topic.assignments;
     std::stable_sort(partitions.begin(), partitions.end(),
                      [](const auto& a, const auto& b) { return a.partition < b.partition; });
@@ -218,8 +218,8 @@ absl::Status FromWire(const v1::ErrorInfo& error) {
   return status.ok() ? MakeError(Reason::kCorruption, Outcome::kUnknown, error.message()) : status;
 }
 
-// Refuses a name that is more than four times as long as the limit, which fails the whole request. A shorter name
-// passes here even if it exceeds the limit. A later check then fails only the item with that name.
+// Fails the whole request if the name is more than four times as long as limits::kTopicNameBytesMax. A name that
+// exceeds the limit by less passes here. A later check then fails only the item with that name.
 absl::Status CheckName(const std::string& name, absl::string_view what) {
   constexpr size_t kMax = limits::kTopicNameBytesMax * 4;
   if (name.size() <= kMax) return absl::OkStatus();

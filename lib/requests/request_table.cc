@@ -252,8 +252,8 @@ std::vector<Row> ConfigRows() {
                                          &Alone<Features, &EncodeFeaturesUpdated>, &DecodeFeaturesUpdated},
                                         &Controller::UpdateFeatures)),
   };
-  // An APPEND to a list-valued config isn't retried. Another client may have removed the value after the first attempt,
-  // and the retry would add the value again.
+  // An APPEND or SUBTRACT on a list-valued config isn't retried. Another client may have reverted the change after the
+  // first attempt, and the retry would make the change again.
   rows[0].repeatable = [](const void* request) {
     for (const Alter::Resource& resource : static_cast<const Alter*>(request)->resources) {
       for (const Alter::Change& change : resource.changes) {

@@ -133,8 +133,8 @@ const void* TagOf() {
 
 // ---- Calls --------------------------------------------------------------------------------------------------
 
-// The result of Requests::FreshImage: a view of the metadata with all changes committed before that call. If `stale` is
-// set, the quorum didn't confirm in time that `image` is current, so `image` may lack recent changes.
+// The result of Requests::FreshImage. `image` normally includes every change that was committed before the call. If
+// `stale` is set, the quorum didn't confirm in time that `image` is current, so `image` may lack recent changes.
 struct FreshImage {
   MetadataImagePtr image;
   bool stale = false;

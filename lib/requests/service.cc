@@ -27,9 +27,9 @@ absl::Duration MinusResponseMargin(absl::Duration timeout) {
 }
 
 // Returns OK if `image` may be served. `read` is the result of waiting for this node to apply all committed records. If
-// that wait timed out, the image is still served, but marked stale. The image isn't served if this node has halted, is
-// stopping or is overloaded, because another node is then a better choice. An empty image isn't served either, because
-// "there are no topics" would be untrue.
+// that wait timed out, the image is still served, but marked stale. A stale image that is empty isn't served, because
+// the client would wrongly conclude that the cluster has no topics. No image is served if this node has halted, is
+// stopping or is overloaded, because the client should then use another node.
 absl::Status CheckImageServable(const absl::Status& read, const MetadataImage& image) {
   if (read.ok()) return absl::OkStatus();
   if (ReasonOf(read) != Reason::kDeadlineExceeded) return read;

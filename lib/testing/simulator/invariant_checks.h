@@ -175,8 +175,8 @@ class CommitChecks {
   // Whether `replica` durably holds everything that was committed, as far as the checker knows.
   [[nodiscard]] bool HoldsCommitted(const Replica& replica) const;
   // Whether a majority of the voters would still hold all committed records if the replicas in `without` were lost.
-  // Replicas may disagree on the voter set. So the check is repeated with the voter set of each remaining replica that
-  // has all committed records.
+  // Replicas may disagree on the voter set, so several sets are checked. Each remaining replica contributes its voter
+  // set, provided that the replica has all committed records.
   [[nodiscard]] bool CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const;
 
  private:
