@@ -191,7 +191,7 @@ BatchSender::Turn BatchSender::Append(const PartitionPtr& partition, const wire:
 }
 
 BatchSender::Turn BatchSender::StartNextLocked(const PartitionPtr& partition) {
-  // Increment the number even if no batch is waiting, so that late responses to the previous batch are ignored.
+  // Increment the turn number even if no batch is waiting, so that late responses to the previous batch are ignored.
   ++partition->turn;
   if (partition->waiting.empty()) return {};
   partition->in_flight = std::move(partition->waiting.front());

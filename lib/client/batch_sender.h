@@ -4,9 +4,9 @@
 // batch in flight at a time, so a retry can't reorder records. Records that arrive while a batch is in flight form the
 // next batch. There is no linger.ms.
 //
-// A retry carries the same producer id, epoch and sequence, so that the leader can detect duplicates. The producer
-// bumps a partition's epoch, and restarts its sequence at 0, in two cases (KIP-360). Either a batch has failed with an
-// unknown outcome, or the leader has rejected the batch's sequence or epoch.
+// A retry carries the same producer id, epoch and sequence, so that the leader can detect duplicates. If a batch fails
+// with an unknown outcome, the producer bumps the partition's epoch and restarts the sequence at 0 (KIP-360). The
+// producer does the same if the leader rejects a batch's sequence or epoch.
 //
 // If a partition has no batch in flight, the thread that appends a record also compresses and sends the batch. Batches
 // that had to wait are compressed and sent by the node's worker thread. They aren't sent directly from the response
@@ -44,8 +44,8 @@ class BufferBudget {
   [[nodiscard]] bool Fits(size_t bytes) const { return used_.load() + bytes <= max_; }
   void Charge(size_t bytes) { used_.fetch_add(bytes); }
   void Release(size_t bytes);
-  // Waits up to `timeout` until there is space for `bytes`. It also waits until at least an eighth of the buffer is
-  // free. Otherwise every released record would wake the waiting thread, and cause a context switch.
+  // Waits until `bytes` fit and at least an eighth of the buffer is free, or until `timeout` expires. Without the
+  // second condition, every released record would wake the waiting thread and cause a context switch.
   void AwaitSpace(size_t bytes, absl::Duration timeout);
 
  private:

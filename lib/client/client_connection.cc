@@ -28,9 +28,9 @@ namespace {
 
 constexpr size_t kWaitingCallsMax = 1024;
 // After a connection breaks, the client reconnects to find out whether the peer is down. A dying process may still
-// accept and reset connections for a while, so this can take several attempts. For the first kFastAttemptsAfterLoss,
-// the attempts follow each other quickly. Later attempts use the normal backoff. The attempts end when the client
-// connects, when the peer refuses the connection, or after kAttemptsAfterLoss.
+// accept and reset connections for a while, so this can take several attempts. Both constants are times since the
+// connection broke. The client retries quickly until kFastAttemptsAfterLoss has passed, and then uses the normal
+// backoff. It stops when it connects, when the peer refuses the connection, or when kAttemptsAfterLoss has passed.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
@@ -42,7 +42,7 @@ constexpr int16_t kApiVersionsVersion = 3;
 constexpr size_t kFirstResponseBytesMax = 1u << 20;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
-// The connection logs in again at the first call after this fraction of the SASL session's lifetime has passed.
+// Once this fraction of the SASL session's lifetime has passed, the next call makes the connection log in again.
 constexpr double kSessionUsedMax = 0.8;
 
 absl::Status Unreachable(Outcome outcome, absl::string_view why) {

@@ -20,14 +20,14 @@ namespace {
 
 constexpr absl::Duration kConnectTimeoutMax = absl::Seconds(4);
 // If there are several bootstrap servers, the client at first waits only this long for each of them to respond. If none
-// responds, the client doubles the limit and tries them all again. A connection to a slow server continues to be set up
-// in the background, so the next attempt doesn't start from scratch.
+// responds, the client doubles the limit and tries them all again. The client keeps connecting to a slow server in the
+// background, so the next attempt doesn't start from scratch.
 constexpr absl::Duration kFirstProbeMax = absl::Seconds(1);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
 constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // Kafka's default retry.backoff.ms
 constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps the backoff that a server suggests
-// After an error, the client retries only if at least this much time is left, because a later retry would just time
-// out. For a call with a short timeout, a quarter of that timeout is enough.
+// A retry that starts just before the deadline would only time out. So the client retries only if enough time is left.
+// The required time is this constant or a quarter of the call's timeout, whichever is shorter.
 constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
 // If a partition stays leaderless for this long, the client treats it as offline and returns the other partitions'
 // results. An ordinary leader election takes less time.
@@ -327,8 +327,8 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
     return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
   };
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
-    // Give each broker only a part of the timeout, so that a hung broker doesn't use up all of it. A hung broker loses
-    // its partitions long before it is fenced and disappears from this list.
+    // Give each broker only a part of the timeout, so that a hung broker doesn't use up all of it. A hung broker stays
+    // in this list until it is fenced, which happens long after its partitions get new leaders.
     //
     // A broker that seems to lead no partition is queried too, because the bootstrap server's metadata may be out of
     // date.

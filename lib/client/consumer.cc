@@ -218,8 +218,8 @@ absl::Status ConsumerCore::Unsubscribe(bool calls_back) {
     membership_ = {};
     prefetcher_->Assign({});
   }
-  // Wait until the member has left the group, which the deleter of `token` signals. The token is destroyed when
-  // LeaveGroup completes. It is also destroyed if the node stops and drops its tasks.
+  // Wait until the member has left the group. `token` is destroyed when LeaveGroup completes, or when the node stops
+  // and drops its tasks. The token's deleter then ends the wait.
   const auto left = std::make_shared<std::promise<void>>();
   const std::future<void> future = left->get_future();
   std::shared_ptr<void> token(nullptr, [left](void*) { left->set_value(); });

@@ -90,8 +90,7 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Requ
   LocalNode::Done<Response> done_;
 };
 
-// Maps each topic name to the positions of that topic's entries in a list of partitions. For example, the list [a-0,
-// b-0, a-1] gives {a: [0, 2], b: [1]}.
+// Groups the indexes of a list of partitions by topic. For example, [a-0, b-0, a-1] gives {a: [0, 2], b: [1]}.
 using IndexesByTopic = std::map<std::string, std::vector<size_t>>;
 
 IndexesByTopic IndexByTopic(const std::vector<TopicPartition>& partitions) {

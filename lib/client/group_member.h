@@ -64,9 +64,9 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   using TopicShapes = std::map<std::string, std::pair<TopicId, int32_t>>;
   using Step = void (GroupMember::*)();
 
-  // After() runs `step` after a delay. Then() wraps `handle` in a callback. Send() sends a request, and passes the
-  // response to `handle`. In all three cases, the function runs on the worker thread, and only if `attempt_` has not
-  // changed in the meantime.
+  // The method After() runs `step` after a delay. The method Then() wraps `handle` in a callback. Send() sends a
+  // request, and passes the response to `handle`. `step` and `handle` run on the worker thread, and only if `attempt_`
+  // has not changed in the meantime.
   void After(absl::Duration delay, Step step);
   template <typename Result>
   LocalNode::Done<Result> Then(void (GroupMember::*handle)(const absl::StatusOr<Result>&));

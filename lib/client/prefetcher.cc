@@ -243,7 +243,7 @@ absl::StatusOr<std::vector<Prefetcher::Taken>> Prefetcher::TakeReady(absl::Durat
   }
   if (closed_.ok() && !interrupted_ && wait > absl::ZeroDuration()) changed_.WaitFor(mutex_, wait);
   if (!closed_.ok()) return closed_;
-  // Return nothing after Interrupt(), because a rebalance may be about to revoke these partitions.
+  // If Interrupt() cut the wait short, return nothing, because a rebalance may be about to revoke these partitions.
   std::vector<Taken> taken;
   if (std::exchange(interrupted_, false) && wait > absl::ZeroDuration()) return taken;
   Assigned* failed = nullptr;

@@ -36,8 +36,8 @@ constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(10);
 constexpr size_t kRecordOverhead = 96;
 // While SendOrWait is blocked, it checks at this interval whether the buffer has space or the producer has been closed.
 constexpr absl::Duration kSpaceCheckInterval = absl::Milliseconds(10);
-// Send() queues an error callback for each record that it refuses. To limit the memory of these callbacks, Send() waits
-// for up to kRefusalDelay if this many are already queued.
+// Send() queues an error callback for each record that it refuses. If this many error callbacks are already queued,
+// Send() first waits for up to kRefusalDelay. The wait limits the memory that the callbacks use.
 constexpr size_t kQueuedRefusalsMax = 4096;
 constexpr absl::Duration kRefusalDelay = absl::Milliseconds(1);
 // Topic::held groups the held records by partition index. This special index is for records whose topic isn't known

@@ -4,7 +4,8 @@
 //
 // quorate has admin calls of its own, which admin.proto defines. They can reach a server in two ways. The client
 // prefers QuorateAdmin, an extra API in Kafka's protocol. If the server lacks QuorateAdmin, the client uses gRPC with
-// the same TLS settings, unless the client has a SASL login. Probe() finds out which protocols a server supports.
+// the same TLS settings. A client with a SASL login can't fall back to gRPC. Probe() finds out which protocols a server
+// supports.
 //
 // A server handles each connection's requests one at a time, so each concurrent call gets its own connection.
 //

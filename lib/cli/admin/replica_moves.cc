@@ -21,7 +21,7 @@ namespace quorate::cli {
 namespace {
 
 constexpr absl::Duration kMovePollInterval = absl::Milliseconds(250);
-// The command keeps waiting if the cluster is unreachable for up to this long. That is enough to restart all nodes.
+// How long the command keeps waiting while the cluster is unreachable. The time is enough to restart all nodes.
 constexpr absl::Duration kMoveOutageMax = absl::Minutes(10);
 constexpr size_t kInternalReplicasMax = 3;  // by default, the controller grows an internal topic to this many replicas
 constexpr absl::string_view kResumeHint =

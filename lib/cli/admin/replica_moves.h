@@ -36,7 +36,7 @@ int ChangeReplicationFactor(const std::vector<std::string>& topics, size_t facto
                             OutputFormat format, AdminClient& admin, const Context& context);
 
 // Builds the warning that is shown after `broker` has been unregistered. The warning lists the partitions that still
-// have a replica on that broker. Returns an empty string if no partition of `topics` does.
+// have a replica on that broker. Returns an empty string if `topics` has no replica on that broker.
 std::string DescribeStranded(NodeId broker, const std::vector<TopicDescription>& topics);
 
 }  // namespace quorate::cli

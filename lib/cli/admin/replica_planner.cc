@@ -44,7 +44,7 @@ class CountedLayout {
     return ValueOr(topic_loads_, std::pair(topics_[p], broker), 0);
   }
 
-  // Counts how many replicas of partition `p` are in the same rack as `broker`. The replica on the broker `ignored`
+  // Counts how many replicas of partition `p` are in the same rack as `broker`. `ignored` names a broker whose replica
   // isn't counted.
   [[nodiscard]] int RackMates(size_t p, NodeId broker, NodeId ignored) const {
     const int rack = ValueOr(racks_, broker, -1);
@@ -52,8 +52,8 @@ class CountedLayout {
         replicas(p), [&](NodeId replica) { return replica != ignored && ValueOr(racks_, replica, -1) == rack; }));
   }
 
-  // Chooses the broker that should take over the replica of partition `p` from the broker `replaced`. To choose a
-  // broker for an additional replica, pass kNoNode as `replaced`. Returns kNoNode if no broker is suitable.
+  // Chooses a new broker for one replica of partition `p`. `replaced` is the broker that currently holds the replica.
+  // To choose a broker for an additional replica, pass kNoNode as `replaced`. Returns kNoNode if no broker is suitable.
   [[nodiscard]] NodeId Choose(size_t p, NodeId replaced) const {
     NodeId best = kNoNode;
     std::tuple<int, int, int> best_rank;
@@ -181,9 +181,9 @@ class BalancingPass {
   std::map<std::pair<NodeId, NodeId>, std::array<size_t, kTopicSurpluses.size()>> cursors_;
 };
 
-// Balances the preferred leaders by reordering replica lists, which copies no data. Each swap moves one leadership to a
-// broker that leads at least two partitions fewer. The spread thus becomes strictly more even with every swap, so the
-// loop terminates.
+// Balances the preferred leaders by reordering replica lists, which copies no data. A swap happens only if the old
+// leader leads at least two more partitions than the new leader. The spread thus becomes strictly more even with every
+// swap, so the loop terminates.
 void BalancePreferredLeaders(const CountedLayout& counted, std::vector<Layout::Partition>& partitions) {
   absl::flat_hash_map<NodeId, int> leads;
   for (const NodeId broker : counted.accepting()) leads[broker] = 0;

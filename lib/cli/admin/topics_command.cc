@@ -256,8 +256,8 @@ int List(const TopicsArgs& args, AdminClient& admin, const Context& context) {
 }
 
 // Lists the reassignments in progress. It sends no request if all replicas are in sync, because a reassignment ends
-// once its new replicas have joined the ISR. It also sends no request to a node of an earlier release. The partition
-// descriptions from those nodes have no `elr` (eligible leader replicas).
+// once its new replicas have joined the ISR. It also sends no request to a node of an earlier release. It recognizes
+// such a node by the missing `elr` field (eligible leader replicas) in the partition descriptions.
 OngoingReassignments FindReassignments(const std::vector<TopicDescription>& topics, AdminClient& admin) {
   const bool may_move = std::ranges::any_of(topics, [](const TopicDescription& topic) {
     return !topic.stale && std::ranges::any_of(topic.partitions, [](const PartitionDescription& partition) {

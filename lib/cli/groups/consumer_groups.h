@@ -84,8 +84,8 @@ struct GroupPosition {
 };
 
 enum class Bars { kNone, kAscii, kBlocks };
-// Returns a bar whose length is proportional to `value`. A value of `most` gives a bar of `width` characters. Even the
-// smallest positive value gets a visible bar.
+// Returns a bar whose length is proportional to `value`. If `value` equals `most`, the bar has `width` characters. Even
+// the smallest positive value gets a visible bar.
 std::string Bar(int64_t value, int64_t most, int width, Bars bars);
 
 void PrintPositions(std::ostream& out, const std::string& group, const std::vector<GroupPosition>& positions,

@@ -112,8 +112,8 @@ class KafkaClient {
   absl::StatusOr<KafkaTopics> Topics(const std::optional<std::vector<std::string>>& names, absl::Duration timeout);
 
   // Returns an error that says why the cluster can't be reached, such as "can't reach localhost:9092: Connection
-  // refused". As a side effect, the destructor will leak the librdkafka handle, unless a later metadata request
-  // succeeds. This avoids a deadlock in librdkafka.
+  // refused". The call also makes the destructor leak the librdkafka handle, because destroying the handle could
+  // deadlock. If a later metadata request succeeds, the handle is destroyed as usual.
   [[nodiscard]] absl::Status Unreachable() const;
 
  private:

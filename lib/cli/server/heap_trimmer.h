@@ -40,7 +40,7 @@ class HeapTrimmer {
   }
 
  private:
-  static constexpr int kElapsedPerIdleCpu = 20;  // the process counts as idle below 1/20 of one core
+  static constexpr int kElapsedPerIdleCpu = 20;  // the process is idle if it uses less than 1/20 of one core
   static constexpr absl::Duration kWorkPerTrim = absl::Seconds(1);
 
   Instant checked_at_;

@@ -20,8 +20,8 @@ namespace {
 
 using wire::ApiKey;
 
-// These APIs are used only between brokers and controllers. If a broker doesn't offer one of them, CompareVersions
-// doesn't list it as unsupported.
+// These APIs are used only between brokers and controllers. CompareVersions lists them only if the broker offers them,
+// so they never appear as unsupported.
 constexpr ApiKey kBetweenNodes[] = {ApiKey::kVote,
                                     ApiKey::kBeginQuorumEpoch,
                                     ApiKey::kEndQuorumEpoch,

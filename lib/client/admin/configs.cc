@@ -22,8 +22,8 @@ std::string BrokerOf(const ConfigResource& resource) {
   return resource.type == ConfigResource::Type::kBroker ? resource.name : "";
 }
 
-// Finds the entry for `resource` in a response. It tries the index `likely` first, and then searches all entries,
-// because Apache Kafka may order them differently from the request.
+// Finds the entry for `resource` in a response. It checks `parts[likely]` first. If that entry doesn't match, it
+// searches all entries, because Apache Kafka may order them differently from the request.
 template <typename Part>
 const Part* FindPart(const std::vector<Part>& parts, const ConfigResource& resource, size_t likely) {
   const auto matches = [&](const Part& part) {
@@ -102,8 +102,8 @@ absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDesc
 }
 
 // Returns the route to the Apache Kafka controller with the node id `id`. The route is needed because in Kafka, a
-// resource of type "broker" may also name a controller. Returns the error `otherwise` if the bootstrap server isn't a
-// Kafka controller, or doesn't know the id.
+// resource of type "broker" may also name a controller. If the bootstrap server isn't a Kafka controller or doesn't
+// know the id, the function returns the status that was passed as `otherwise`.
 absl::StatusOr<Route> RouteToKafkaController(ClusterClient& cluster, const std::string& id,
                                              const absl::Status& otherwise) {
   const auto attempt = [&](const Server& server) -> absl::StatusOr<Route> {
