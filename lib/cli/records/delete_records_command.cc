@@ -83,10 +83,9 @@ void AddDeleteRecordsCommand(CLI::App* app, Context* context) {
   AddBrokerOptions(command, &args->connection);
   AddOutputOption(command, &args->format);
   command
-      ->add_option(
-          "--offset-json-file", args->file,
-          R"({"partitions": [{"topic": "mail", "partition": 0, "offset": 7}], "version": 1}: the first record )"
-          "to keep is at offset; -1 deletes all records")
+      ->add_option("--offset-json-file", args->file,
+                   R"({"partitions": [{"topic": "mail", "partition": 0, "offset": 7}], "version": 1}; "offset" is the )"
+                   "first record to keep, and -1 deletes all records")
       ->type_name("FILE")
       ->required();
   command->callback([args, context] { context->exit_code = RunDeleteRecords(*args, *context); });
