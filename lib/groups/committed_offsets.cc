@@ -9,8 +9,7 @@
 namespace quorate::groups {
 namespace {
 
-// Returns true if the topic for which the offset was committed has been deleted. This includes a topic that was deleted
-// and then created again under the same name.
+// Returns true if the offset belongs to a deleted topic, even if a new topic with the same name exists.
 bool IsOrphan(const std::optional<TopicInfo>& topic, const OffsetValue& offset) {
   return !topic.has_value() || (!offset.topic_id.is_zero() && TopicId(offset.topic_id) != topic->id);
 }

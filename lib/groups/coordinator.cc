@@ -37,8 +37,8 @@ wire::ErrorCode CheckName(const std::string& id, const Request& request) {
   return id.size() > kRecordTextMax || (joins && id.empty()) ? wire::kInvalidGroupId : wire::kNone;
 }
 
-// Returns the response to a describe or delete request for a group that doesn't exist. Returns nullopt for any other
-// request. GroupTable then creates a temporary empty group to handle that request.
+// Called if the request's group doesn't exist. For a describe or delete request, returns the response. For any other
+// request, returns nullopt, and GroupTable creates a temporary empty group to handle the request.
 std::optional<Response> ResponseForUnknown(const std::string& id, int16_t version, const Request& request) {
   Response response = Refuse(request, version, wire::kGroupIdNotFound);
   const std::string message = absl::StrCat("Group ", id, " not found.");
@@ -313,8 +313,8 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
   const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
   const bool joins =
       (join != nullptr && join->member_id.empty()) || (heartbeat != nullptr && heartbeat->member_epoch == 0);
-  // Exempt a static member from the member limit, because it may be rejoining after a restart. In that case it replaces
-  // an existing member.
+  // A static member is exempt from the member limit if its group already has members. The static member may be
+  // rejoining after a restart, and would then only replace one of those members.
   const bool is_static = join != nullptr ? join->group_instance_id.has_value()
                                          : heartbeat != nullptr && heartbeat->instance_id.has_value();
   const bool may_return = is_static && known != nullptr && known->group->has_members();

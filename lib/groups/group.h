@@ -42,9 +42,9 @@ struct Event {
   Effects& out;
   size_t appended_bytes = 0;
 
-  // All records of one event go into one batch. The batch's size limit is the sum of two budgets. SliceBytes() is the
-  // budget for all small records together. RecordBytesMax() is the budget for one large record. Code that appends
-  // several records must check `appended_bytes`, so that the batch doesn't overflow.
+  // All records of one event go into one batch. The batch's size limit is split into two budgets: SliceBytes() for all
+  // small records together, and RecordBytesMax() for one large record. Code that appends several records must check
+  // `appended_bytes`, so that the batch doesn't overflow.
   [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max - SliceBytes(); }
   [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= SliceBytes(); }
   [[nodiscard]] size_t SliceBytes() const { return std::min<size_t>(options.batch_bytes_max / 10, 100'000); }

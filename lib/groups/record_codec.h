@@ -71,7 +71,7 @@ absl::StatusOr<Struct> DecodeValue(absl::string_view value, ValueVersions known)
   const char* const failed = wire::ReadFields(wire::ValueOf(fields), version, version >= known.flexible_since, &in);
   if (in.ok()) return fields;
   return absl::DataLossError(
-      absl::StrCat("a value of version ", version, " in __consumer_offsets: ", failed, " ends early"));
+      absl::StrCat("a value of version ", version, " in __consumer_offsets ends early, in the field ", failed));
 }
 
 }  // namespace quorate::groups

@@ -109,9 +109,9 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
   }
 }
 
-// Reports each certificate that expires within 14 days. For a short-lived certificate, the notice period is only a
-// fifth of its lifetime: a 10-day certificate is reported 2 days before it expires. Otherwise a short-lived certificate
-// would be reported before its automatic renewal is due.
+// Reports each certificate that expires soon. The notice period is 14 days or a fifth of the certificate's lifetime,
+// whichever is shorter. For example, a 10-day certificate is reported 2 days before it expires. With a fixed period, a
+// short-lived certificate would be reported before its automatic renewal is due.
 void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* problems) {
   constexpr absl::Duration kNoticeMax = absl::Hours(24 * 14);
   for (const CertificateFacts& certificate : facts.certificates) {
@@ -123,7 +123,8 @@ void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* pr
                       certificate.listener, " on node ", certificate.node.value(),
                       left > absl::ZeroDuration() ? " expires at " : " expired at ",
                       absl::FormatTime("%Y-%m-%d %H:%M UTC", certificate.not_after, absl::UTCTimeZone())),
-         "Replace the store's file; the node loads it within seconds, or logs why it can't"});
+         "Replace the key store or trust store file; the node loads the new file within seconds, or logs why it "
+         "can't"});
   }
 }
 
@@ -141,8 +142,8 @@ void CheckLeaders(const ClusterFacts& facts, Problems* problems) {
          "If the broker has logged event=leader_lacks_records, stop the broker and run quorate leader-election "
          "--election-type unclean. The election discards that broker's newer records");
   report(facts.damaged_leaders, " with damaged records, which block consumers and followers",
-         "Bring back the other replicas, or unregister the brokers that won't return; event=replica_damaged in its log "
-         "names the offsets");
+         "Bring back the other replicas, or unregister the brokers that won't return. To find the damaged offsets, "
+         "look for event=replica_damaged in the leader's log");
 }
 
 void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
@@ -250,7 +251,8 @@ std::vector<HealthProblem> FindProblems(const ClusterFacts& facts) {
   Problems problems;
   if (!facts.reached.ok()) {
     problems.push_back({"unreachable", absl::StrCat("no node responds: ", Cause(facts.reached)),
-                        "Check the addresses, and that the nodes run; without a quorum, try --bootstrap-controller"});
+                        "Check that the addresses are right and that the nodes are running; if the quorum has no "
+                        "leader, try --bootstrap-controller"});
   }
   if (KafkaErrorOf(facts.leader) == kafka_errors::kClusterAuthorizationFailed) {
     return {{"unreachable", "this user may not describe the cluster",

@@ -1,8 +1,8 @@
 // File: http/cluster_facts.h
 //
 // Defines the facts that describe a cluster's health, and the rules that turn those facts into a list of problems. A
-// node gathers the facts from its own state, and CheckHealth gathers them through an AdminClient. The node and
-// CheckHealth apply the same rules, so they report a fault in the same way.
+// node gathers the facts from its own state. The public function CheckHealth (quorate/health.h) gathers them through an
+// AdminClient. Both apply the same rules, so they report a fault in the same way.
 //
 // A new kind of problem needs a fact here, a name in kProblemKinds, and a rule in FindProblems.
 //
@@ -81,8 +81,8 @@ struct DiskFacts {
 };
 
 // The validity period of one certificate of a TLS listener. For the listener's own chain, this struct describes the
-// certificate that expires first, because that expiry breaks the chain. For the listener's trust store, it describes
-// the certificate that expires last, because no certificate is trusted after that expiry.
+// certificate that expires first, because one expired certificate breaks the chain. For the listener's trust store, it
+// describes the certificate that expires last, because the store is usable until all its certificates have expired.
 struct CertificateFacts {
   NodeId node = kNoNode;
   std::string listener = {};
@@ -107,8 +107,8 @@ struct ClusterFacts {
   std::vector<std::string> long_transactions = {};  // transactional ids; see kLongTransaction
   std::vector<CertificateFacts> certificates = {};
   absl::Time now = {};  // the time against which certificates are checked
-  // Partitions, such as "orders-3", in which a long transaction holds back consumers. Each broker reports at most one
-  // of the partitions that it leads.
+  // Partitions, such as "orders-3", in which a long transaction holds back consumers. Each broker checks the partitions
+  // that it leads, and reports at most one of them.
   std::vector<std::string> held_partitions = {};
 };
 

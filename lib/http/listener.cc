@@ -74,7 +74,7 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(ListenerOptions option
   listener->wakeup_ = platform::OpenWakeup();
   if (!listener->wakeup_.has_value()) {
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                     absl::StrCat("no descriptor is left: ", std::strerror(errno)));
+                     absl::StrCat("no file descriptor is left: ", std::strerror(errno)));
   }
   listener->worker_ = executors->MakeSerial("quorate-scrape");
   absl::StatusOr<std::thread> thread = TryStartThread("quorate-http", [raw = listener.get()] { raw->Run(); });
@@ -281,9 +281,9 @@ class MemoryStream final : public httplib::Stream {
   std::string output_;
 };
 
-// Removes two request options that a client could abuse. The first is byte ranges: by repeating a range, a client could
-// multiply the response's size. The second is every encoding except gzip: Brotli, for example, takes seconds to
-// compress a large response.
+// Removes request options that a client could abuse. Byte ranges are removed, because a client could multiply the
+// response's size by repeating a range. All encodings except gzip are removed, because some are slow. Brotli, for
+// example, takes seconds to compress a large response.
 void DropCostlyOptions(httplib::Request& request) {
   request.ranges.clear();
   const bool takes_gzip = absl::StrContains(request.get_header_value("Accept-Encoding"), "gzip");

@@ -49,8 +49,8 @@ class AnyRuling {
   [[nodiscard]] wire::ErrorCode Judge(AclOperation operation, security::Resource resource) const {
     return wire::ErrorCode{KafkaErrorOf(access.Check(operation, resource))};
   }
-  // Like Judge, for an item that names a topic. If the item has an unknown topic id, this function refuses the item. If
-  // the item were let through, the handler might find the topic in newer metadata and serve it without an ACL check.
+  // Like Judge, for a request item that names a topic. An item with an unknown topic id is refused. Otherwise the
+  // handler might find that topic in newer metadata, and serve it without an ACL check.
   template <typename Topic>
   [[nodiscard]] wire::ErrorCode JudgeTopic(AclOperation operation, const Topic& topic) {
     if constexpr (requires { topic.topic_id; }) {
@@ -242,9 +242,9 @@ void Fetch(QUORATE_RULING(Fetch) & r) {
   }
 }
 
-// A request with a replica id needs the permission CLUSTER_ACTION, for two reasons. First, the response reveals the log
-// end offset. Second, the request counts as a heartbeat from the broker with that id. If the client lacks the
-// permission, its request is treated as if it came from a consumer.
+// The request's replica id is honoured only if the client has the permission CLUSTER_ACTION. Otherwise the request is
+// treated as if it came from a consumer. A replica id needs this protection for two reasons. First, the response to a
+// replica reveals the log end offset. Second, the request counts as a heartbeat from the broker with that id.
 void ListOffsets(QUORATE_RULING(ListOffsets) & r) {
   if (r.request.replica_id >= 0 && r.HasOnCluster(kClusterAction)) return;
   r.request.replica_id = std::min(r.request.replica_id, -1);
@@ -526,8 +526,8 @@ bool Pass(const GuardParts&, const Access&, const std::shared_ptr<Exchange>&, vo
 
 // The rule for an API that needs no permission.
 constexpr Rule Open(wire::ApiKey key) { return {key, &Pass}; }
-// The rule for an API whose handler only forwards the request to the requests module. This rule checks nothing. The
-// requests module authorizes the request itself, using the API's row in the table in requests/access_rules.cc.
+// The rule for an API whose handler only forwards the request to the module lib/requests. This rule checks nothing,
+// because that module does its own authorization. The API has a row in the table in requests/access_rules.cc.
 constexpr Rule ByRow(wire::ApiKey key) { return {key, &Pass}; }
 
 // clang-format off

@@ -109,8 +109,9 @@ class Reply {
     Amend(exchange.get(), &response);
     exchange->Respond(wire::EncodeResponseFrame(exchange->call.header, response));
   }
-  // Like the overload above, for a request that may have failed as a whole. If the request came from quorate's own
-  // admin client, a failed `outcome` is also sent in the response header.
+  // Like the overload above, for a request that may have failed as a whole. `outcome` is the status of the whole
+  // request. If `outcome` is an error and the client is quorate's own admin client, the response header carries the
+  // error too.
   void operator()(Response response, const absl::Status& outcome) && {
     const std::shared_ptr<Exchange> exchange = std::move(exchange_);
     if (KafkaErrorOf(outcome) == wire::kThrottlingQuotaExceeded) exchange->Throttle(DetailOf(outcome)->retry_after);

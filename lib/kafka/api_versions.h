@@ -1,6 +1,6 @@
 // File: kafka/api_versions.h
 //
-// Builds the ApiVersions response: this node's identity, APIs, versions and features. The response lists only the APIs
+// Builds the ApiVersions response: this node's APIs, their versions, and its features. The response lists only the APIs
 // that have a handler, because clients use this list to decide which requests to send.
 //
 // The functions keep no state, so any thread may call them.

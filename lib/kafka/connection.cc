@@ -13,8 +13,8 @@
 namespace quorate::kafka {
 namespace {
 
-// Limits on a connection's pipelined requests. A single request may exceed the byte limit. Kafka's producers keep at
-// most five requests in flight by default.
+// Limits on the requests that one connection has in flight. The byte limit doesn't apply to a request that is the only
+// one in flight. For comparison, Kafka's producers keep at most five requests in flight by default.
 constexpr size_t kPipelinedRequestsMax = 32;
 constexpr size_t kPipelinedBytesMax = 32u << 20;
 
@@ -332,7 +332,7 @@ void Connection::CompleteLoginStep(const std::shared_ptr<Request>& request, Logi
 void Connection::OnLoginTimeout() {
   login_timer_ = Executor::kNoTimer;
   const MutexLock lock(mutex_);
-  if (!closed_) stream_->Close(absl::AbortedError("the client didn't log in in time (quorate.sasl.login.timeout.ms)"));
+  if (!closed_) stream_->Close(absl::AbortedError("the client's login timed out (quorate.sasl.login.timeout.ms)"));
 }
 
 // ---- Responses -----------------------------------------------------------------------------------------------

@@ -4,9 +4,10 @@
 // pipelined. So are Fetch, AddPartitionsToTxn and WriteTxnMarkers, if they come from another broker. A pipelined
 // request may begin while earlier requests of the same API are in flight.
 //
-// The thread that produces a response also writes it to the socket. That thread wakes the I/O thread only if another
-// request is waiting to begin. So if a client waits for each response before it sends its next request, no wake-up is
-// needed. The exception is a thread that has reached the limit of its SendScope: it lets the I/O thread send.
+// Normally, the thread that produces a response also writes it to the socket. That thread wakes the I/O thread only if
+// another request is waiting to begin. So if a client waits for each response before it sends its next request, no
+// wake-up is needed. However, a thread may have a limit on how much it sends (base/send_scope.h). Once it reaches that
+// limit, it leaves the sending to the I/O thread.
 //
 // kafka/server.cc creates the connections. A connection receives requests on its I/O thread. Responses may come from
 // any thread.
@@ -62,7 +63,7 @@ class RequestMetrics {
       const MetricLabels labels = {
           {"api", i < wire::Apis().size() ? std::string(wire::Apis()[i].name) : "FollowerFetch"}};
       out->Histogram("quorate_request_duration_seconds",
-                     "From a request's arrival to its response, including the time that it asked to wait.",
+                     "Time from a request's arrival to its response, including any wait that the client requested.",
                      api.duration, labels);
       out->Counter("quorate_request_bytes_total", "Bytes of requests.", api.request_bytes, labels);
       out->Counter("quorate_response_bytes_total", "Bytes of responses.", api.response_bytes, labels);
@@ -103,8 +104,8 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   // Each callback runs at most once, on the I/O thread.
   struct Events {
-    // Runs when the first request has arrived or, with SASL, the login has succeeded. Returns false if the connection
-    // is over a limit; the connection is then closed without a response.
+    // Runs when the first request has arrived. With SASL, it runs when the login has succeeded instead. Returns false
+    // if the connection is over a limit; the connection is then closed without a response.
     std::function<bool(const std::string& client_id, bool may_be_node)> on_identified;
     // The connection is closed, and no other event follows.
     std::function<void()> on_closed;

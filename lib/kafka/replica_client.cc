@@ -36,8 +36,8 @@ constexpr int16_t kOffsetsOldest = 9;
 
 constexpr int16_t kMembershipOldest = 3;  // the first version in which LeaveGroup lists its members
 
-// A request is parked while the broker delays its response. At each broker, this client may have up to kParkedMax
-// parked consumer fetches. In addition, it may have up to kParkedMax parked group requests (JoinGroup and SyncGroup).
+// The most parked requests that this client may have at one broker. A request is parked while the broker delays its
+// response. The limit applies separately to consumer fetches and to group requests (JoinGroup and SyncGroup).
 constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {
@@ -122,17 +122,8 @@ class ClientImpl final : public ReplicaClient {
   void Stop() override;
 
  private:
-  enum class Lane : uint8_t {
-    kFetch,
-    kOther,
-    kProduce,
-    kGroups,
-    kProbe,
-    kVerify,
-    kMarkers,
-    kTransactions,
-    kFirstRead
-  };  // a lane is one connection to a broker; kFirstRead and higher values are lanes for one parked request each
+  // A lane is one connection to a broker. The lanes numbered kFirstRead and higher carry one parked request each.
+  enum class Lane : uint8_t { kFetch, kOther, kProduce, kGroups, kProbe, kVerify, kMarkers, kTransactions, kFirstRead };
   using Key = std::pair<NodeId, Lane>;
 
   // Returns null after Stop.

@@ -40,7 +40,7 @@ struct ReplicaClientOptions {
 class ReplicaClient : public broker::ReplicaChannel, public broker::ConsumerChannel {
  public:
   static std::unique_ptr<ReplicaClient> Make(net::IoThreads* threads, ReplicaClientOptions options);
-  // Keeps a connection to this broker open, even without requests, to detect when the broker dies. The connection opens
+  // Keeps a connection to `broker` open, even without requests, to detect when that broker dies. The connection opens
   // after the delay `after`. If the broker is gone at that time, the client calls `on_broker_gone`, even if the
   // callback has run for this broker before.
   virtual void Watch(NodeId broker, absl::Duration after) = 0;

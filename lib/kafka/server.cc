@@ -170,8 +170,8 @@ std::optional<absl::Duration> ServerImpl::AdmitSilent(const std::string& address
   const MutexLock lock(mutex_);
   if (!clients_.Acquire(address)) return std::nullopt;
   const auto& options = state_->options;
-  // This connection has sent nothing yet. On a SASL listener, only a client that has logged in may stay idle, so the
-  // login timeout applies too.
+  // Return how long the connection may wait before it sends its first bytes. On a SASL listener, the client must also
+  // log in before the login timeout, so the shorter of the two timeouts applies.
   return options.accounts.contains(listener) ? std::min(options.idle_max, options.login_timeout) : options.idle_max;
 }
 

@@ -45,8 +45,8 @@ struct ServerOptions {
   size_t request_bytes_max = 100u << 20;         // socket.request.max.bytes
   size_t queued_request_bytes_max = 256u << 20;  // queued.max.request.bytes, for all connections together
   absl::Duration idle_max = absl::Minutes(10);   // connections.max.idle.ms
-  // While a request is only partly received, the client must send another 64 KiB, or the rest of the request, in each
-  // `frame_period`. Otherwise the server closes the connection.
+  // Sets a minimum speed for sending a request. The client must send at least 64 KiB per `frame_period` until the
+  // request is complete. Otherwise the server closes the connection.
   absl::Duration frame_period = absl::Seconds(30);
   // Limits the memory used by responses that haven't been sent to clients yet. If null, that memory is unbounded.
   std::shared_ptr<ResponseBudget> response_budget;
@@ -69,10 +69,11 @@ struct ServerOptions {
   absl::Duration login_timeout = absl::Seconds(10);
   absl::Duration failed_login_delay = absl::Milliseconds(100);
   size_t login_frame_bytes_max = 512u << 10;
-  // Returns whether a connection may come from another node, judging by its listener and principal. A null function
-  // counts as returning true. A connection that may come from a node gets two privileges. First, if it has a broker's
-  // client id or is on a controller listener, it counts against the cluster's reserve (see `connections_max`). Second,
-  // if it has a broker's client id, its fetches and other inter-broker requests are pipelined.
+  // Returns true if a connection's listener and principal show that the peer could be another node. A null function
+  // counts as returning true. If the result is true, the connection is eligible for two privileges:
+  // - If it has a broker's client id or is on a controller listener, it counts against the cluster's reserve instead of
+  //   `connections_max`.
+  // - If it has a broker's client id, its fetches and other inter-broker requests are pipelined.
   std::function<bool(const CallContext&)> may_be_node = {};
   // Applies the connection rate limits. Returns the delay before the first request, or nullopt to refuse the
   // connection.

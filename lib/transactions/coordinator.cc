@@ -39,7 +39,7 @@ wire::ErrorCode CheckProducer(const Transaction& t, int64_t id, int16_t epoch) {
 
 // Returns whether `id` and `epoch` are the values that the producer had before its last epoch bump. The coordinator
 // doesn't fence a producer that sends these values, because the producer may not have learned its new epoch yet. For
-// example, the response to its last request was lost, or its transaction timed out.
+// example, the response to its last request may have been lost, or its transaction may have timed out.
 bool IsPredecessor(const Transaction& t, int64_t id, int16_t epoch) {
   const int64_t last_id = t.producer_epoch == 0 ? t.previous_producer_id : t.producer_id;
   return t.last_producer_epoch >= 0 && epoch == t.last_producer_epoch && id == last_id;
@@ -172,8 +172,9 @@ void Coordinator::InitProducer(Now now, Call call, Effects* out) {
     if (!id.has_value()) return;
     if (is_full) ExpireOldest(out);
     at = entries_.try_emplace(*request.transactional_id).first;
-    // If the transactional id has expired, the request carries the producer's old id and epoch. Store both values, so
-    // that the coordinator recognizes a retry of this request and doesn't fence the producer.
+    // The transactional id may be unknown because it has expired. In that case the request carries the producer's old
+    // id and epoch. Store both, so that the coordinator recognizes a retry of this request and doesn't fence the
+    // producer.
     at->second.transaction = {.producer_id = *id,
                               .producer_epoch = 0,
                               .previous_producer_id = request.producer_id,

@@ -10,8 +10,8 @@
 //   Prepare… → Complete…           every partition has its marker
 //
 // If a request arrives while a transaction's markers are being written, the request waits briefly for the markers.
-// Kafka instead refuses the request at once with CONCURRENT_TRANSACTIONS, and the client retries after a backoff. That
-// backoff is longer than a whole transaction, so waiting here is faster.
+// Kafka instead refuses the request at once with CONCURRENT_TRANSACTIONS, and the client retries after a backoff.
+// Waiting is faster, because the client's backoff is longer than a whole transaction.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_TRANSACTIONS_COORDINATOR_H_
@@ -89,8 +89,8 @@ class Coordinator {
 
   // ---- Before Start: call Replay for each record of the log, in order. It fails if it can't decode the record. ----
   absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value);
-  // Resumes the previous coordinator's work. For each transaction in a Prepare state, the markers are requested again.
-  // Each ongoing transaction gets the rest of its timeout.
+  // Resumes the previous coordinator's work. For each transaction in a Prepare state, Start asks the caller to write
+  // the markers again. Each ongoing transaction gets the rest of its timeout.
   void Start(Now now, MetadataImagePtr image, Effects* out);
 
   // ---- After Start ----

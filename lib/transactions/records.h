@@ -41,8 +41,8 @@ struct Transaction {
   int16_t producer_epoch = -1;
   int64_t previous_producer_id = -1;  // the former producer_id, replaced because its epochs ran out
   int64_t next_producer_id = -1;      // replaces producer_id once the markers are written
-  // The producer's epoch before the last bump, or -1 if that bump fenced the producer. A producer that still sends the
-  // old epoch may have missed a response. The coordinator lets that producer ask for its current epoch again.
+  // The value of producer_epoch before it was last bumped, or -1 if that bump fenced the producer. A producer that
+  // still sends this old epoch may have missed a response, so the coordinator lets it request its current epoch again.
   int16_t last_producer_epoch = -1;
   int32_t timeout_ms = 0;
   State state = State::kEmpty;

@@ -164,8 +164,8 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
 }
 
 // Handles the JoinGroup of a static member that has restarted. The member gets a new member id, and requests with the
-// old id are fenced. In a stable group the member keeps its assignment without a rebalance (KIP-345). If the leader is
-// still computing an assignment, that assignment will name the old id. In that case the group rebalances.
+// old id are fenced. In a stable group the member keeps its assignment without a rebalance (KIP-345). But if the leader
+// is still computing an assignment, the group rebalances, because that assignment would name the old id.
 void ClassicJoin::RejoinStatic(Event* event, const Joining& joining, const std::string& old_id) {
   const bool led = members_.leader() == old_id;
   ClassicMember* member =

@@ -62,9 +62,9 @@ inline wire::LeaveGroupResponse LeaveEach(
 }
 
 // The functions below encode and decode the subscriptions and assignments of protocol type "consumer". In a classic
-// group the broker just relays these messages. The broker reads only the list of subscribed topics, because the offsets
-// of subscribed topics must not expire. In a KIP-848 group the broker computes the assignment itself, and encodes it
-// for the members that use the classic protocol (consumer_group.cc).
+// group the broker relays these messages, and reads only the list of subscribed topics. It needs that list so that it
+// doesn't expire the offsets of those topics. In a KIP-848 group the broker computes the assignment itself, and encodes
+// it for the members that use the classic protocol (consumer_group.cc).
 
 inline constexpr absl::string_view kConsumerProtocolType = "consumer";
 
@@ -91,7 +91,6 @@ std::string WriteAssignment(int16_t version, const std::vector<NamedPartitions>&
 std::vector<NamedPartitions> ReadAssignment(absl::string_view assignment);
 
 // Generates a member id in Kafka's form, PREFIX-UUID. The prefix lets operators recognise the client.
-
 std::string MakeMemberId(absl::string_view prefix, Random* random);
 
 }  // namespace quorate::groups

@@ -63,7 +63,8 @@ MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& t
     return next;
   }
   next.epoch = target.epoch;
-  // True if this member has just revoked the partition, which no other member owns yet.
+  // Returns true if this member has just revoked the partition. No other member can own the partition yet, so this
+  // member may take it back.
   const auto is_own = [&](const PartitionId& id) {
     const auto at = std::lower_bound(now.revoking.begin(), now.revoking.end(), OwnedPartition{id, INT32_MIN});
     return at != now.revoking.end() && at->id == id;
@@ -76,7 +77,8 @@ MemberAssignmentValue NextStep(const MemberAssignmentValue& now, const Target& t
     }
   }
   std::sort(next.assigned.begin(), next.assigned.end());
-  // Nothing has changed, for example because the member is still waiting for other members to revoke partitions.
+  // If nothing has changed, return the old state. This happens, for example, while the member is waiting for other
+  // members to revoke partitions.
   if (next.epoch == now.epoch && next.state == now.state && next.assigned == now.assigned) return now;
   return next;
 }
@@ -104,9 +106,9 @@ void ConsumerEpochs::BeginAssigned(Event* event, int32_t epoch) {
   LogTargetEpoch(event);
 }
 
-// Bumps the group epoch. If the group is empty, the assignor has nothing to do, so this function also bumps the target
-// epoch (the epoch of the target assignment). The target epoch's record has a timestamp. For an empty group, the
-// retention period of the offsets starts at that timestamp.
+// Bumps the group epoch. The target epoch (the epoch of the target assignment) normally catches up when the assignor
+// runs. An empty group needs no assignment, so this function bumps its target epoch right away. The timestamp in that
+// target epoch's record starts the retention period of the empty group's offsets.
 void ConsumerEpochs::BeginEpoch(Event* event, const char* reason) {
   event->out.rebalances.push_back({members_.group_id(), reason});
   ++epoch_.epoch;

@@ -24,8 +24,9 @@
 
 namespace quorate::groups {
 
-// Special values of the member epoch. A member that leaves for good sends -1.
-inline constexpr int32_t kEpochOfJoin = 0;
+// Special values of the member epoch in a heartbeat. There is a third special value, -1, which has no constant. A
+// member sends -1 to leave for good.
+inline constexpr int32_t kEpochOfJoin = 0;      // a member joins or rejoins
 inline constexpr int32_t kEpochOfAbsence = -2;  // a static member leaves temporarily
 
 struct ConsumerMember {
@@ -34,8 +35,8 @@ struct ConsumerMember {
   MemberAssignmentValue has;
   Partitions target;
   Instant alive_until;
-  // The deadline by which the member must revoke partitions. A member on the classic protocol must instead send its
-  // next JoinGroup or SyncGroup by this deadline.
+  // The end of the member's rebalance timeout. By this deadline, the member must have revoked the partitions that it
+  // has to give up. A member on the classic protocol must instead have sent its next JoinGroup or SyncGroup.
   Instant done_by = Instant::Infinite();
   bool is_logged = false;  // whether `info` has been written to __consumer_offsets
 };

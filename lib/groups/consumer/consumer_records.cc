@@ -90,8 +90,9 @@ std::vector<OwnedPartition> Flat(const std::vector<TopicPartitions>& topics, int
   return out;
 }
 
-// The member record is encoded without a Describe function, because its tagged field is a nullable struct. Kafka writes
-// that field as a varint (0 for null, otherwise 1), followed by the struct.
+// EncodeMember and DecodeMember use the helpers below instead of a Describe function, because the member record has a
+// tagged field with a special encoding. That field is a nullable struct, which Kafka writes as a varint (0 for null,
+// otherwise 1) followed by the struct.
 
 void PutText(wire::Writer* out, absl::string_view text) {
   out->Uvarint(static_cast<uint32_t>(text.size() + 1));
@@ -215,7 +216,8 @@ absl::StatusOr<MemberValue> DecodeMember(absl::string_view value) {
     if (!field.ok()) in.Fail();
   }
   if (!in.ok() || version != 0) {
-    return absl::DataLossError(absl::StrCat("a member of a consumer group, version ", version, ", can't be read"));
+    return absl::DataLossError(
+        absl::StrCat("can't decode the record of a consumer group member (version ", version, ")"));
   }
   std::sort(out.topics.begin(), out.topics.end());
   out.topics.erase(std::unique(out.topics.begin(), out.topics.end()), out.topics.end());

@@ -28,8 +28,8 @@ RE2::Options OptionsForTopics() {
 }
 
 // A regular expression is resolved again after each metadata change. To keep searches from taking much of the
-// coordinator's time, the next search is delayed by kDelayPerSlice for each slice of the last search. For example, a
-// search that took three slices delays the next search by three seconds.
+// coordinator's time, the next search is delayed. The delay is kDelayPerSlice times the number of slices that the last
+// search took. For example, a search that took three slices delays the next search by three seconds.
 constexpr absl::Duration kDelayPerSlice = absl::Seconds(1);
 
 }  // namespace
@@ -195,9 +195,9 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
   regex->logged = fits;
 }
 
-// After a metadata change, the group's regular expressions must be resolved again. Most groups have at most one regex,
-// so this function starts on the first regex right away. The group's timer resolves any other regexes later, through
-// ContinueSearches.
+// After a metadata change, the group's regular expressions must be resolved again. This function runs one slice of the
+// first search right away, which is usually enough, because most groups have at most one regex. The group's timer does
+// any remaining work later, through ContinueSearches.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (checked_at_ == newest || event->now.time < next_check_) return false;

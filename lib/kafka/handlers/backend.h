@@ -50,8 +50,8 @@ struct LogDir {
   std::vector<Partition> partitions = {};
 };
 
-// Hooks that change and describe this node's TLS certificate configs. No other node can validate or describe these
-// configs.
+// Hooks that change and describe this node's TLS certificate configs. These configs need special handling, because only
+// this node can validate or describe them.
 struct OwnConfigs {
   // If this function is set, the handler passes config changes to it. If it is null, the handler sends them straight to
   // the controller through Requests::Call.
@@ -153,7 +153,6 @@ void ServeBrokerApis(const Backend& backend, ApiTable* table);
 
 // The key under which Backend::properties holds the cluster id, as the operator typed it. The key is present only if
 // the node was formatted with a free-text cluster id instead of a UUID. It isn't a real configuration key.
-
 inline constexpr char kClusterIdProperty[] = "cluster.id";
 
 inline std::string ClusterText(const Backend& backend) {

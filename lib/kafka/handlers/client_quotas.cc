@@ -91,7 +91,8 @@ void AlterQuotas(requests::Requests* requests, const Call& call, const wire::Alt
                  [response = std::move(response), places = std::move(places),
                   reply = std::move(reply)](absl::StatusOr<controller::AlterClientQuotasResponse> altered) mutable {
                    if (altered.ok() && altered->results.size() != places.size()) {
-                     altered = MakeKafkaError(wire::kUnknownServerError, "The controller's response doesn't match");
+                     altered = MakeKafkaError(wire::kUnknownServerError,
+                                              "The controller returned the wrong number of results");
                    }
                    for (size_t i = 0; i < places.size(); ++i) {
                      PutError(altered.ok() ? altered->results[i] : altered.status(), &response.entries[places[i]]);

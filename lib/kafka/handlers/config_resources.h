@@ -35,7 +35,6 @@ inline absl::Status UnknownResourceType(int8_t type) {
 }
 
 // Returns the effective configuration of one topic or broker. See requests/describe_configs.h for the rules.
-
 inline requests::DescribeConfigsResponse::Resource DescribeOne(const Backend& backend, const MetadataImage& image,
                                                                requests::DescribeConfigsRequest::Resource requested) {
   static const auto* const nothing = new config::Values;

@@ -105,8 +105,8 @@ controller::CreateTopicsRequest InternalTopic(absl::string_view name, absl::stri
   if (!properties.contains(absl::StrCat(prefix, "replication.factor"))) {
     topic.replication_factor = std::min(topic.replication_factor, static_cast<int32_t>(image.broker_count()));
   }
-  // The segment size in the broker's configuration may be smaller than the topic config segment.bytes allows. In that
-  // case use the smallest allowed size, because creating the topic would otherwise fail.
+  // The topic config segment.bytes has a minimum. If the broker's configuration asks for a smaller segment size, use
+  // that minimum, because creating the topic would otherwise fail.
   const int64_t segment_bytes =
       std::max(number("segment.bytes"), config::FindKey(config::Resource::kTopic, "segment.bytes")->min);
   topic.configs = {{"cleanup.policy", "compact"},
