@@ -19,8 +19,8 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kPurgeCheckInterval = absl::Seconds(5);
-// An idle journal is purged only if it has more files than this, because each purge costs two writes of the catalog
-// (the manifest of all partitions).
+// A purge deletes the journal's old files (see Purger). An idle journal is purged only if it has more files than this,
+// because each purge costs two writes of the catalog (the manifest of all partitions).
 constexpr size_t kIdleFilesMax = 2;
 
 absl::Status ClosingError() {
@@ -184,8 +184,8 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   purger_ = std::make_unique<Purger>(options_, purger);
   purger_->Start();
   settler_->Wake();
-  // Without flushes, a crash may lose acknowledged writes. A stored broker epoch promises that no write was lost, so
-  // erase the epoch before the first write.
+  // With FlushMode::kNone, a crash may lose acknowledged writes. A stored broker epoch promises that no write was lost,
+  // so erase the epoch before the first write.
   if (state.must_revoke_epoch || (options_.flush == FlushMode::kNone && last_broker_epoch_.has_value())) {
     DiskJournal::SetBrokerEpoch(kNoEpoch, [](const absl::Status&) {});
   }
@@ -279,8 +279,8 @@ void DiskJournal::SaveProducerSnapshot(PartitionKey key, Offset offset, std::str
 
 void DiskJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
   broker_epoch_ = broker_epoch;
-  // A stored broker epoch promises that no acknowledged write is lost. Without flushes a crash may lose some, so store
-  // no epoch.
+  // A stored broker epoch promises that no acknowledged write is lost. With FlushMode::kNone, a crash may lose such
+  // writes, so store no epoch in that mode.
   WriteBrokerEpoch(options_.flush == FlushMode::kNone ? kNoEpoch : broker_epoch, std::move(done));
 }
 

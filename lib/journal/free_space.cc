@@ -20,7 +20,7 @@ constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 //   the reserve        new batches
 //   half the reserve   batches that already have offsets, such as a follower's
 //   LastReserve        new batches of the partitions that may use the reserve
-//   3/4 LastReserve    batches of those partitions that already have offsets
+//   3/4 LastReserve    the same partitions' batches that already have offsets
 //   1/2 LastReserve    compaction; the rest stays for the metadata log, the catalog files and deletions
 uint64_t LastReserve(const JournalOptions& options) {
   return std::min(options.reserve_bytes / 4, kLastReserveBytesMax);

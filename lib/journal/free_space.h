@@ -45,9 +45,9 @@ class FreeSpace {
   void Take(uint64_t bytes);
   // Whether `bytes` can be written in addition to the accepted records, without using the reserve.
   bool HasFreeSpaceFor(uint64_t bytes);
-  // Returns the space that a compaction pass may use. The pass leaves enough space for the appends that are still
-  // accepted. Once appends are refused, the pass may use part of the reserve. Compaction frees more than it borrows,
-  // and may be the only way out of a full disk.
+  // Returns the space that a compaction pass may use. As long as appends are accepted, the pass must leave enough free
+  // space for appends to continue. Once appends are refused, the pass may use part of the reserve. Compaction frees
+  // more than it borrows, and may be the only way out of a full disk.
   CompactionSpace SpaceForCompaction();
   // Sets space aside for a compaction's output. Fails if less than `floor` would stay free.
   bool Borrow(uint64_t bytes, uint64_t floor);

@@ -206,9 +206,9 @@ struct JournalOptions {
   uint64_t direct_bytes = 0;
   bool direct_io = false;  // quorate.data.direct.io: direct writes may bypass the page cache
   absl::Duration settle_age = absl::Seconds(10);
-  // If true, no batch is copied to a segment until OnSegmentLimitsSet is called. Otherwise, the batches recovered at
-  // startup would be copied before their topic's segment.bytes and segment.ms are known. The journal stops waiting if
-  // it shuts down, repairs a segment, or runs out of disk or journal space.
+  // If true, no batch is copied to a segment until OnSegmentLimitsSet is called. Without this wait, the batches
+  // recovered at startup would be copied before their topic's segment.bytes and segment.ms are known. The journal stops
+  // waiting if it shuts down, repairs a segment, or runs out of disk or journal space.
   bool waits_for_segment_limits = false;
   // quorate.data.journal.retention.ms: a journal file is replaced once its oldest batch has been in it for this long.
   absl::Duration journal_retention = absl::InfiniteDuration();
@@ -237,8 +237,8 @@ class Journal {
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<BufferSlice>>) &&>;
 
   // Blocks while it reads the newest catalog (a checkpoint of all partitions) and replays the rest of the journal. A
-  // kCorruption error names the file and offset. After that error, the directory must be formatted and rejoin as a new
-  // replica.
+  // kCorruption error names the file and offset. After that error, the directory must be formatted, and the node must
+  // rejoin as a new replica.
   static absl::StatusOr<std::unique_ptr<Journal>> Open(JournalOptions options);
   // Opens one journal over several directories (routing_journal.h). Callbacks are ordered only within a directory.
   static absl::StatusOr<std::unique_ptr<Journal>> OpenAll(std::vector<JournalOptions> directories);
@@ -272,23 +272,24 @@ class Journal {
   virtual void Append(std::vector<PartitionAppend> appends, Done done) = 0;
   // Records that a new leader epoch begins at the log end offset, before the leader writes its first batch (K-L27).
   virtual void StartEpoch(PartitionKey key, Epoch epoch, Done done) = 0;
-  // Advances the log start offset, and the high watermark if that is lower. Called for retention, for DeleteRecords,
-  // and when a follower takes its leader's log start offset. An offset below the current start changes nothing. An
-  // offset above the end fails with kInvalidArgument; see Reset.
+  // Advances the log start offset. If the high watermark is below `start`, it rises to `start` too. Called for
+  // retention, for DeleteRecords, and when a follower takes its leader's log start offset. An offset below the current
+  // start changes nothing. An offset above the end fails with kInvalidArgument; see Reset.
   virtual void AdvanceLogStart(PartitionKey key, Offset start, Done done) = 0;
   // Truncates the log and returns its new end. The new end is `offset`, rounded down to the beginning of the batch or
   // damaged range that holds it. The high watermark and the leader epochs are truncated too.
   virtual void Truncate(PartitionKey key, Offset offset, OffsetDone done) = 0;
   // Empties the partition: start, high watermark and end become `offset`.
   virtual void Reset(PartitionKey key, Offset offset, Done done) = 0;
-  // Stores a producer snapshot of the log up to `offset`, at most 1 MiB. Open returns it with the log.
+  // Stores a producer snapshot of the log up to `offset`. The snapshot must not exceed 1 MiB. Open(key) returns the
+  // snapshot with the partition's state.
   virtual void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) = 0;
   virtual void SetBrokerEpoch(int64_t broker_epoch, Done done) = 0;
   // Sets the cluster's level of quorate.version, which decides the formats that may be written. It isn't persisted.
   virtual void SetQuorateVersion(int16_t level) = 0;
   // Completes when all earlier changes are on disk, also with FlushMode::kNone.
   virtual void Flush(Done done) = 0;
-  // This call is cheap, so make it whenever the high watermark rises. The value reaches the disk with the next append
+  // This method is cheap, so call it whenever the high watermark rises. The value reaches the disk with the next append
   // or after about a second, whichever comes first.
   virtual void RaiseWatermark(PartitionKey key, Offset high_watermark) = 0;
 
@@ -308,8 +309,9 @@ class Journal {
   // checked. Offsets of `range` that no batch covers become a gap. Records outside the damage stay. `done` gets the
   // offset at which the caller should continue, and may run out of call order. After kOverloaded, try again in a
   // moment.
-  // The journal rewrites one segment at a time. So the repaired offsets leave DamagedRanges only when the caller has
-  // finished their segment, or soon after the caller's last call.
+  // The journal rewrites one segment at a time. DamagedRanges keeps listing the repaired offsets until that rewrite is
+  // done. The journal finishes the rewrite when the calls reach the end of the damage or of the segment. It also
+  // finishes the rewrite if no further call arrives in time.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Atomically installs `log`, a copy of another broker's segments, as the partition's log. The partition must never
   // have had a record.
@@ -355,7 +357,8 @@ class Journal {
   // Like Remove, but the records stay on disk, in directories named TOPIC-PARTITION.ID-stray. The partitions must not
   // be in use. After an error the caller tries again with the partitions that the journal still has.
   virtual void SetAside(std::vector<PartitionKey> keys, Done done) = 0;
-  // Calls `is_due` for each stray directory, on the settler's thread, and deletes the directory if it returns true.
+  // Calls `is_due` for each stray directory, on the settler's thread, and deletes the directory if `is_due` returns
+  // true.
   using StrayVisitor = std::function<bool(const PartitionKey& key, const std::string& path)>;
   virtual void SweepStrays(StrayVisitor is_due, Done done) = 0;
 

@@ -2,8 +2,9 @@
 //
 // The placement file records which data directory holds each partition. It is stored in the metadata directory
 // (docs/internals/formats/journal.md). A starting node reads the file only if a data directory is unavailable. The file
-// tells the node which partitions are in the unavailable directory. Otherwise the node would create those partitions
-// again in another directory, as empty logs. Each start rewrites the file from the contents of the data directories.
+// tells the node which partitions are in the unavailable directory. The node must know this, or it would create those
+// partitions again in another directory, as empty logs. Each start rewrites the file from the contents of the data
+// directories.
 //
 // A missing file is safe, because the node then starts only if all its directories are available. So if a write fails,
 // the file is deleted instead of being left out of date.

@@ -39,7 +39,7 @@ struct UnavailableDirectory {
 
 struct RoutingOptions {
   std::string placement_path = {};  // the placement file's directory; empty if the node keeps no placement file
-  // If set, only the directory with this id must be available. Otherwise Open requires all directories.
+  // If set, Open requires only the directory with this id. Otherwise Open requires all directories.
   std::optional<DirectoryId> required = {};
   std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already found unusable
 };
@@ -47,7 +47,7 @@ struct RoutingOptions {
 class RoutingJournal final : public Journal {
  public:
   // Fails if no directory is usable. Also fails if a directory is unavailable and the placement file can't tell which
-  // partitions it holds. The returned error is the unavailable directory's error.
+  // partitions that directory holds. The returned error is the unavailable directory's error.
   static absl::StatusOr<std::unique_ptr<RoutingJournal>> Open(std::vector<JournalOptions> directories,
                                                               RoutingOptions options);
   ~RoutingJournal() override;

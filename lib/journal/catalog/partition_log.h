@@ -73,8 +73,8 @@ struct PartitionLog {
   bool epochs_fell = false;
 
   // ---- In memory only ----
-  // Changes whenever segments or runs are removed. A read or a copy in flight compares it, to notice that its data may
-  // be gone.
+  // This number changes whenever segments or runs are removed. Code that reads or copies batches checks the number
+  // before and after its work. If the number has changed, the batches may be gone.
   uint64_t generation = 0;
   // Set once the settler has checked the directory, and has removed any bytes that a crash left behind. Clearing the
   // flag makes the settler check again.
@@ -110,7 +110,7 @@ struct PartitionLog {
   bool ClearDamage(OffsetRange range);
 
   // ---- Queries ----
-  // Returns true if the log has never had a record. The leader epochs of such a log don't matter.
+  // Returns true if the log has never had a record. An unused log may still have leader epochs.
   [[nodiscard]] bool IsUnused() const { return end == Offset(0) && segments.empty() && runs.empty(); }
   // Returns the log's parts on disk, oldest first.
   [[nodiscard]] std::vector<LogPart> Parts() const;

@@ -161,7 +161,7 @@ absl::Status Copier::FindFiles() {
     if (absl::EndsWith(name, ".swap")) {
       return InvalidError(absl::StrCat(JoinPath(job_.from, name),
                                        " is left from an interrupted compaction: start that Kafka broker once "
-                                       "more, and stop it in order"));
+                                       "more, and stop it in order (with a graceful shutdown)"));
     }
     const std::optional<Offset> base = ParseOffsetFileName(name, kLogSuffix);
     if (!base.has_value()) continue;
@@ -175,7 +175,7 @@ absl::Status Copier::FindFiles() {
   if (sources_.empty()) {
     return InvalidError(absl::StrCat(job_.from,
                                      " is no partition's directory: it has no file like 00000000000000000000.log. "
-                                     "Name the directory TOPIC-PARTITION in log.dirs of the Kafka broker"));
+                                     "Specify a TOPIC-PARTITION directory from the Kafka broker's log.dirs"));
   }
   return absl::OkStatus();  // List() sorts the zero-padded names, so sources_ is in offset order
 }
@@ -228,8 +228,9 @@ absl::Status Copier::FindStart() {
 }
 
 // Returns true if zeros at the end of `source` are harmless. A crash can leave preallocated zeros in the active
-// segment. The zeros are harmless if no records are missing. So the batches must end at the next segment's base offset.
-// In the last segment, they must reach the high watermark in Kafka's checkpoint file.
+// segment. The zeros are harmless if no records are missing. That is the case if the batches end at the next segment's
+// base offset. The last segment has no next segment, so its batches must reach the high watermark in Kafka's checkpoint
+// file instead.
 bool Copier::MayEndInZeros(const LogSegment& source) const {
   if (&source != &sources_.back()) return (&source + 1)->base == end_;
   const absl::StatusOr<Offset> committed = ReadCheckpoint(kWatermarksName);
@@ -250,7 +251,8 @@ absl::Status Copier::Check(const wire::Batch& batch, const std::string& path, ui
   if (header.partition_leader_epoch < epoch_) {
     return CorruptionError(
         path, position,
-        absl::StrCat("a batch of leader epoch ", header.partition_leader_epoch, " lies behind one of epoch ", epoch_));
+        absl::StrCat("a batch of leader epoch ", header.partition_leader_epoch, " lies behind one of epoch ", epoch_,
+                     ", but leader epochs must not decrease within a log"));
   }
   epoch_ = header.partition_leader_epoch;
   end_ = Offset(header.next_offset());

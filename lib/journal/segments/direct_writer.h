@@ -19,9 +19,9 @@
 // 6. If a write fails for lack of space, descriptors or permissions, its batches go to the journal instead. The settler
 //    later deals with the cause. Any other failed write, and every failed sync, takes the directory offline.
 //
-// With FlushMode::kJournal, a stream that writes directly also bypasses the page cache (direct_io_appender.h). The
-// exception is a partition with a lagging consumer, which reads from the segment files. That partition's stream writes
-// through the page cache, so that the consumer doesn't have to wait for the disk.
+// With JournalOptions::direct_io and FlushMode::kJournal, a stream that writes directly also bypasses the page cache
+// (direct_io_appender.h). But if a lagging consumer is reading a partition's segment files, that partition's stream
+// writes through the page cache, so that the consumer doesn't have to wait for the disk.
 //
 // Only the thread `quorate-journal` may call this class. It uses the `quorate-sync` threads to sync several segments in
 // parallel.

@@ -166,7 +166,7 @@ constexpr int kCatalogsKept = 2;
 // settler rests between rounds only if at least this many partitions are queued.
 constexpr size_t kRestingQueueMin = 256;
 constexpr int kRestPerWork = 39;  // the largest ratio of a rest's duration to the preceding round's duration
-// Limits the total time that the settler rests while it visits every partition once.
+// In one cycle, the settler visits every partition once. The rests of a cycle add up to at most this time.
 constexpr absl::Duration kRestPerCycleMax = absl::Minutes(15);
 // Deleting a large file can delay the journal's syncs. Such deletions come in bursts, because the segments of evenly
 // loaded partitions expire together. So the settler pauses after a slow deletion. The pause is capped, so that

@@ -43,8 +43,8 @@ bool IsWorthRetrying(const absl::Status& error);
 
 // Tracks the partitions that can't settle because of a problem with their own directory, such as wrong permissions.
 // Such a partition leaves the settler's queue and is retried with backoff. The partition's batches stay in the journal.
-// New appends to the partition are refused. Their batches would be stuck in the journal too, and could eventually fill
-// it.
+// New appends to the partition are refused. Otherwise the new batches would be stuck in the journal too, and could
+// eventually fill it.
 //
 // Any thread may call Check. Only the settler's thread may call the other methods.
 class UnusableDirectories {
@@ -53,7 +53,7 @@ class UnusableDirectories {
   UnusableDirectories(const JournalOptions& options, SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
 
   // Records a failure of a partition that the caller has already requeued. The first failure leaves the partition
-  // queued, because the directory may only be missing, and the next attempt recreates it.
+  // queued, because the cause may be a missing directory, which the next attempt recreates.
   void OnFailure(const PartitionKey& key, const absl::Status& cause);
   // Forgets the partitions that have settled or are gone. Returns true if appends to any of them were being refused.
   bool ForgetSettled();
@@ -107,7 +107,7 @@ class Settler {
     Wake();
   }
   // Signals that a caller appends, or waits to append. The settler normally waits for OnSegmentLimitsSet before it
-  // copies batches. After this call, a full journal ends that wait.
+  // copies batches. After OnAppendWanted, the settler also stops waiting as soon as the journal is full.
   void OnAppendWanted() {
     if (waits_for_limits_) is_append_wanted_ = true;
   }

@@ -16,8 +16,8 @@ namespace quorate::journal {
 namespace {
 
 // The settler copies ("settles") batches from the journal, the shared write-ahead log, into the partitions' segments.
-// Its work on one partition is called a visit, and the visits that are synced together form a round. A visit ends early
-// to give other partitions a turn, but not before it has copied segment_bytes / kVisitsPerSegmentMax bytes.
+// Its work on one partition is called a visit, and the visits that are synced together form a round. Once a visit has
+// copied segment_bytes / kVisitsPerSegmentMax bytes, it may end early to give other partitions a turn.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
 // If a partition's appends bypass the journal, a visit to it has no batches to copy. The visit still counts as this
 // many bytes of work. Otherwise a step with many such visits would never reach its limit, kStepBytes.
@@ -79,7 +79,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   };
   std::optional<PartitionLog> log = copy_log();
   if (!log.has_value()) return absl::OkStatus();
-  if (log->direct && !log->settled_before) {  // wait until direct writes have stopped before checking the directory
+  if (log->direct && !log->settled_before) {  // check the directory only after direct writes have stopped
     Requeue(key);
     return absl::OkStatus();
   }
@@ -104,7 +104,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
       return other != nullptr && other->topic == log->topic;
     });
     if (is_taken) {
-      return ErrnoError(absl::StrCat("wait for the topic with the id ", owner->ToString(), " to leave"),
+      return ErrnoError(absl::StrCat("waiting for the topic with the id ", owner->ToString(), " to release"),
                         directories_.PathOf(key, log->topic), EBUSY);
     }
     if (absl::Status status = directories_.Make(key, log->topic, !log->segments.empty()); !status.ok()) return status;

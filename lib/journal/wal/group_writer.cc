@@ -221,7 +221,7 @@ absl::Status GroupWriter::WriteSlices(uint64_t from) {
   for (absl::string_view slice : slices_) end += slice.size();
   uint64_t filled = std::max(active_->filled, end);
   if (end == filled && end < active_->capacity) {
-    const bool is_large = end - from > kFillBytes / 4;  // then fill only one block, to keep the sync short
+    const bool is_large = end - from > kFillBytes / 4;  // if so, fill only one block, to keep the sync short
     uint64_t fill = std::min(is_large ? kBlockBytes : kFillBytes, active_->capacity - end);
     const auto zero_fill = [&] { return ExplainFull(files_, path_, fill, active_->file->ZeroFill(end, fill)); };
     absl::Status status = zero_fill();

@@ -100,7 +100,7 @@ class GroupWriter {
   SharedCatalog* const catalog_;
   DirectWriter* const direct_;
 
-  const bool may_resume_;  // while `active_` is empty, writing may continue in the last recovered segment
+  const bool may_resume_;  // whether the first write may continue in the last recovered segment
   std::optional<JournalSegment> active_;
   uint64_t position_;     // journal position of the next group, or of the next segment
   uint64_t written_end_;  // end of the last written frame

@@ -223,7 +223,7 @@ void Recovery::FitToVolume(uint64_t file_bytes) {
       options_.segment_bytes = std::min(options_.segment_bytes, fitted / kFittedSegments);
     }
   }
-  // Space is freed only in whole segments, and never the active segment, so the journal needs several of them.
+  // The journal needs several segments, because it frees only whole segments and can't free the active segment.
   options_.segment_bytes = std::min(options_.segment_bytes, options_.journal_bytes / kJournalSegmentsMin);
   options_.segment_bytes = RoundUp(std::max(options_.segment_bytes, 2 * kBlockBytes), kBlockBytes);
   segments_->SetLimits(options_.segment_bytes, options_.journal_bytes);
@@ -358,7 +358,8 @@ absl::Status Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& 
     }
     pending.has_wrong_heads = frame.is_body_corrected;
     if (frame.is_body_corrected && pending.batches.has_value()) {
-      // The byte is still wrong on disk, so reads of this frame fail unless recovery writes a corrected copy.
+      // The scanner has corrected one damaged byte, but only in memory. Reads of this frame will fail unless recovery
+      // writes a corrected copy to disk.
       if (pending.damage.empty()) pending.corrected = std::string(frame.bytes);
       pending.damaged = {{pending.batches->first, pending.batches->last + 1}};
       pending.damage = std::string(CorruptionError(segment.file.path, frame.header.position - segment.file.position,

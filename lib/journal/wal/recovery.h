@@ -30,8 +30,8 @@ struct RecoveredJournal {
   // The new segment into which recovery copied frames; nullopt if it copied none. Writing continues in this segment.
   std::optional<JournalSegment> active;
   bool ends_in_last_segment = false;  // `durable_end` lies in the newest segment file, so writing may continue there
-  // Recovery erased the stored broker epoch, because acknowledged records may be lost. The disk was too full to make
-  // that durable, so the caller must write the change.
+  // Recovery erases the stored broker epoch when acknowledged records may be lost. This flag is set if the disk was too
+  // full to make the erasure durable. The caller must then write the erasure to the journal.
   bool must_revoke_epoch = false;
   uint64_t write_position = 0;  // the position of the next frame, or of the next segment if `active` is nullopt
 };

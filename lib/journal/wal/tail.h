@@ -1,10 +1,10 @@
 // File: journal/wal/tail.h
 //
 // The tail: an in-memory cache of every partition's newest batches and log end offset, for followers and consumers. A
-// batch enters the cache when Append is called, before the batch is on disk. The oldest batches are evicted first, but
-// never a batch that isn't on disk yet.
+// batch enters the cache when Append is called, before the batch is on disk. The oldest batches are evicted first. A
+// batch is evicted only once it is on disk.
 //
-// Not thread-safe: the journal guards it.
+// Not thread-safe. The WriteQueue owns the tail, and guards it with its lock.
 #ifndef QUORATE_JOURNAL_WAL_TAIL_H_
 #define QUORATE_JOURNAL_WAL_TAIL_H_
 

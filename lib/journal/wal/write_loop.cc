@@ -25,8 +25,9 @@ constexpr uint64_t kGroupBytes = 4u << 20;          // a group takes no more cal
 constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone, this many unflushed bytes force a flush
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
 constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
-// After each group, this thread sends a few responses itself, which saves a lightly loaded broker a wake-up. The I/O
-// threads send the rest, so that many producers or consumers don't delay the next group.
+// After each group commit, the journal's writer sends a few responses itself. A lightly loaded broker then needn't wake
+// an I/O thread. The I/O threads send the remaining responses, so that many producers or consumers don't delay the next
+// group.
 constexpr SendScope::Limit kOwnSends{.sends = 4, .bytes = 128u << 10};
 
 constexpr double kPacedRateMax = 2;  // a multiple of the rate at which the Settler empties the journal
@@ -121,8 +122,8 @@ void WriteLoop::StopDirectWrites(Task next) {
 bool WriteLoop::HasQueueSpace() const { return CanTakeCalls() && !pacer_.ResumeAt().has_value(); }
 
 bool WriteLoop::CanTakeCalls() const {
-  // A stalled or stopped settler may never free space, so report free space then. Callers get an error instead of
-  // waiting for ever.
+  // A stalled or stopped settler may never free space, so in that case ignore a full journal. Callers then get an error
+  // instead of waiting for ever.
   return queue_.bytes() < options_.queue_bytes && (!IsJournalFull() || settler_->stalled() || is_offline_);
 }
 

@@ -21,9 +21,10 @@
 
 namespace quorate::journal {
 
-// Slows appends down while the journal is between half and three quarters full. Over that range, the allowed rate falls
-// from twice the settler's rate to an eighth of the settler's rate. Appends therefore level off at the rate at which
-// the settler empties the journal into the partitions' segments, instead of stopping. Thread-safe.
+// Slows appends down while the journal is between half and three quarters full. A background writer, the settler,
+// empties the journal into the partitions' segments. As the journal fills, the allowed append rate falls from twice the
+// settler's rate to an eighth of the settler's rate. Appends therefore slow down to the settler's rate instead of
+// stopping. Thread-safe.
 class AppendPacer {
  public:
   AppendPacer(Clock* clock, uint64_t journal_bytes) : clock_(clock), journal_bytes_(journal_bytes) {}

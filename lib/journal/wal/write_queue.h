@@ -135,7 +135,7 @@ class WriteQueue {
   bool RunUnlessStopping(absl::FunctionRef<void()> post) const;
 
   // ---- For the writer ----
-  // Moves the oldest queued calls into `*calls`, replacing its contents, until their size reaches `bytes_max`.
+  // Clears `*calls`, and moves the oldest queued calls into it. Stops once the moved calls add up to `bytes_max`.
   void TakeGroup(uint64_t bytes_max, std::vector<Call>* calls);
   // Applies a group's results to the tail, once the group is written or has failed. With `is_durable`, the tail may
   // evict the group's batches.
