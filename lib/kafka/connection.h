@@ -104,7 +104,7 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   // Each callback runs at most once, on the I/O thread.
   struct Events {
-    // Runs when the first request has arrived. With SASL, it runs when the login has succeeded instead. Returns false
+    // Without SASL, runs when the first request arrives. With SASL, runs when the login succeeds. Returns false
     // if the connection is over a limit; the connection is then closed without a response.
     std::function<bool(const std::string& client_id, bool may_be_node)> on_identified;
     // The connection is closed, and no other event follows.
