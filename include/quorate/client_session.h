@@ -48,7 +48,7 @@ struct ProposalId {
 // These limits are fixed as part of the log's format, because all members must expire the same sessions.
 namespace limits {
 inline constexpr uint32_t kSessionsMax = 1u << 18;
-// The largest distance from settled_below to sequence. A larger distance gets kOverloaded.
+// In a ProposalId, `sequence - settled_below` must be less than this limit, or the proposal fails with kOverloaded.
 inline constexpr uint64_t kSessionWindowMax = 1u << 16;
 // The most proposals that the quorum remembers, over all sessions. Proposals below settled_below don't count.
 inline constexpr size_t kSessionProposalsMax = 1u << 18;

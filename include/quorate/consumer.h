@@ -171,8 +171,9 @@ class Consumer {
 
   // Replaces the set of partitions that Poll reads. A partition that was already assigned also seeks to `from`.
   // Assign and Seek convert End() and Time() to offsets immediately, so that Poll doesn't miss records that are
-  // produced after the call. For this, both methods wait up to two seconds for the partition leaders. They skip the
-  // wait inside a node's callback, and on an executor that the application has supplied to the node.
+  // produced after the call. To get the offsets, both methods wait up to two seconds for the partition leaders. They
+  // don't wait if they are called from a node's callback, or on an executor that the application has supplied to the
+  // node.
   virtual absl::Status Assign(std::vector<TopicPartition> partitions, ReadFrom from) = 0;
   // Changes the position of an assigned partition and discards its prefetched records.
   virtual absl::Status Seek(const TopicPartition& partition, ReadFrom from) = 0;
@@ -200,9 +201,9 @@ class Consumer {
   virtual absl::Status Subscribe(const std::vector<std::string>& /*topics*/, const RebalanceCallbacks& /*callbacks*/) {
     return Unimplemented();
   }
-  // Revokes the partitions, completes the pending commits, and leaves the group. The call waits up to five seconds for
-  // these steps. It skips the wait inside a node's callback, and on an executor that the application has supplied to
-  // the node.
+  // Revokes the partitions, completes the pending commits, and leaves the group. Unsubscribe waits up to five seconds
+  // for these steps. It doesn't wait if it is called from a node's callback, or on an executor that the application has
+  // supplied to the node.
   virtual absl::Status Unsubscribe() { return Unimplemented(); }
   // The partitions that Poll reads, including paused ones, in ascending order.
   [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }

@@ -10,8 +10,12 @@
 // introduces a new format. Before you write the new format, check the members' versions in one of these two ways:
 //
 //   options.host_version = 2;                      // QuorumOptions: this program reads whatever version 2 writes
-//   node->Propose({.records = {NewForm(x)}, .host_version = 2}, …);       // refused while a voter can't read it; or
-//   const bool all_read_it = node->LowestHostVersion().version >= 2;      // ask, and write the old form until then
+//
+//   // Either name the version in the proposal. The proposal is refused until all voters can read that version.
+//   node->Propose({.records = {NewForm(x)}, .host_version = 2}, …);
+//
+//   // Or query the lowest version, and keep writing the old format until `all_read_it` is true.
+//   const bool all_read_it = node->LowestHostVersion().version >= 2;
 //
 // Members exchange their versions when they connect. A member that sends no version, as quorate 0.1 does, counts as
 // version 0. docs/manual/embedding-a-quorum.md has the whole procedure ("Change your record format").

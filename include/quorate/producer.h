@@ -113,8 +113,8 @@ class Producer {
   virtual ~Producer() = default;
 
   // Copies the record. `done` may be null. A later record may be stored even if this one is refused with kOverloaded.
-  // Send normally doesn't block. The exception is a slow callback that keeps thousands of refused records waiting for
-  // their own callbacks. Each further refusal then blocks Send for a millisecond.
+  // Send normally doesn't block. But if a callback is slow, the callbacks of refused records can queue up behind it.
+  // While thousands of them are queued, Send blocks for up to a millisecond each time that it refuses a record.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
   // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed. Returns
@@ -136,8 +136,9 @@ class Producer {
 
   // ---- Transactions. These calls retry each of their requests for up to delivery_timeout. PRODUCER_FENCED is fatal:
   // it means that a newer producer has taken over the transactional id. After any other error, begin a new transaction.
-  // Wait until `done` has run with OK before you send records. The first BeginTransaction fences earlier producers with
-  // the same transactional id, and aborts their open transaction.
+
+  // Begins a transaction. Wait until `done` has run with OK before you send records. The first BeginTransaction fences
+  // earlier producers with the same transactional id, and aborts their open transaction.
   virtual void BeginTransaction(TransactionDone done) { RefuseTransaction(std::move(done)); }
   // Waits for the transaction's records, then commits the transaction. If a record has failed, the call aborts instead.
   // Either way, the transaction ends. After an error, OutcomeOf(status) says whether the commit may have succeeded.

@@ -40,13 +40,13 @@ namespace quorate {
 
 struct TestClusterOptions {
   int nodes = 1;  // ids 1 to `nodes`; each node is both controller and broker
-  // Runs before each start of a node. It may change any option except the node's identity and listeners. By default,
-  // topics have one partition, and three replicas if there are that many nodes. Consumer groups have no initial
-  // rebalance delay.
+  // Runs before each start of a node. It may change any option except the node's identity and listeners. By default, a
+  // topic has one partition, and one replica per node, but at most three. Consumer groups have no initial rebalance
+  // delay.
   std::function<void(NodeOptions&)> configure = {};
   std::shared_ptr<LogSink> log_sink = {};            // shared by all nodes; null means no logging
   absl::Duration start_timeout = absl::Seconds(30);  // the time limit of each call that waits
-  // The port on which node 1 serves clients. The other nodes use the following ports. 0 picks free ports.
+  // The port on which node 1 serves clients. The other nodes use the next higher ports. 0 picks free ports.
   uint16_t first_port = 0;
   // The nodes keep their data in this directory and sync their files. A later cluster with the same number of nodes can
   // reuse the directory. With an empty string, the cluster uses a temporary directory.
@@ -159,8 +159,8 @@ class TestCluster {
   }
 
   // Waits until the running nodes are unfenced and have the same metadata. Also waits until each partition's ISR
-  // consists of exactly its replicas on running nodes. Isolated nodes don't count. The error names what is still
-  // missing.
+  // contains all replicas that are on running nodes, and no other replicas. An isolated node counts as not running.
+  // After a timeout, the error says what is still out of sync.
   virtual absl::Status WaitUntilInSync() { return Unimplemented(); }
 
  private:

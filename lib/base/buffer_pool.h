@@ -68,7 +68,8 @@ class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
       return idle->capacity() >= bytes && idle->capacity() - bytes <= bytes / 8;
     });
     if (found != idle_.rend()) return Remove(std::next(found).base());
-    // No buffer fits. Free the oldest buffer, so that the pool doesn't fill up with sizes that no caller requests.
+    // No buffer fits. If the pool is more than a quarter full, free the oldest buffer, so that the pool doesn't fill up
+    // with sizes that no caller requests.
     if (idle_bytes_ > idle_bytes_max_ / 4) unwanted = Remove(idle_.begin());
     return nullptr;
   }

@@ -65,9 +65,10 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length) {
                            SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
 }
 
-// Uses syncfs only where it is reliable. syncfs flushes the device's cache on ext4 and XFS, and reports write errors
-// from Linux 5.8 on. sync_file_range must be available too. Without sync_file_range, a failed write-back is reported
-// only by an fsync of the affected file.
+// Uses syncfs only where it is reliable. There are three conditions:
+// * The file system is ext4 or XFS, where syncfs flushes the device's cache.
+// * The kernel is Linux 5.8 or newer, where syncfs reports write errors.
+// * sync_file_range is available. Without that call, only an fsync of the affected file reports a failed write-back.
 int SyncFileSystem(int directory) {
   const bool is_reliable = IsOnExt4OrXfs(directory) && IsLinuxAtLeast(5, 8) &&
                            (::sync_file_range(directory, 0, 0, 0) == 0 || !IsUnsupportedCall(errno));

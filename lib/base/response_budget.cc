@@ -6,7 +6,8 @@
 namespace quorate {
 namespace {
 
-// A response may have this many bytes even if the budget is used up, so that healthy consumers keep making progress.
+// Every response is granted at least this many bytes, even if the budget is used up. Healthy consumers therefore keep
+// making progress.
 constexpr uint64_t kResponseGrantMin = 64u << 10;
 
 }  // namespace
@@ -25,7 +26,7 @@ class ResponseBudget::PinnedFile {
 };
 
 void ResponseBudget::Charge::Set(uint64_t bytes) {
-  // If the charge falls, the unsigned difference wraps around, and adding it subtracts the right amount.
+  // If `bytes` is less than `bytes_`, the unsigned difference wraps around, so fetch_add subtracts the right amount.
   if (budget_ != nullptr && bytes != bytes_) budget_->used_.fetch_add(bytes - bytes_, std::memory_order_relaxed);
   bytes_ = bytes;
 }
@@ -38,8 +39,8 @@ void ResponseBudget::Charge::MoveTo(std::shared_ptr<ResponseBudget> budget) {
 }
 
 // Grants are computed from only three quarters of the budget. The last quarter is a reserve, because a response can be
-// larger than its computed share in two ways. First, every response may have at least kResponseGrantMin bytes. Second,
-// a response always includes its first batch, however large that batch is.
+// larger than its computed share in two ways. First, a grant is never smaller than kResponseGrantMin bytes. Second, a
+// response always includes its first batch, however large that batch is.
 uint64_t ResponseBudget::Grant(uint64_t held) const {
   const uint64_t grantable = bytes_max_ / 4 * 3;
   const uint64_t others = used() - held;

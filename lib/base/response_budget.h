@@ -58,8 +58,8 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
 
   ResponseBudget(uint64_t bytes_max, int files_max) : bytes_max_(bytes_max), files_max_(files_max) {}
 
-  // Returns the size to which a response may grow, which is never zero. `held` is the number of bytes that the response
-  // already counts against the budget.
+  // Returns the size to which a response may grow. The result is never zero. `held` is the number of bytes that the
+  // response already counts against the budget.
   [[nodiscard]] uint64_t Grant(uint64_t held) const;
   [[nodiscard]] bool IsUnderPressure() const { return used() > bytes_max_ / 2; }
   [[nodiscard]] uint64_t used() const { return used_.load(std::memory_order_relaxed); }

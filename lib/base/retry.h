@@ -109,9 +109,9 @@ constexpr RetryCondition RetryConditionOfKafkaError(int16_t error) {
   }
 }
 
-// Whether the caller failed to connect to the node. Reason::kUnreachable alone doesn't prove that, because a leader
-// also responds with kUnreachable when it can't reach a new voter. The two cases differ in one way: only the leader's
-// response carries a Kafka error code.
+// Whether the caller failed to connect to the node. Reason::kUnreachable alone doesn't prove a failed connection,
+// because a leader also responds with kUnreachable when it can't reach a new voter. The two cases differ in one way:
+// only the leader's response carries a Kafka error code.
 inline bool WasNotReached(const absl::Status& error) {
   return ReasonOf(error) == Reason::kUnreachable && KafkaErrorOf(error) == 0;
 }

@@ -4,9 +4,9 @@
 //
 // If the strand is idle, the thread that submits a task runs the task itself. That thread is called the runner. If the
 // strand is busy, the submitting thread queues the task for the current runner, and returns. Neither case wakes a
-// sleeping thread, which would cost about 40 µs, a sixth of an fsync. For example, the transport thread that reads a
-// message also handles the message and writes the response. Guarding the tasks' shared state with a mutex would avoid
-// the wake-up too, but other threads would then block on that mutex.
+// sleeping thread. For example, the transport thread that reads a message also handles the message and writes the
+// response. A wake-up would cost about 40 µs, a sixth of an fsync. Guarding the tasks' shared state with a mutex would
+// avoid the wake-up too, but other threads would then block on that mutex.
 //
 // The runner works in rounds. A round runs the tasks that were queued when it began, and then calls the `flush` hook,
 // still inside the strand. The hook combines the output of those tasks into one write or one message, so the output is
@@ -14,8 +14,8 @@
 //
 // The runner must not be kept busy for ever by other threads' tasks. After kRoundsMax rounds, the runner therefore
 // hands the strand to the fallback executor `relief`. If another thread is waiting in RunAndWait, that thread may
-// become the runner instead. This prevents a deadlock: the fallback executor may be busy, or the waiting thread may be
-// the fallback executor's own thread.
+// become the runner instead. Otherwise it could wait for ever, because the fallback executor may be busy, or may run on
+// the waiting thread itself.
 //
 // The object that owns the strand must stay alive until the strand's last task has finished. The `owner` callback
 // returns a reference to that object. The fallback executor holds this reference while it runs the strand. A caller of
@@ -83,7 +83,7 @@ class Strand {
   absl::AnyInvocable<std::shared_ptr<const void>()> owner_;  // likewise
   std::mutex mutex_;
   std::vector<Task> queue_;          // guarded by mutex_
-  bool running_ = false;             // guarded by mutex_; if true, queue_ will be checked again
+  bool running_ = false;             // guarded by mutex_; if true, a runner will check queue_ again
   bool parked_ = false;              // guarded by mutex_; the strand waits for a new runner, which clears this flag
   std::condition_variable changed_;  // notified when parked_ is set, and when a task of RunAndWait has run
   std::vector<Task> round_;          // the tasks of the current round; a member, to reuse its memory

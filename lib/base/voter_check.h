@@ -38,10 +38,10 @@ std::string FindAddressFault(const Endpoint& endpoint);
 std::string FindVoterFault(const Voter& voter);
 // Checks a voter set: its size, duplicate ids, and each voter. Returns all findings.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
-// Reports a voter that has a loopback or wildcard address while another voter has a remote address. The remote voter
-// may be unable to reach the reported voter. An example finding is "has voter 1 at localhost, …". `reader` is the node
-// that uses the voter set; that node is never reported. Pass kNoNode to check all voters. Treat a finding only as a
-// warning, because the address that looks remote may be another name of the same machine.
+// Reports a voter that has a loopback or wildcard address, but only if another voter has a remote address. The remote
+// voter may be unable to reach the reported voter. An example finding is "has voter 1 at localhost, …". `reader` is the
+// node that uses the voter set; that node is never reported. Pass kNoNode to check all voters. Treat a finding only as
+// a warning, because the address that looks remote may be another name of the same machine.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 // Like FindLocalAddress, but finds only wildcard addresses. Treat a finding of this function as an error.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);

@@ -202,8 +202,7 @@ void PropertiesReader::JudgeTheRest() {
   if (!foreign.empty()) WarnOfForeign(foreign);
 }
 
-// Writes one warning that lists the ignored keys. Some files have dozens of ignored keys, too many for one warning
-// each.
+// Writes a single warning that lists the ignored keys, because some files have dozens of them.
 void PropertiesReader::WarnOfForeign(const std::vector<const Property*>& foreign) {
   constexpr size_t kNamedMax = 30;
   if (foreign.size() == 1) {

@@ -33,8 +33,8 @@ bool IsBound(const NodeOptions& options, const std::string& listener) {
                      [&](const Endpoint& endpoint) { return endpoint.listener == listener; });
 }
 
-// This node logs in when it connects to `listener` on another node. Returns the configuration key that selects the SASL
-// mechanism for this login. Returns null if this node never connects to that listener.
+// Returns the configuration key that selects the SASL mechanism for this node's logins to `listener` on other nodes.
+// Returns null if this node never connects to that listener.
 const char* OutgoingMechanismKey(const NodeOptions& options, const std::string& listener) {
   if (options.is_broker && listener == InterBrokerListener(options)) return kInterBrokerMechanism;
   const std::vector<std::string>& controllers = options.controller_listener_names;
@@ -296,7 +296,7 @@ std::vector<OptionProblem> CheckListenerSecurity(const NodeOptions& options) {
     if (FindSecurityProtocol(options, listener, &protocol) && protocol != security.protocol()) {
       problems.push_back(
           {"listener.security.protocol.map",
-           absl::StrCat("makes ", listener, " a listener of ", ToString(protocol),
+           absl::StrCat("gives ", listener, " the protocol ", ToString(protocol),
                         ", but its entry in NodeOptions::security is for ", ToString(security.protocol())),
            {"listeners", "controller.listener.names"}});
     }

@@ -81,7 +81,7 @@ absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsO
   } else if (key == "ssl.cipher.suites") {
     options->cipher_suites = TlsListOf(value);
   } else if (key == "ssl.endpoint.identification.algorithm") {
-    if (!IsOneOf(value, {"", "none", "https"})) return "must be https, or empty to check no host names";
+    if (!IsOneOf(value, {"", "none", "https"})) return "must be https, or empty to skip the host name check";
     options->verify_host_name = absl::EqualsIgnoreCase(value, "https");
   } else if (absl::StartsWith(key, "ssl.allow.")) {
     if (!IsOneOf(value, {"true", "false"})) return "must be true or false";
@@ -104,8 +104,8 @@ absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsO
 }
 
 // Reads one listener's TLS options. `gives_principal` is true if the listener's protocol is SSL, where the client's
-// certificate determines the principal. Only such a listener uses the plain key ssl.client.auth. Any other listener
-// uses only listener.name.NAME.ssl.client.auth.
+// certificate determines the principal. Every listener reads listener.name.NAME.ssl.client.auth, but only an SSL
+// listener falls back to the unprefixed key ssl.client.auth.
 TlsOptions ReadListenerTls(PropertiesReader& reader, const std::string& listener, bool gives_principal) {
   TlsOptions options;
   const auto read = [&](absl::string_view key, bool inherits) {

@@ -78,7 +78,7 @@ struct TopicSettings {
 };
 
 // Computes the effective settings. An invalid value is treated as unset, so that it can't keep a broker from starting.
-// An invalid value can be in the metadata because another release, with different rules, has accepted the value.
+// The metadata can hold an invalid value if a release with different rules has accepted that value.
 TopicSettings Resolve(const Layers& layers);
 
 // The source of a value for a topic key. The numbers are those of ConfigSource in DescribeConfigs.

@@ -114,8 +114,8 @@ Operations Access::OperationsOn(Resource resource) const {
 }
 
 bool Access::AllowsOnSome(AclOperation operation, AclResourceType type) const {
-  // First test a resource that has no ACL of its own. The empty name serves as that resource, because only a wildcard
-  // ACL matches it.
+  // First test a resource that has no ACL of its own. Use the empty name for this test, because only a wildcard ACL
+  // matches that name.
   if (Allows(operation, {type, ""})) return true;
   return acls_->is_ready && acls_->index().AllowsOnSome(principal_, host_, operation, type);
 }

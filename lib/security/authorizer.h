@@ -38,8 +38,9 @@ namespace quorate::security {
 
 // ---- ACL index ------------------------------------------------------------------------------------------------------
 //
-// Matches a set of ACLs as Kafka's StandardAuthorizer does. A lookup's cost doesn't depend on the number of ACLs. A
-// lookup hashes the resource name once per distinct prefix length, and the principal once per matching pattern.
+// Matches a set of ACLs as Kafka's StandardAuthorizer does. A lookup's cost doesn't depend on the number of ACLs. The
+// lookup hashes the resource name once for each distinct length among the ACLs' prefixes. It then hashes the principal
+// once for each pattern that matches the name.
 //
 // An AclIndex is immutable, so any thread may use it.
 

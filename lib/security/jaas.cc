@@ -22,7 +22,8 @@ class JaasParser {
 
   absl::StatusOr<LoginModule> Value() {
     absl::StatusOr<LoginModule> module = Module();
-    if (module.ok() && kind_ != Kind::kEnd) return Expected("the end, because only one login module is allowed");
+    if (module.ok() && kind_ != Kind::kEnd)
+      return Expected("the end of the value, because only one login module is allowed");
     return module;
   }
 

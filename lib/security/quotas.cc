@@ -14,8 +14,8 @@ constexpr absl::string_view kQuotaKeys[] = {kProducerByteRate, kConsumerByteRate
                                             kControllerMutationRate, kConnectionCreationRate};
 
 constexpr absl::Duration kThrottleMax = absl::Milliseconds(INT32_MAX);  // the range of ThrottleTimeMs
-// If the broker's process pauses, the pause counts as the client's request time. This cap keeps such a pause from
-// throttling the client for long. Kafka has the same cap.
+// The longest throttle time under the request time quota, as in Kafka. If the broker's process pauses, the pause counts
+// as the client's request time. Without this cap, such a pause could throttle the client for a long time.
 constexpr absl::Duration kRequestThrottleMax = absl::Seconds(1);
 constexpr absl::Duration kConnectionDelayMax = absl::Seconds(5);  // shorter than the login timeout
 constexpr absl::Duration kSweepInterval = absl::Seconds(10);

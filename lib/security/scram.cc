@@ -150,8 +150,8 @@ class ScramServer final : public SaslServer {
 
   absl::StatusOr<std::string> OnFirst(absl::string_view token) {
     absl::string_view rest = token;
-    // The first flag must be "n" or "y", which both mean no channel binding. "y" says that the client supports channel
-    // binding, but believes that this server doesn't.
+    // The message must begin with the flag "n" or "y". With either flag, the exchange uses no channel binding. "y" says
+    // that the client supports channel binding, but believes that this server doesn't.
     if (!absl::ConsumePrefix(&rest, "n,") && !absl::ConsumePrefix(&rest, "y,")) return Malformed();
     const std::optional<absl::string_view> acts_as = TakeAttribute("a=", &rest);
     if (!acts_as.has_value() && !absl::ConsumePrefix(&rest, ",")) return Malformed();
@@ -389,7 +389,7 @@ absl::StatusOr<ScramUser> UserWithPassword(std::string name, ScramMechanism mech
                    MakeScramCredential(sasl, SaltPassword(sasl, password, salt, iterations), salt, iterations)};
 }
 
-// Any part of the text may be a piece of the password, so error messages never quote the text.
+// Any part of `text` may belong to the password, so error messages never quote `text`.
 absl::StatusOr<ScramFields> ParseScramFields(absl::string_view text) {
   ScramFields fields;
   while (!text.empty()) {

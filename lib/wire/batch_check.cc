@@ -97,7 +97,7 @@ BatchError CheckRecords(const BatchHeader& header, absl::string_view records, co
   }
   if (!reader.ok() || count != header.records_count) {
     return Error(kInvalidRecord, absl::StrCat("the batch says that it has ", header.records_count, " records; after ",
-                                              count, " valid records the data ends or is malformed"));
+                                              count, " valid records, the data ends or is malformed"));
   }
   if (findings->bad_count == 0) return {};
   return {findings->bad_time ? kInvalidTimestamp : kInvalidRecord,

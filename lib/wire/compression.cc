@@ -25,8 +25,8 @@ absl::Status TooLarge(size_t max) {
   return absl::ResourceExhaustedError(absl::StrCat("the records decompress to more than ", max, " bytes"));
 }
 
-// The decompression buffer. Its size doubles whenever it is full, up to `max + 1` bytes. If the decompressor fills that
-// last byte, the output exceeds the limit `max`.
+// The decompression buffer. Its size doubles whenever it is full, up to `max + 1` bytes. The one extra byte detects
+// output that exceeds the limit `max`.
 class Output {
  public:
   Output(size_t compressed, size_t max) : max_(max) { bytes_.resize(std::min(max + 1, compressed * 4 + 64)); }

@@ -22,8 +22,8 @@
 namespace quorate::wire {
 
 // Returns the memory limit for the decoded arrays of one message. In the worst case, an array element takes 4 bytes in
-// the frame and 72 bytes in memory. A small frame may consist entirely of these worst-case elements, and still stays
-// within the limit. A large frame gets less memory per byte, because no real client sends megabytes of worst-case
+// the frame and 72 bytes in memory. A small frame stays within the limit even if it consists entirely of these
+// worst-case elements. A large frame gets less memory per byte, because no real client sends megabytes of worst-case
 // elements.
 constexpr size_t ArrayMemoryMax(size_t frame_bytes) {
   return std::min<size_t>(frame_bytes * 40, frame_bytes * 4 + (size_t{16} << 20));
