@@ -313,11 +313,9 @@ std::optional<Response> GroupTable::CheckLimits(Event* event, const Caller& call
   const auto* heartbeat = std::get_if<wire::ConsumerGroupHeartbeatRequest>(&request);
   const bool joins =
       (join != nullptr && join->member_id.empty()) || (heartbeat != nullptr && heartbeat->member_epoch == 0);
-  // A static member is exempt from the member limit if its group already has members. The static member may be
-  // rejoining after a restart, and would then only replace one of those members.
-  const bool is_static = join != nullptr ? join->group_instance_id.has_value()
-                                         : heartbeat != nullptr && heartbeat->instance_id.has_value();
-  const bool may_return = is_static && known != nullptr && known->group->has_members();
+  // A static member that rejoins after a restart is exempt from the member limit, because it only replaces itself.
+  const bool may_return = joins && known != nullptr &&
+                          known->group->HasInstance(join != nullptr ? join->group_instance_id : heartbeat->instance_id);
   const bool commits = std::holds_alternative<wire::OffsetCommitRequest>(request) ||
                        std::holds_alternative<wire::TxnOffsetCommitRequest>(request);
   const bool adds_group = known == nullptr && (joins || commits);

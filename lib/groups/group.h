@@ -116,6 +116,8 @@ class Group {
   [[nodiscard]] virtual wire::ListGroupsResponse::ListedGroup List() const = 0;
   // The coordinator doesn't delete a group that has members.
   [[nodiscard]] virtual bool has_members() const = 0;
+  // Whether a static member has this instance id.
+  [[nodiscard]] virtual bool HasInstance(const std::optional<std::string>& instance_id) const = 0;
   // The number of members, plus the clients that have received a member id but haven't joined yet.
   [[nodiscard]] virtual size_t member_count() const = 0;
 

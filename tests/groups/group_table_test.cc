@@ -67,6 +67,27 @@ TEST_CASE("a coordinator refuses members beyond its limit until others have left
   Beat(&desk, "b", 0);
 }
 
+TEST_CASE("a coordinator at its member limit takes a static member back, but no new one", "[groups]") {
+  Desk desk({.initial_rebalance_delay = absl::ZeroDuration(), .total_members_max = 1});
+  SECTION("in a classic group") {
+    Member(&desk, {.instance = "first"}).Settle();
+    CHECK(desk.Ask<wire::JoinGroupResponse>(JoinRequest({.instance = "second"})).error_code ==
+          wire::kGroupMaxSizeReached);
+    Member(&desk, {.instance = "first"}).Settle();
+  }
+  SECTION("in a consumer group") {
+    const auto beat = [&](const std::string& member, int32_t epoch, const std::string& instance) {
+      wire::ConsumerGroupHeartbeatRequest request = Heartbeat(member, epoch);
+      request.instance_id = instance;
+      return desk.Ask<wire::ConsumerGroupHeartbeatResponse>(std::move(request)).error_code;
+    };
+    CHECK(beat("a", 0, "first") == wire::kNone);
+    CHECK(beat("b", 0, "second") == wire::kGroupMaxSizeReached);
+    CHECK(beat("a", -2, "first") == wire::kNone);
+    CHECK(beat("c", 0, "first") == wire::kNone);
+  }
+}
+
 TEST_CASE("a consumer group without offsets lives as long as its members", "[groups]") {
   Desk desk;
   int32_t epoch = Beat(&desk, "a", 0);

@@ -53,6 +53,9 @@ class ConsumerGroup final : public Group {
 
   [[nodiscard]] wire::ListGroupsResponse::ListedGroup List() const override;
   [[nodiscard]] bool has_members() const override { return !members_.empty(); }
+  [[nodiscard]] bool HasInstance(const std::optional<std::string>& instance_id) const override {
+    return members_.instances().MemberOf(instance_id) != nullptr;
+  }
   [[nodiscard]] size_t member_count() const override { return members_.size(); }
   [[nodiscard]] bool logged() const override { return epochs_.logged(); }
   [[nodiscard]] bool busy() const override { return !members_.empty(); }
