@@ -165,7 +165,7 @@ absl::StatusOr<CompactedFigures> RunCompacted(const std::string& directory, cons
           !compaction.valid() || compaction.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
       if (cell.compacts && is_free) {
         if (compaction.valid()) status = compaction.get();
-        if (!status.ok()) return status;
+        if (!status.ok()) break;
         auto done = std::make_shared<std::promise<absl::Status>>();
         compaction = done->get_future();
         journal::CompactionLimits limits;
@@ -179,7 +179,7 @@ absl::StatusOr<CompactedFigures> RunCompacted(const std::string& directory, cons
       load.Append();
     }
   }
-  status = load.Finish();
+  status.Update(load.Finish());
   if (status.ok() && cell.compacts) status = load.Compact();
   if (!status.ok()) return status;
   figures.written_mb = load.megabytes();
