@@ -86,8 +86,8 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
     const size_t active = is_disk_full && IsLastSegmentClosed(*log) ? 0 : 1;
     for (size_t i = 0; i + active < log->segments.size() && log->SegmentEnd(i) <= end; ++i) {
       const LogSegment& segment = log->segments[i];
-      // Don't compact a damaged segment, or any segment before it. Such a segment may hold the only copy of its
-      // records.
+      // Compact only the segments after the last damaged range. The older segments stay as they are until the damage
+      // is repaired.
       if (!log->damaged.empty() && segment.base < log->damaged.back().end) {
         found.job.is_partial = true;
         continue;
