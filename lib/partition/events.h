@@ -25,8 +25,8 @@ struct ReplicaOptions {
   NodeId self = kNoNode;
   absl::Duration lag_time_max = absl::Seconds(30);
   int32_t min_insync_replicas = 1;
-  SilenceBounds silence = {};
-  bool compacted = false;  // the topic is compacted, so gaps between batches are normal
+  SilenceBounds silence = {};  // bounds on the timeout after which a silent peer is suspected to have failed
+  bool compacted = false;      // the topic is compacted, so gaps between batches are normal
   // Whether the metadata marks the elections that may have lost records (PartitionInfo::lossy_leader_epoch).
   bool knows_lossy_elections = false;
   bool isolated = false;          // this broker can't reach other brokers or the controller

@@ -139,9 +139,9 @@ void LogState::AdvanceLogStart(Offset offset, Effects* out) {
 void LogState::OnStartDurable(Offset start) {
   // The log may have been reset to a lower offset while `start` was being written. Cap `start` at start_ for that case.
   durable_start_ = std::max(durable_start_, std::min(start, start_));
-  // Drop old epochs only after the new log start offset is durable, because only then do other replicas learn that
-  // offset. Without the old epochs, the leader can't detect that a follower's log diverges below the new offset. A
-  // follower that still had the old log start offset would briefly serve its diverging records.
+  // Keep the old epochs until the new log start offset is durable. Until then, followers don't learn the new offset,
+  // and may still serve the records below it. The leader needs the old epochs to detect whether those records diverge
+  // from its own log.
   epochs_.AdvanceLogStart(durable_start_);
 }
 

@@ -94,9 +94,12 @@ class Replica {
   // `error` is the Kafka error code for this partition.
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
   // Gives up the leadership, because this replica can't serve. For the rest of this leader epoch, the replica proposes
-  // an ISR without itself whenever another ISR member can take over. If its leader role has already ended, an eligible
-  // leader replica (ELR) may take over too. The call needs no open log, and does nothing unless the metadata names this
-  // replica as the leader. Calling Forget cancels the resignation.
+  // an ISR without itself whenever another ISR member can take over. A replica that has already stopped acting as
+  // leader, for example after OnFailed, may even propose an empty ISR. The controller then elects an eligible leader
+  // replica (ELR).
+  //
+  // The call needs no open log, and does nothing unless the metadata names this replica as the leader. Calling Forget
+  // cancels the resignation.
   void Resign(Instant now, Effects* out);
   // Takes over an ISR proposal that was made while the partition was dormant (not yet opened), and treats it as the
   // replica's own. Call it before the log is open.
@@ -141,7 +144,7 @@ class Replica {
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
   // Reports that the batches of Effects::repair are stored up to `reached`. nullopt means that the store refused them.
-  // Call OnDamage first.
+  // Before this call, pass the ranges that are still damaged to OnDamage.
   void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
   // A follower fetches nothing before `until`.
   void BackOff(Instant until);

@@ -82,8 +82,8 @@ class CommitSink {
   // Called with true when the sink has spent longer than timeouts.apply_stall on one chunk or snapshot. Called with
   // false when the sink has recovered.
   virtual void ApplyStalled(bool stalled) { (void)stalled; }
-  // Reports the newest leadership. The call is ordered after all earlier Commit calls. `is_self` is set only once this
-  // node has applied the records of earlier epochs.
+  // Reports the newest leadership. The call is ordered after all earlier Commit calls. On a new leader,
+  // `leadership.is_self` stays false until the node has applied the records of earlier epochs.
   virtual void LeadershipChanged(const Leadership& leadership) = 0;
   // Reports that the node has halted itself. The sink gets no further calls.
   virtual void Halted(const absl::Status& cause) = 0;

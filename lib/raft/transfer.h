@@ -36,10 +36,9 @@ namespace quorate::raft {
 // RankSuccessors orders the possible successors of a leader. It is used when the leader resigns, when a transfer is
 // requested, and when the leader starts a transfer itself.
 //
-// The configured priority decides between equally suitable replicas. The length of a replica's log matters mainly if
-// the leader can't wait for that replica to catch up. If the leader resigns at once, the longest logs rank first,
-// because a replica that lacks records can't win. A transfer waits until its target has the whole log, so log length
-// doesn't affect that choice. The functions below have no side effects.
+// If the leader resigns at once, the longest logs rank first, because a replica that lacks records can't win. The
+// configured priority then breaks ties. In a transfer, the leader waits for its successor to catch up, so priority
+// counts for more than log length. RankSuccessors has no side effects.
 
 struct Successor {
   ReplicaKey key;

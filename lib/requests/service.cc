@@ -169,8 +169,8 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
   if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
   call.payload = [this, &row, request, client = call.client] {
     // The envelope is a prefix that identifies the original client. A controller of an earlier release refuses any
-    // request with an envelope. If this node has an authorizer, it sends the envelope anyway. Without the envelope, the
-    // client's request would run with this node's permissions.
+    // request with an envelope, so a node normally omits the envelope until the whole cluster supports it. A node with
+    // an authorizer always sends the envelope, because the request would otherwise run with the node's permissions.
     const bool wraps =
         client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
     return wraps ? EncodeEnvelope(*client) + row.encode(request.get()) : row.encode(request.get());

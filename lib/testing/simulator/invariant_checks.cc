@@ -391,7 +391,8 @@ bool CommitChecks::HoldsCommitted(const Replica& replica) const {
 }
 
 bool CommitChecks::CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const {
-  // a voter that began with an empty log may withhold its vote until it has caught up with a leader.
+  // Losing a replica before the first commit is unsafe, because the other voters might be unable to elect a leader. A
+  // voter that began with an empty log may withhold its vote until it has caught up with a leader.
   if (evidence_.history.committed().empty()) return false;
   const auto votes = [](const Replica& replica) {
     return replica.core == nullptr || replica.core->missing_records().empty();
