@@ -78,9 +78,11 @@ void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal:
   context_->journal->RaiseWatermark(known.key, known.end);
 }
 
-// Expires the partition's idle producers. The Partition's log may still be unopened, if the only request for it was
-// refused. Partition::Do opens the log in that case. If the partition has only one replica, opening the log also raises
-// its high watermark, which retention and compaction need.
+// Expires the partition's idle producers.
+//
+// The call to Partition::Do also opens the partition's log if necessary. (A refused request can create a Partition
+// object without opening its log.) If the partition has only one replica, opening the log raises its high watermark,
+// which retention and compaction need.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
   partition->Do(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),

@@ -90,7 +90,8 @@ class CoordinatorCall : public std::enable_shared_from_this<CoordinatorCall<Requ
   LocalNode::Done<Response> done_;
 };
 
-// Groups the indexes of a list of partitions by topic. For example, [a-0, b-0, a-1] gives {a: [0, 2], b: [1]}.
+// Maps each topic to the places where its partitions appear in a list. For example, the list [a-7, b-5, a-9] gives
+// {a: [0, 2], b: [1]}.
 using IndexesByTopic = std::map<std::string, std::vector<size_t>>;
 
 IndexesByTopic IndexByTopic(const std::vector<TopicPartition>& partitions) {

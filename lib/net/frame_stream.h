@@ -37,9 +37,10 @@ struct FrameStreamOptions {
   // If true, the stream reads no further request until its earlier responses are written. Only servers may set this
   // option. If a client set it too, both sides could stop reading and deadlock.
   bool waits_for_output = false;
-  ByteBudget* budget = nullptr;  // outlives the stream; may be null
-  // The stream counts as stalled if the socket accepts no output for this long (see SetResponseBudget). While `budget`
-  // is full, the stream also closes if a partly received frame gets no new bytes for this long.
+  ByteBudget* budget = nullptr;  // limits the memory for received frames; outlives the stream; may be null
+  // This timeout applies to both directions.
+  // Input: while `budget` is full, the stream closes if a partly received frame gets no new bytes for this long.
+  // Output: the stream counts as stalled if the socket accepts no bytes for this long (see SetResponseBudget).
   absl::Duration stall_timeout = absl::Seconds(2);
 };
 
@@ -79,9 +80,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Closes after all output is written.
   virtual void CloseWhenSent(absl::Status why) = 0;
 
-  // Unsent output counts against `budget` from now on. The stream closes with ResourceExhausted if the budget evicts it
-  // to free memory. The same happens if the peer stops reading while the budget is short of memory. Call this on the
-  // I/O thread, before the first Send.
+  // Sets the memory budget for unsent output. (FrameStreamOptions::budget is a separate budget, for input.) The stream
+  // closes with ResourceExhausted if the output budget evicts the stream to free memory. The same happens if the output
+  // stalls while that budget is short of memory. Call this on the I/O thread, before the first Send.
   virtual void SetResponseBudget(std::shared_ptr<ResponseBudget> budget) = 0;
 
   // The bytes passed to Send that aren't written yet.

@@ -65,8 +65,10 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.next_attempt = net::MonotonicNow();
     link.unreachable = false;
     link.loss_reported = false;
-    if (std::exchange(link.detour, false)) ReportLost(peer, &link);  // stop borrowing another link's stream
-    old = link.stream;                                               // cancelling this stream makes the link redial
+    // While the old address was unreachable, this link may have used another link's stream to the same peer. End that
+    // detour.
+    if (std::exchange(link.detour, false)) ReportLost(peer, &link);
+    old = link.stream;  // cancelling this stream makes the link redial
     Wake();
   }
   if (old != nullptr) old->Cancel();

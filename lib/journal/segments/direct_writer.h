@@ -127,8 +127,9 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // If one of the next three methods fails, FallBack may still send the new batches to the journal. The failure can't
-  // have harmed the batches of earlier extents, because these methods never sync those batches.
+  // If one of the next three methods fails, FallBack may still send the new batches to the journal (rule 6). That would
+  // be unsafe after a failed sync of earlier extents' batches, because the sync may have lost them. These three methods
+  // never sync those batches.
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);

@@ -79,9 +79,9 @@ class Repairer {
   Phase phase_ = Phase::kBefore;
   PartitionKey key_;
   uint64_t number_ = 0;  // the value of PartitionLog::pass that identifies this repair
-  // The segments are swapped only when Settler::catalogs_written() has reached this value. By then, both catalog files
-  // (checkpoints) on disk list the old segment. Recovery therefore can't replay the old segment's batches from the
-  // journal.
+  // Recovery may start from either of two catalog files (checkpoints). If the chosen file didn't list the old segment,
+  // recovery would replay that segment's batches from the journal. So the swap waits until both files list the old
+  // segment. That is the case once Settler::catalogs_written() reaches this value.
   uint64_t catalogs_needed_ = 0;
   Instant continue_by_;
   Journal::OffsetDone last_done_;  // callback of the call that completed the range

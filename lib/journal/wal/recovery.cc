@@ -282,7 +282,8 @@ absl::Status Recovery::ReplayAll() {
   uint64_t reached = replay_from_;
   for (size_t i = 0; i < old_.size(); ++i) {
     if (old_[i].file.end() <= replay_from_ || old_[i].file.position >= limits[i]) continue;
-    // `cancels_from` is where the previous segment's frames end. If replay hasn't got that far, a segment is missing.
+    // The valid frames of the earlier segments extend up to this segment's `cancels_from`. If replay hasn't got that
+    // far, a segment is missing.
     if (old_[i].header.has_value() && old_[i].header->cancels_from > std::max(reached, replay_from_)) {
       return CorruptionError(
           options_.path, 0, absl::StrCat("the journal file that continues at position ", reached, " is gone", kRemedy));
@@ -639,8 +640,8 @@ void Recovery::SortSegments() {
 }  // namespace
 
 absl::StatusOr<RecoveredJournal> RecoverJournal(JournalOptions* options, JournalSegments* segments) {
-  // A broken invariant is only logged here. It may come from damaged data on disk rather than from a bug, and an
-  // inconsistent log is still worth reading.
+  // If an invariant breaks, recovery logs an error and continues. The cause may be damaged data on disk rather than a
+  // bug, and an inconsistent journal is still worth reading.
   const InvariantScope invariants;
   absl::StatusOr<RecoveredJournal> recovered = Recovery(options, segments).Run();
   if (const absl::Status broken = InvariantScope::Take(); !broken.ok()) {
