@@ -41,7 +41,7 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
   if (!partition.isr.empty() || !partition.elr.empty()) {
     ReplicaList complete = partition.isr;
     complete.insert(complete.end(), partition.elr.begin(), partition.elr.end());
-    return absl::StrCat("it waits for one of these brokers, which have every committed record: ",
+    return absl::StrCat("the election waits for one of these brokers, which have every committed record: ",
                         JoinBrokers(complete));
   }
   const ReplicaLog* best_log = reports.Find(image, id, partition, best);
@@ -56,10 +56,11 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
     }
   }
   if (!silent.empty()) {
-    return absl::StrCat("no replica can prove that it is complete; it waits for the logs of these brokers: ",
+    return absl::StrCat("no replica can prove that it is complete; the election waits for the logs of these brokers: ",
                         JoinBrokers(silent));
   }
-  if (!better.empty()) return absl::StrCat("it waits for the fenced brokers with a better log: ", JoinBrokers(better));
+  if (!better.empty())
+    return absl::StrCat("the election waits for the fenced brokers with a better log: ", JoinBrokers(better));
   return {};
 }
 

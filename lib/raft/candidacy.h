@@ -37,10 +37,10 @@ namespace quorate::raft {
 // lets the other voters win the elections.
 //
 // If no follower can fetch from a leader, the leader resigns and names a successor (M-09). That rule isn't enough if
-// two voters are faulty and can't serve fetches. These two voters can take turns as leader, each winning an election
-// before the current leader resigns. The healthy voters may then never win, for two reasons. First, every new leader
-// writes a record, so a faulty voter always has the most up-to-date log. Second, the faulty voters may have the highest
-// priorities.
+// two voters are faulty and can't serve fetches. The two can take turns as leader: while one of them leads, the other
+// wins a new election before the leader has resigned. The healthy voters may then never win, for two reasons. First,
+// every new leader writes a record, so a faulty voter always has the most up-to-date log. Second, the faulty voters may
+// have the highest priorities.
 //
 // Voters yield only in a quorum of five or more. In a smaller quorum, the healthy voters alone wouldn't be a majority.
 class FutileTerms {

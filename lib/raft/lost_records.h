@@ -18,8 +18,9 @@
 // replica has caught up to a high watermark in its leader's epoch. The restriction also ends if the replica restarts
 // after fetching some records, because it then starts with a non-empty log.
 //
-// A founding member is exempt from the restriction. A founding member is a replica that has voted for a candidate with
-// an empty log. Such a vote shows that the replica's disk was in use before the quorum had any records.
+// A replica that has voted for a candidate with an empty log is called a founding member. That vote shows that the
+// replica's disk was in use before the quorum had any records. So a founding member may also vote for candidates that
+// have records, even though it started with an empty log.
 //
 // A restarted replica may have forgotten that it is a founding member, because only the vote of the newest epoch is
 // stored. In a new cluster of two or four voters, its refusal to vote could then block every election. To avoid that, a

@@ -213,9 +213,9 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
   if (absl::Status status = ChooseIo(stream); !status.ok()) return FallBack(stream, std::move(status));
   if (absl::Status status = WriteBatches(stream); !status.ok()) return FallBack(stream, std::move(status));
   const bool has_extents = stream->appends.front()->extent.has_value();
-  // Sync now if the stream has just caught up or has started a segment. This sync must precede the write of the extent.
-  // After a crash, recovery checks only the extent's own batches. It can't check the batches that were copied from the
-  // journal, or a new segment's directory entry.
+  // An extent is the journal frame that describes directly written batches. After a crash, recovery checks only those
+  // batches. It can't check the batches that were copied from the journal, or a new segment's directory entry. So if
+  // the stream has just caught up or has started a segment, sync now, before the extent is written.
   const bool syncs_now = (is_behind && has_extents) || writer.segments().size() > stream->named_segments;
   if (syncs_now) {
     // Create the indexes now, even if empty: a reader that finds no index doesn't check for it again.
@@ -416,7 +416,8 @@ absl::Status DirectWriter::StopAll() {
 
 void DirectWriter::StopDirectIo() {
   for (auto& [key, stream] : streams_) {
-    if (stream.writer != nullptr) stream.writer->StopDirectIo().IgnoreError();  // the next start trims any excess
+    // An error is harmless: any preallocated space that remains is truncated when the journal is next opened.
+    if (stream.writer != nullptr) stream.writer->StopDirectIo().IgnoreError();
   }
 }
 

@@ -89,8 +89,8 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
 }
 
 // Moves aside a directory that this journal didn't create. The directory may hold the last copy of some partition, so
-// only the operator may delete it. The new name ends in "-stray", but SweepStrays won't delete the directory.
-// SweepStrays recognizes only names with a hexadecimal topic id, and this name has the id in base64.
+// only the operator may delete it. SweepStrays deletes "-stray" directories only if their name has the topic id in
+// hexadecimal. The new name also ends in "-stray", but has the id in base64, so SweepStrays leaves the directory alone.
 absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
   constexpr size_t kNameBytesMax = 255;
   for (int copy = 0;; ++copy) {
