@@ -1,8 +1,8 @@
 // File: broker/producer_snapshots.h
 //
 // Saves a partition's producer state beside its log (docs/internals/formats/producer-note.md), and restores it when the
-// log is opened. A snapshot is saved even if the partition has no producers, because the next open replays only the
-// batches after the snapshot.
+// log is opened. The open replays all batches after the newest snapshot. To keep that replay short, snapshots are saved
+// periodically as the log grows, even if the partition has no producers.
 //
 // Use a ProducerSnapshots only on its partition's serial executor. ReadStoredLog is thread-safe.
 #ifndef QUORATE_BROKER_PRODUCER_SNAPSHOTS_H_
@@ -26,9 +26,9 @@ class ProducerSnapshots {
 
   void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
-  // Saves the producer state if there are producers and the log has grown since the newest snapshot. Call Flush before
-  // the log start offset advances, because the state can't be rebuilt from deleted batches. Also call it before the
-  // replica closes, because retention still runs on a closed log.
+  // Saves an extra snapshot, but only if there are producers and the log has grown since the newest snapshot. Call
+  // Flush before the log start offset advances, because the state can't be rebuilt from deleted batches. Also call it
+  // before the replica closes, because retention still runs on a closed log.
   void Flush(const partition::Replica& replica);
 
  private:

@@ -151,8 +151,9 @@ absl::StatusOr<std::vector<std::string>> FilesToReplace(FileSystem* files, const
   const absl::StatusOr<std::vector<std::string>> names = files->List(directory);
   if (!names.ok() || std::ranges::find(*names, journal::kPartitionMetadataName) == names->end()) {
     return journal::InvalidError(absl::StrCat(directory,
-                                              " is no partition's directory: create the topic in Kafka, stop "
-                                              "that broker, and name TOPIC-PARTITION in its log.dirs"));
+                                              " is no partition's directory. Create the topic in Kafka, and stop "
+                                              "the Kafka broker. Then export to the directory TOPIC-PARTITION "
+                                              "in that broker's log.dirs"));
   }
   std::vector<std::string> paths;
   for (const std::string& name : *names) {
@@ -370,7 +371,9 @@ absl::Status Transfer::CheckOutside() const {
     const absl::StatusOr<std::string> ours = import_.files->AbsolutePath(directory.path);
     if (!ours.ok()) return ours.status();
     if (absl::StartsWith(absl::StrCat(*theirs, "/"), absl::StrCat(*ours, "/"))) {
-      if (is_export_) return Bad(absl::StrCat(import_.directory, " is this node's own: name Kafka's directory"));
+      if (is_export_) {
+        return Bad(absl::StrCat(import_.directory, " is this node's own directory: export to a Kafka broker instead"));
+      }
       return Bad(absl::StrCat(import_.directory, " lies in this node's own data directory: move it elsewhere first"));
     }
   }
@@ -459,8 +462,9 @@ void Transfer::AddWarnings(const journal::CopiedLog& copy) {
   }
   if (!copy.is_start_known) {
     result_.warnings.push_back(absl::StrCat(
-        "Kafka's log start offset is unknown, so deleted records may have returned. The import needs the directory "
-        "under its name TOPIC-PARTITION, beside Kafka's file log-start-offset-checkpoint. If the log began above ",
+        "Kafka's log start offset is unknown, so the import may include deleted records. The import finds that "
+        "offset only if the directory is named TOPIC-PARTITION and lies beside Kafka's file "
+        "log-start-offset-checkpoint. If Kafka's log began above offset ",
         copy.start.value(), ", run quorate delete-records"));
   }
   if (copy.offsets_between_segments > 0 && !is_compacted_) {

@@ -4,8 +4,9 @@
 // memory before the event handler returns, so no code sees a new epoch with an old role (M-11). Outgoing messages that
 // depend on the new state wait in the outbox until that state is on disk (M-01).
 //
-// A transition may stop or start work in any part of the protocol (protocol.h). This is the only way in which a part
-// affects the parts that are declared after it in the struct Protocol.
+// The protocol's parts are the members of the struct Protocol (protocol.h). A part may call only the parts that are
+// declared above it. A transition is the exception: any part may trigger one, and it may stop or start work in any
+// other part.
 #ifndef QUORATE_RAFT_ROLES_H_
 #define QUORATE_RAFT_ROLES_H_
 

@@ -141,8 +141,8 @@ absl::Duration Quotas::Record(QuotaKind kind, const CallContext& client, double 
   if (found.budget == nullptr) return absl::ZeroDuration();
   const absl::Duration wait = found.budget->Add(now, amount, found.limit);
   if (kind != QuotaKind::kRequestTime) return Counted(kind, wait);
-  // A request's processing time is known only when the request has finished. That is too late to throttle this request.
-  // So return zero when time is recorded, and throttle the client's next request instead.
+  // A positive `amount` is the processing time of a finished request. It is too late to throttle that request, so
+  // return zero. The client's next request is throttled instead, by a call with an `amount` of zero.
   return amount > 0 ? absl::ZeroDuration() : Counted(kind, std::min(wait, kRequestThrottleMax));
 }
 

@@ -56,8 +56,8 @@ bool BadBlocks::IsLost(File* file, const std::string& path, uint64_t position, u
     std::string ignored;
     return ErrnoOf(file->ReadAt(at, bytes, &ignored)) == EIO;
   };
-  // The earlier failures don't prove that the block is bad, because the whole disk may have been failing until a moment
-  // ago. So first check that the disk works, and then repeat the reads.
+  // `suspect` records an earlier failed read of this file. Even two failed reads don't prove that a block is bad,
+  // because the whole disk may have been failing. So first check that the disk works, and then repeat both reads.
   if (suspect.has_value() && DiskWorks() && fails(suspect->position, suspect->length)) return fails(position, length);
   SetSuspect(path, {position, length, now});
   return false;

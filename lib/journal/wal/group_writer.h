@@ -5,8 +5,8 @@
 // one sync, however many partitions it covers. The batches are written straight from their buffers, without a copy. The
 // group is applied to the catalog (the manifest of all partitions) only after the sync has returned.
 //
-// The batches of busy partitions go to the DirectWriter instead, which writes them straight to their segments. The
-// group then gets only an extent frame that says where they are.
+// The batches of a busy partition bypass the journal: the DirectWriter writes them to that partition's own segments.
+// The group then gets only an extent frame, which says where those batches are.
 //
 // Only one group is in flight at a time, so a crash can tear only the last one. With FlushMode::kNone, a crash
 // can tear any of the groups that were written since the last sync.
@@ -64,7 +64,7 @@ class GroupWriter {
   absl::Status Write();
   // Makes everything written durable, and applies it to the catalog.
   absl::Status Flush();
-  // Not OK if the active segment's file was removed, because recovery wouldn't find its frames.
+  // Fails if the journal's active segment file was removed, because recovery wouldn't find the frames in that file.
   [[nodiscard]] absl::Status CheckSegmentExists() const;
   [[nodiscard]] uint64_t unflushed_bytes() const { return unflushed_bytes_; }
   [[nodiscard]] uint64_t durable_end() const { return durable_end_.load(std::memory_order_relaxed); }
