@@ -41,7 +41,7 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
 
   // Compacts the partitions that are open; CheckAll compacts the unopened partitions. Runs every
-  // compaction_check_interval, unless log.cleaner.backoff.ms was changed at run time.
+  // compaction_check_interval. If log.cleaner.backoff.ms was changed at run time, its value replaces that interval.
   void CheckCompacted();
   void CompactAll();
   void Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable);

@@ -46,7 +46,8 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
   void AfterCommits(Task task);
   [[nodiscard]] bool IsCommitting();
   void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
-  // Drops the queued commits that came from Commit(). Call PendingCalls::Close first, which fails their callbacks.
+  // Call PendingCalls::Close first, which fails the queued commits that came from Commit(). StartNextCommit then drops
+  // those failed commits instead of sending them.
   void Close() { StartNextCommit(); }
 
  private:

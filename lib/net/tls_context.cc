@@ -312,8 +312,8 @@ absl::StatusOr<std::shared_ptr<const TlsContext::Loaded>> TlsContext::Load(const
   if (previous != nullptr && (is_between_members_ || options.client_auth == TlsClientAuth::kRequired) &&
       TrustsItself(previous->context.get(), options.client_auth) && !TrustsItself(context, options.client_auth)) {
     return BadTlsOptions(absl::StrCat(
-        "this listener's trust store would refuse its own certificate: trust the authority first, and use a "
-        "certificate for ",
+        "with the new settings, this listener would refuse its own certificate. Add the certificate's authority to "
+        "the trust store first. Also check that the certificate's extended key usage allows ",
         options.client_auth == TlsClientAuth::kNone ? "serverAuth" : "both serverAuth and clientAuth"));
   }
 

@@ -36,8 +36,8 @@ struct NetworkContext {
   std::map<std::string, std::shared_ptr<const security::SaslAccounts>> accounts = {};
   PeerAuthorizer authorize_peer = {};
   // One entry per controller listener. A PeerDoor hands the listener's incoming Raft connections to the transport.
-  // Every controller listener must accept Raft connections. When an operator enables security on a running cluster, the
-  // nodes move from one listener to another.
+  // Every controller listener must accept Raft connections, because the nodes move from one listener to another when an
+  // operator enables security on a running cluster.
   std::vector<std::shared_ptr<transport::PeerDoor>> doors = {};
 };
 

@@ -38,8 +38,7 @@ void PendingCalls::Expire(Instant now, const absl::Status& why) {
 }
 
 void PendingCalls::FailAll(const absl::Status& why) {
-  // Fail only the calls that exist now. A failed call's callback may try to start a new call, but the class Calls
-  // refuses that call before it reaches this table.
+  // Fail only the calls that exist now, so that the loop ends even if a callback adds a call.
   const uint64_t last = last_id_;
   while (!calls_.empty() && calls_.begin()->first <= last) Complete(calls_.begin()->first, why);
 }
@@ -253,9 +252,9 @@ bool Calls::MayAppend() const {
 // Appends the queued proposals as one batch. Returns true if there are effects to perform now.
 bool Calls::AppendProposals() {
   if (!proposals_.has_queued() || !MayAppend()) return false;
-  // A new leader appends its first proposals without waiting for its LeaderChange record to be synced. At that time the
-  // followers are still opening their fetch sessions. So each follower receives the LeaderChange record and the
-  // proposals in one message, and syncs only once.
+  // Normally, proposals wait until the previous append is synced, or until they fill a batch. But a new leader doesn't
+  // wait for the sync of its LeaderChange record. At that time the followers are still opening their fetch sessions. So
+  // each follower receives the LeaderChange record and the first proposals in one message, and syncs only once.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
   const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
   if (must_wait && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;

@@ -35,7 +35,8 @@ struct Layout {
 };
 
 inline constexpr char kInternalTopicHint[] =
-    "The controller adds replicas back to an internal topic. To prevent that, cordon the leaving broker first: "
+    "If an internal topic has too few replicas, the controller adds replicas automatically. To keep them off a "
+    "broker that is leaving, cordon that broker first: "
     "quorate configs --alter --broker ID --add-config 'cordoned.log.dirs=*'";
 
 // If a function below fails, it may leave the layout partly changed.

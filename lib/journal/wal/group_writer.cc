@@ -141,8 +141,9 @@ absl::Status GroupWriter::BeginSegment() {
   }
   if (!next.ok()) return next.status();
   active_ = *std::move(next);
-  // Recovery uses has_trailing_block only to decide whether the stored broker epoch is still valid. A journal without a
-  // broker epoch therefore leaves the flag unset, and writes the same header as release 0.2.
+  // The header's flag has_trailing_block lets recovery detect a truncated file. Recovery needs that check only to
+  // decide whether the stored broker epoch is still valid. So the flag is set only if the journal has a broker epoch.
+  // Without the flag, the header is the same as in release 0.2.
   const auto sets_epoch = [](const Frame& frame) {
     const auto* change = std::get_if<Change>(&frame.effect);
     return change != nullptr && change->type == Change::Type::kBrokerEpoch;
