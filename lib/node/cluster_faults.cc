@@ -273,14 +273,14 @@ class ClusterFaults::FaultyExchange final : public kafka::Exchange {
   }
 
   void Respond(std::vector<BufferSlice> frame) override {
-    if (failure_.lose_response) return inner_->Close("the test has lost its response");
+    if (failure_.lose_response) return inner_->Close("the test has dropped the response");
     if (failure_.error != 0 && failure_.api == KafkaApi::kMetadata) {
       frame = WithTopicErrors(call, frame, static_cast<wire::ErrorCode>(failure_.error));
     }
     faults_->Respond(node_, {inner_, std::move(frame)});
   }
   void RespondWithNothing() override {
-    failure_.lose_response ? inner_->Close("the test has lost its response") : inner_->RespondWithNothing();
+    failure_.lose_response ? inner_->Close("the test has dropped the response") : inner_->RespondWithNothing();
   }
   void Close(absl::string_view why) override { inner_->Close(why); }
   void Mute(absl::Duration time) override { inner_->Mute(time); }

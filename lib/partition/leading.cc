@@ -480,10 +480,11 @@ bool Leading::IsCutOff(Instant now) const {
   });
 }
 
-// A leader whose disk hangs refuses writes, so that its producers look for a new leader. The leader's metadata log may
-// hang too, so the leader might never learn that it has been replaced. A replaced leader gets no more fetches. It
-// therefore can't set `disk_stalled_`, which requires that a follower has acknowledged the records. So this function
-// also checks `options_.disk_hangs`.
+// A leader whose disk hangs refuses writes, so that its producers look for a new leader. There are two signs of a hang:
+// * `disk_stalled_` is set when a follower has acknowledged records that this leader still hasn't stored.
+// * `options_.disk_hangs` is set when a write to one of this broker's disks takes too long.
+// The second sign is for a leader that has been replaced, and so gets no more acknowledgements. That leader may never
+// learn of its successor, because its metadata log may hang too.
 bool Leading::DoesOwnDiskHang(Instant now) const {
   return disk_stalled_ || (options_.disk_hangs && assignment_.isr.size() > 1 && IsOwnDiskLate(now));
 }

@@ -123,8 +123,8 @@ void NodeTransactions::CommitOffsets(groups::Caller caller, wire::TxnOffsetCommi
                      [partition, claim, commit = std::move(commit)](wire::ErrorCode error,
                                                                     partition::Verification verification) mutable {
                        if (error != wire::kNone) return std::move(commit)(error, verification);
-                       // If the partition rejected the commit's batch, the group coordinator would have to reload its
-                       // log. So check first that the verification still holds.
+                       // The group coordinator updates its state before it appends the commit's batch, so a rejected
+                       // batch forces it to reload its log. To avoid that, check that the verification still holds.
                        partition->Do([claim, verification, commit = std::move(commit)](partition::Replica& later,
                                                                                        partition::Effects*) mutable {
                          std::move(commit)(later.CheckVerified(verification, claim.producer_id, claim.producer_epoch),
@@ -342,8 +342,8 @@ void MarkerWriter::WriteOne(const std::string& topic, int32_t index, const group
         std::move(batch), write,
         [done = std::move(done)](wire::ErrorCode error, Offset) mutable { std::move(done)(error); });
   }
-  // If the partition rejected the marker, the group coordinator would have to reload its log. So check the leadership
-  // and the epochs first.
+  // The group coordinator updates its state before it appends the marker, so a rejected marker forces it to reload its
+  // log. To avoid that, check the leadership and the epochs first.
   found.partition->Do([groups = groups_, index, marker, info = batch.info, done = std::move(done)](
                           partition::Replica& replica, partition::Effects* /*out*/) mutable {
     wire::ErrorCode error = replica.CheckLeader(-1);

@@ -139,8 +139,8 @@ absl::Status LogWriter::BeginSegment(Offset base) {
     if (absl::Status status = FlushIndexes(); !status.ok()) return status;
   } else if (!log_.empty() && !lost_last_segment_ && log_.back().max_timestamp_offset < base) {
     // The segment that is being closed was written by an earlier LogWriter, and still lacks its last time index entry.
-    // Add that entry here, and ignore a failure. The old segment may be damaged, and in that case appends can continue
-    // only if the new segment gets created.
+    // Add that entry here. Ignore a failure, because damage to the old segment must not keep appends from continuing
+    // in the new segment.
     const size_t open_files = written_.size();
     AddTimeEntry();
     if (!FlushIndexes().ok()) written_.resize(open_files);

@@ -106,13 +106,13 @@ class Settler {
     waits_for_limits_ = false;
     Wake();
   }
-  // Signals that a caller appends, or waits to append. The settler normally waits for OnSegmentLimitsSet before it
-  // copies batches. After OnAppendWanted, the settler also stops waiting as soon as the journal is full.
+  // Signals that a caller appends, or waits to append. The settler normally copies no batches until OnSegmentLimitsSet
+  // is called. But if an append is wanted and the journal is full, the settler starts copying without the limits.
   void OnAppendWanted() {
     if (waits_for_limits_) is_append_wanted_ = true;
   }
-  // Executor's thread only. catalogs_written counts the catalog files written since startup. WantCatalogs requests two
-  // more.
+  // Executor's thread only. catalogs_written counts the catalog files written since startup. The disk keeps the two
+  // newest catalog files, and WantCatalogs asks the settler to replace both.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
   [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // executor's thread only

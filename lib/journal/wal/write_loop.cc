@@ -186,8 +186,8 @@ absl::Status WriteLoop::StageAll() {
   return absl::OkStatus();
 }
 
-// Handles a disk that other programs have filled in spite of the journal's reserve. The current group is retried on a
-// timer until there is space.
+// Handles a full disk. The journal leaves some disk space free (quorate.data.reserve.bytes), but other programs can use
+// that space up. The current group of calls is retried on a timer until there is space.
 void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   waits_for_disk_ = true;
   queue_.WaitForDisk();
