@@ -28,9 +28,9 @@ namespace {
 
 constexpr size_t kWaitingCallsMax = 1024;
 // After a connection breaks, the client reconnects to find out whether the peer is down. A dying process may still
-// accept and reset connections for a while, so this can take several attempts. Both constants are times since the
-// connection broke. The client retries quickly until kFastAttemptsAfterLoss has passed, and then uses the normal
-// backoff. It stops when it connects, when the peer refuses the connection, or when kAttemptsAfterLoss has passed.
+// accept and reset connections for a while, so this can take several attempts. The client retries quickly until
+// kFastAttemptsAfterLoss has passed since the connection broke, and then uses the normal backoff. It stops when it
+// connects, when the peer refuses the connection, or when kAttemptsAfterLoss has passed since the connection broke.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);

@@ -327,8 +327,9 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
     return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
   };
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
-    // Give each broker only a part of the timeout, so that a hung broker doesn't use up all of it. A hung broker stays
-    // in this list until it is fenced, which happens long after its partitions get new leaders.
+    // Give each broker only a part of the timeout, so that a hung broker doesn't use up all of it. The controller gives
+    // a hung broker's partitions new leaders long before it fences that broker. Until the broker is fenced, Metadata
+    // responses still list it.
     //
     // A broker that seems to lead no partition is queried too, because the bootstrap server's metadata may be out of
     // date.

@@ -306,9 +306,10 @@ std::vector<OptionProblem> CheckListenerSecurity(const NodeOptions& options) {
       continue;
     }
     if (!options.peer_tcp && options.IsControllerListener(listener)) {
-      problems.push_back({"quorate.peer.tcp.enable",
-                          absl::StrCat("is false, but gRPC can't log in to ", listener, ", which has SASL"),
-                          {}});
+      problems.push_back(
+          {"quorate.peer.tcp.enable",
+           absl::StrCat("is false, so nodes talk over gRPC. But gRPC can't log in to ", listener, ", which has SASL"),
+           {}});
     }
     const std::string prefix = ListenerPrefix(listener);
     const std::vector<SaslMechanism>& enabled = security.sasl->mechanisms;

@@ -1,8 +1,8 @@
 // File: net/descriptor_budget.h
 //
-// Divides the process's file descriptors among their uses. On a node with two listeners the shares add up to less than
-// the descriptor limit. The rest is for the metadata log, snapshots, outgoing connections and the application. The
-// class only holds data, so any thread may use it.
+// Divides the process's file descriptors among their uses. Some shares are granted once per listener. With up to two
+// listeners, the shares add up to less than the descriptor limit. The rest is for the metadata log, snapshots, outgoing
+// connections and the application. The class only holds data, so any thread may use it.
 #ifndef QUORATE_NET_DESCRIPTOR_BUDGET_H_
 #define QUORATE_NET_DESCRIPTOR_BUDGET_H_
 
@@ -35,9 +35,9 @@ class DescriptorBudget {
   // TCP and gRPC connections of quorum members, brokers and tools, for each listener of a node.
   [[nodiscard]] int rpc_connections() const { return Part(16); }
   // The node accepts some connections beyond the clients() limit, because a new connection may come from another node.
-  // This method returns the limit on those extra connections. The limit applies twice. Each listener may hold this many
-  // extra connections whose protocol is still unknown. The Kafka server may hold this many whose first request hasn't
-  // arrived.
+  // This method returns the limit on those extra connections. Each listener may hold this many extra connections whose
+  // protocol is still unknown. In addition, the Kafka server may hold this many extra connections whose first request
+  // hasn't arrived.
   [[nodiscard]] int unidentified_connections() const { return Part(64); }
 
  private:

@@ -33,13 +33,13 @@ namespace quorate::node {
 // ---- Cluster survey -------------------------------------------------------------------------------------------------
 //
 // Queries a cluster through an AdminClient for facts that the metadata lacks: the brokers' disks and the groups' lag.
-// monitor.cc also implements CheckHealth.
+// The public function CheckHealth (quorate/health.h) is also implemented in monitor.cc.
 //
 // Calls block, and any thread may make them.
 
 // The key of a read-only broker config. The value is the name of a partition that has a long-running open transaction,
-// such as "orders-3". Each broker checks only the partitions that it leads. The value comes from the partition itself,
-// so it also reveals hanging transactions, which no coordinator knows about.
+// such as "orders-3". Each broker checks only the partitions that it leads. The broker inspects the partitions' own
+// state, so it also finds hanging transactions, which no coordinator knows about.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 
 // Adds the disks of the unfenced brokers to `facts`, and marks the brokers that don't respond. Also checks each

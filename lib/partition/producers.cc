@@ -68,7 +68,7 @@ class SnapshotFieldReader {
 
 constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
-constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": with holes or forgotten transactions
+constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": adds damaged log ranges and forgotten aborted transactions
 
 // A producer snapshot must record whether a producer's next batch may skip sequence numbers, but has no field for that.
 // If skipping is allowed, the snapshot therefore stores the coordinator epoch as a value below -1. For example, epoch 0
@@ -312,8 +312,8 @@ void Producers::AdvanceLogStart(Offset start) {
 std::string Producers::Encode(size_t bytes_max) const {
   std::string bytes = EncodeAs(false, kBatchesKept);
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, kBatchesKept);
-  // Keeping only each producer's last batch can't cause duplicates. A retry of an earlier batch is then refused as out
-  // of order, as in Kafka.
+  // If the snapshot is still too large, keep only each producer's last batch. A retry of an earlier batch is then
+  // refused as out of order, as in Kafka, so it can't create a duplicate.
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, 1);
   if (bytes.size() <= bytes_max || aborted_.empty()) return bytes;
   Producers smaller = *this;

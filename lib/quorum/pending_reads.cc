@@ -41,8 +41,9 @@ void PendingReads::Confirmed(uint64_t probe, Offset offset) {
   const uint64_t up_to = found->up_to;
   last_refusal_ = absl::OkStatus();
   probes_.erase(found);
-  // The new confirmation also covers all earlier reads. An earlier confirmation is still useful only if its offset is
-  // lower, because its reads can then complete sooner. Drop the earlier confirmations that aren't useful.
+  // A confirmation says that all reads with ids up to `up_to` may complete once the log is applied up to `offset`. So
+  // the new confirmation also covers the reads of earlier confirmations. Keep an earlier confirmation only if its
+  // offset is lower, because its reads can then complete sooner.
   while (!confirmed_.empty() && (confirmed_.back().offset >= offset || confirmed_.size() >= kConfirmedMax)) {
     confirmed_.pop_back();
   }

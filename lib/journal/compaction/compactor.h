@@ -2,10 +2,11 @@
 //
 // Chooses a partition, runs a compaction pass, and replaces the old segments with the pass's output (K-L40, K-L47).
 // Passes run one at a time, the dirtiest log first. A pass runs in small steps, because it shares a thread with the
-// settler. The settler copies batches from the journal (the shared write-ahead log) to the segments. The two newest
-// checkpoints of all partitions, called catalog files, are kept on disk. Recovery may start from either file, and
-// replays the journal from there. A pass therefore compacts only segments that both files list. Otherwise the replay
-// could bring back records that the pass has removed.
+// settler. The settler copies batches from the journal (the shared write-ahead log) to the segments.
+//
+// A catalog file is a checkpoint that lists every partition's segments. The two newest catalog files are kept on disk.
+// Recovery may start from either file, and replays the journal from there. A pass therefore compacts only segments that
+// both files list. Otherwise the replay could bring back records that the pass has removed.
 //
 // When the disk is full, a pass also compacts the active segment, and ignores min.cleanable.dirty.ratio. The active
 // segment would otherwise never be compacted: a full disk refuses appends, so the segment never rolls.
