@@ -14,7 +14,7 @@
 //
 // The runner must not be kept busy for ever by other threads' tasks. After kRoundsMax rounds, the runner therefore
 // hands the strand to the fallback executor `relief`. If another thread is waiting in RunAndWait, that thread may
-// become the runner instead. Otherwise it could wait for ever, because the fallback executor may be busy, or may run on
+// become the runner instead. The waiting thread can't rely on the fallback executor, which may be busy, or may run on
 // the waiting thread itself.
 //
 // The object that owns the strand must stay alive until the strand's last task has finished. The `owner` callback

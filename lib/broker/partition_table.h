@@ -152,7 +152,7 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // claimed partition can't be opened until ReleaseStrays, even if it is assigned to this broker again.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
   // Releases the partitions that ClaimStray claimed. `are_set_aside` means that their logs have been moved. A new topic
-  // can then be opened even if a stray's topic had the same name.
+  // with the same name as a stray's topic needs the same directory names, so it can't be opened before that move.
   void ReleaseStrays(bool are_set_aside);
 
   // Whether a reassignment has removed this broker's replica, but the replica's log still exists (lifecycle/strays.h).

@@ -421,7 +421,7 @@ void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& resul
   SendOnWorker(next);
 }
 
-// Starts a timer that fails overdue batches. The timer matters only if the disk hangs, because in every other case a
+// Starts a timer that fails overdue batches. The timer matters only if the leader's disk hangs. In every other case, a
 // response or an error arrives by the batch's deadline.
 void BatchSender::WatchLocked(Instant deadline) {
   if (deadline >= watched_) return;

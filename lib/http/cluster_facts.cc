@@ -95,7 +95,7 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
                            "Repair or replace the disk, and restart the node"});
     } else if (disk.space() == DiskFacts::Space::kFull) {
       const char* const effect =
-          disk.free_bytes > disk.reserve_bytes ? " may take no records: " : " takes no records: ";
+          disk.free_bytes > disk.reserve_bytes ? " may be refusing records: " : " takes no records: ";
       problems->push_back({"disk_full",
                            absl::StrCat(name, effect, ShownBytes(disk.free_bytes), " are free, and its reserve is ",
                                         ShownBytes(disk.reserve_bytes)),
@@ -159,7 +159,7 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
         absl::StrJoin(tally.missing, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
     const bool all_run = std::all_of(tally.missing.begin(), tally.missing.end(), is_running);
     const std::string advice =
-        all_run ? "The brokers run. If this lasts, look for the cause in the logs of the leaders and of broker"
+        all_run ? "The brokers run. If the problem persists, check the logs of the partition leaders and of broker"
                 : "Bring back broker";
     problems->push_back({kind,
                          absl::StrCat(tally.count, tally.count == 1 ? " partition is " : " partitions are ", state,

@@ -321,9 +321,10 @@ class Journal {
   // contains `from`, or is the next batch if `from` lies in a gap. At the log end a read returns no batches. ----
   // Reads from memory. Returns nullopt if the batches are no longer there; the caller must then use Read.
   virtual std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) = 0;
-  // Reads from the disk, including batches that aren't in memory. Slices are in memory, or are ranges of files that
-  // have a descriptor(). Fails with kInvalidArgument if `from` is below the start or above the end. Every read verifies
-  // its batches: it stops before a damaged range, and fails with kCorruption if it begins inside one.
+  // Reads from the disk, so it also finds the batches that ReadTail can't. Each returned slice is either a buffer in
+  // memory or a range of a file that has a descriptor(). Fails with kInvalidArgument if `from` is below the start or
+  // above the end. Every read verifies its batches: it stops before a damaged range, and fails with kCorruption if it
+  // begins inside one.
   virtual void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) = 0;
   // Returns the partition's state after all earlier calls. Fails with kInvalidArgument for an unknown partition.
   virtual void Open(PartitionKey key, StateDone done) = 0;

@@ -247,7 +247,8 @@ void Connection::BeginLocked(const std::shared_ptr<Request>& request) {
 void Connection::Run(const std::shared_ptr<Request>& request) {
   const InvariantScope invariants;
   {
-    const SendScope sends;  // one fetch of a follower may complete many Produce requests
+    // A follower's fetch may complete many Produce requests. SendScope combines their responses into fewer writes.
+    const SendScope sends;
     Handle(request);
   }
   const absl::Status broken = InvariantScope::Take();

@@ -264,9 +264,9 @@ absl::Status DataPlane::OpenJournal() {
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
-  // The journal (write-ahead log) stores the last broker epoch. A newly created journal has no epoch, and the
-  // controller then treats this start as unclean. The directory id alone wouldn't prove that the records are still
-  // there. An operator may have replaced the disk, and formatted the new, empty disk with the old id.
+  // The broker must prove to the controller that it still has its records. The proof is the last broker epoch, which
+  // the journal (write-ahead log) stores. A newly created journal has no epoch, so the controller treats this start as
+  // unclean. The directory id would be no proof, because an operator can format a new, empty disk with the old id.
   proven_epoch_ = BrokerEpoch(journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
   return absl::OkStatus();
 }

@@ -425,7 +425,8 @@ void CoordinatorShard<Kind>::CheckLog() {
     if (leads && replica.high_watermark() >= replica.end()) {
       return read(replica.start(), replica.end(), replica.assignment().replicas.size() == 1);
     }
-    // The wait also ends when the replica's role changes.
+    // WaitForData also calls `again` when the replica's role changes. A replica that doesn't lead yet waits only for
+    // that change, so it passes an offset that is never reached.
     const Offset after = leads ? replica.end() - 1 : Offset(INT64_MAX);
     partition->WaitForData(ReadLimit::kHighWatermark, after, std::move(again));
   });
