@@ -188,8 +188,8 @@ bool PartitionSweeper::IsLeaving(NodeId broker) const {
   return std::any_of(sweeps_.begin(), sweeps_.end(), [&](const Sweep& sweep) { return sweep.broker == broker; });
 }
 
-// Works only on the first sweep in the queue. A second sweep in the same draft could change the same partitions, and
-// wouldn't see the first sweep's changes.
+// Adds the changes of the first queued sweep to `draft`, the records that the controller is about to write. The other
+// sweeps must wait. They could change the same partitions, and wouldn't see the first sweep's changes.
 void PartitionSweeper::Decide(Draft& draft) const {
   if (sweeps_.empty() || !QUORATE_INVARIANT(draft.is_settled(), "records=", draft.size())) return;
   const size_t end = draft.size() + config_.slice_records;

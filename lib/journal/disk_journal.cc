@@ -40,7 +40,7 @@ absl::Status StalledError(const std::string& path) {
 // Returns the stored broker epoch, or nullopt if this directory may have lost records at unknown offsets. Damage at
 // known offsets doesn't invalidate the epoch, because the replica can repair that damage.
 std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
-  // Release 0.2.0 records damage without its offsets, so the replica can't tell which records are lost.
+  // Release 0.2.0 doesn't store the offsets of a damaged range, so the replica can't tell which records are lost.
   const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(), [](const auto& entry) {
     return !entry.second.damage.empty() && entry.second.damaged.empty();
   });
@@ -60,7 +60,7 @@ std::vector<absl::string_view> Views(const std::vector<BufferSlice>& slices) {
 
 // Periodically makes the journal delete its files instead of recycling them. Otherwise deleted records could stay on
 // disk indefinitely. A batch remains in the journal's file even after it is copied to its partition's segment, and a
-// recycled file may never be overwritten. A purge also frees the space of an idle journal.
+// recycled file might never be reused. A purge also frees the space of an idle journal.
 //
 // A purge marks the present files as retired. The writer then begins a new file. The Settler copies the retired files'
 // batches to the partitions' segments, and then deletes those files. The purger works on `executor`, which it shares

@@ -87,8 +87,9 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
       return opened.status();
     }
   }
-  // Move the directories that hold partitions to the front. While a downgrade to release 0.2 is still possible, all new
-  // partitions go to the first directory. Release 0.2 finds the records only if they are all in one directory.
+  // Release 0.2 finds the records only if they are all in one directory. So while a downgrade to that release is still
+  // possible, all new partitions go to the first directory. Move the directories that hold partitions to the front, so
+  // that new partitions join the existing ones.
   std::stable_partition(routing->journals_.begin(), routing->journals_.end(),
                         [](const auto& journal) { return !journal->Partitions().empty(); });
   if (absl::Status status = routing->FindRoutes(); !status.ok()) return status;

@@ -87,7 +87,7 @@ class Server {
   static std::shared_ptr<Server> Make(net::IoThreads* threads, ApiTable table, ServerOptions options);
   virtual ~Server() = default;  // call Stop first
 
-  // Returns the handler for one port's connections. `name` is the listener's name in `listeners`.
+  // Returns the handler for one port's connections. `name` is the port's name in the config key `listeners`.
   virtual std::shared_ptr<net::ConnectionHandler> Listener(std::string name, Listeners kind) = 0;
 
   // Listen() makes the broker ports accept connections, and Open() starts serving those connections (see

@@ -128,9 +128,9 @@ class LeaderWatch {
   // Records a message from the given incarnation (process run) of `peer`.
   void Spoke(Instant now, NodeId peer, const IncarnationId& life);
   // Records a message that only the leader can send. `connected` says whether this replica's outgoing connection to the
-  // leader is up. If it is down, the message doesn't clear gone(), because the leader may have died after sending the
-  // message. (The message came over the leader's own outgoing connection.) If the leader is alive, this replica soon
-  // reconnects.
+  // leader is up. The message arrived over a different connection, which the leader opened. If `connected` is false,
+  // the leader counts as gone, because it may have died after sending the message. If the leader is alive, this replica
+  // soon reconnects.
   void Heard(Instant now, bool connected);
   void IsGone() { gone_ = true; }
   void IsBack() { gone_ = false; }

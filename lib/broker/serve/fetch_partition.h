@@ -83,7 +83,7 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   // Whether the read left records behind for lack of space. If so, waiting can't make the result larger. The value is
   // reliable only if FetchParams::accumulates is set.
   [[nodiscard]] bool is_full() const { return is_full_; }
-  // Whether the partition has records for which the response had no space.
+  // Whether the partition has records, but the response had no space for even the first batch.
   [[nodiscard]] bool has_more() const { return has_more_; }
   // Whether the high watermark or the log start offset is higher than the value that the client knows.
   [[nodiscard]] bool HasHigherOffsets() const;
@@ -140,8 +140,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   Offset nothing_below_ = kNoOffset;  // no batch lies between the fetch offset and this offset
   // Where the read starts: at the fetch offset, or after the damaged range if the fetch offset lies in one.
   Offset read_from_;
-  // The first damaged offset, if the last read reached a damaged range without finding any batch. The next read resets
-  // this field.
+  // Set if the last read reached a damaged range without finding any batch. The value is the first damaged offset,
+  // where that gap without batches ends. The next read resets this field.
   Offset gap_end_ = kNoOffset;
   std::shared_ptr<Place> place_;  // null if the partition is still to be looked up
 };

@@ -287,7 +287,7 @@ absl::StatusOr<CompactionPass::Progress> CompactionPass::EndGroup() {
   change_.type = Change::Type::kReplace;
   change_.cleaned_to = std::max(job_.cleaned_to, std::min(end, keys_end_));
   change_.segment = LogSegment{job_.log[group_begin_].base};
-  change_.offset = change_.segment.base;  // no segment is replaced
+  change_.offset = change_.segment.base;  // by default the replaced range is empty
   if (differs_) {
     if (absl::Status status = writer_->Finish(); !status.ok()) return status;
     if (absl::Status status = writer_->MakeIndexes(); !status.ok()) return status;

@@ -99,8 +99,9 @@ class Repairer::Rewrite {
         const Offset behind(batch->header.next_offset());
         if (behind <= repaired_.end || Offset(batch->header.base_offset) >= end) continue;
         if (behind > bounds_.end) return InvalidError("a batch extends beyond the segment under repair");
-        // Skip a batch whose leader epoch doesn't match this log's epochs. This replica never had that batch, because
-        // the leader had compacted it away before the replica first fetched the range.
+        // Skip a batch whose leader epoch doesn't match this log's epochs. The batches come from another replica, which
+        // may still have a batch that this log never had. That happens if the leader had compacted the batch away
+        // before this replica first fetched the range.
         if (!HasRightEpoch(bounds_, batch->header)) continue;
         if (absl::Status status = Add(*batch); !status.ok()) return status;
       }

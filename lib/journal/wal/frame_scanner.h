@@ -38,8 +38,8 @@ class FrameScanner {
 
   // Evidence of durable frames in the rest of the segment, from end() on.
   struct Rest {
-    // The largest `synced_through` of any frame that begins a block. The journal was once durable up to this position,
-    // even if Next() stopped earlier.
+    // Each frame's header says how far the journal was durable when the frame was written (`synced_through`). This
+    // field is the largest such position among the frames that begin a block. It may lie beyond end().
     uint64_t mark = 0;
     uint64_t synced_end = 0;   // the highest position that a sync marker (frame_codec.h) declares durable
     bool has_remains = false;  // there are traces of later frames, which may have been synced
