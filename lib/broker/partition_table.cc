@@ -56,7 +56,8 @@ std::vector<DormantIsrs::Entry> DormantIsrs::Take(const MetadataImage& image, si
 std::optional<DormantIsrs::Proposal> DormantIsrs::Propose(const MetadataImage& image, const PartitionId& id) {
   const std::optional<PartitionInfo> partition = image.FindPartition(id.topic, id.partition);
   if (!partition.has_value() || partition->leader != self_) return std::nullopt;
-  // A recovering partition doesn't stay dormant: it proposes its own ISR once it is open.
+  // This class proposes ISRs only for dormant (unopened) partitions. A recovering partition is always opened, and then
+  // proposes its own ISR.
   if (partition->recovery != LeaderRecoveryState::kRecovered) return std::nullopt;
   const auto known = pending_.find(id);
   if (known != pending_.end() && known->second.proposal.partition_epoch == partition->partition_epoch) {
@@ -318,7 +319,8 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
 // that the epoch is outdated, because an unopened partition writes no epochs to its log. Without the wait, the replica
 // would lead in the outdated epoch again (K-R6). It could then acknowledge writes based on an outdated, smaller ISR.
 //
-// A partition with only one replica also waits, if it may have been reassigned while this broker was down.
+// A partition with only one replica is normally exempt. It waits only if it may have been reassigned while this broker
+// was down.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
   const bool waits = !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self &&
@@ -405,9 +407,9 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
   if (!former_names.empty()) context_->executor->Post([names = std::move(former_names)] {});
 }
 
-// Queues the stored partitions of the `transient` topics for removal. A topic is transient if one metadata update
-// contains both its creation and its deletion. That can happen while a starting broker replays the metadata log. No
-// metadata image ever lists the partitions of a transient topic.
+// Queues the stored partitions of the given deleted topics for removal. The function searches the stored logs, so it
+// also finds partitions that no metadata image lists. For example, a topic is transient if one metadata update contains
+// both its creation and its deletion. That can happen while a starting broker replays the metadata log.
 void PartitionTable::RemoveStoredOf(const std::vector<TopicId>& transient) {
   std::set<TopicId> stored;
   for (const TopicId& topic : transient) {

@@ -3,7 +3,7 @@
 // The Journal (the shared write-ahead log) of one data directory. Each call is checked and queued (wal/write_queue.h).
 // The thread `quorate-journal` writes the queued calls to disk (wal/write_loop.h). The thread `quorate-settle` (the
 // settler) then copies the durable batches into the partitions' segments. The `quorate-read` threads read batches that
-// are no longer in memory. Each of these threads serves one queue of reads, called a lane (segments/log_reader.h).
+// are no longer in memory. Each read thread serves one queue of reads, called a lane (segments/log_reader.h).
 #ifndef QUORATE_JOURNAL_DISK_JOURNAL_H_
 #define QUORATE_JOURNAL_DISK_JOURNAL_H_
 

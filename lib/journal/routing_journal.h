@@ -39,7 +39,8 @@ struct UnavailableDirectory {
 
 struct RoutingOptions {
   std::string placement_path = {};  // the placement file's directory; empty if the node keeps no placement file
-  // If set, Open requires only the directory with this id. Otherwise Open requires all directories.
+  // By default, Open fails if any directory is unavailable. If this id is set, Open tolerates unavailable directories,
+  // except the directory with this id.
   std::optional<DirectoryId> required = {};
   std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already found unusable
 };

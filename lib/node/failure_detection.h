@@ -57,8 +57,8 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   // The epoch of this broker's registration.
   void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
-  // Probes all active brokers. Call it when this broker can't register because its previous incarnation still counts as
-  // alive. Other brokers may have died at the same time as that incarnation.
+  // Checks whether the other active brokers are alive. Call it when this broker can't register because its previous
+  // process still counts as alive. Other brokers may have died at the same time as that process.
   void OnDuplicateRegistration();
   // Called when the broker's port refuses connections.
   void OnGone(NodeId broker);

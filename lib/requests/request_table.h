@@ -42,9 +42,10 @@ struct ImageView {
   NodeId controller;  // the active controller, as far as this node knows
   bool stale = false;
   NodeId self;
-  const config::Values& file;                          // this node's static broker configuration
-  const security::Access& access;                      // the client's permissions, for filtering the response
-  const std::function<config::Values()>& own_configs;  // returns read-only configs that change at run time; may be null
+  const config::Values& file;      // this node's static broker configuration
+  const security::Access& access;  // the client's permissions, for filtering the response
+  // Returns the configs that this node reports but clients can't set, such as certificate expiry dates. May be null.
+  const std::function<config::Values()>& own_configs;
 };
 
 struct Row {

@@ -166,8 +166,8 @@ class Requests {
   // Returns this node's current view of the metadata. The view may lag a little, which is acceptable for responses such
   // as Kafka's Metadata.
   [[nodiscard]] virtual MetadataImagePtr Image() const = 0;
-  // Gets an image that has every acknowledged change. Fails if the node is stopping, has halted, or has no metadata
-  // yet.
+  // Gets an image that has every acknowledged change. If the quorum doesn't confirm the image in time, the result is
+  // marked `stale`. Fails if the node is stopping, has halted, or has no metadata yet.
   virtual void FreshImage(const CallContext& context, Done<requests::FreshImage> done) = 0;
   // The quorum's leader, as far as this node knows.
   [[nodiscard]] virtual Leadership leadership() const = 0;

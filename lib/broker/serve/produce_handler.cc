@@ -19,7 +19,8 @@
 namespace quorate::broker {
 namespace {
 
-// How long a refused batch is remembered. The producer's other in-flight batches must arrive within this time.
+// How long a refused batch is remembered. If the producer's later batches arrive within this time, they can be refused
+// too, so that they don't overtake the retry of the refused batch.
 constexpr absl::Duration kRefusalMemory = absl::Seconds(5);
 constexpr size_t kRefusalsMax = 10'000;
 

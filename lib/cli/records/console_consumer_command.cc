@@ -225,8 +225,8 @@ absl::StatusOr<RecordFormat> MakeFormat(const ConsumerArgs& args, const std::vec
   for (const char* key : {"key.deserializer", "value.deserializer"}) {
     const ClientProperty* property = FindProperty(of_client, key);
     if (property == nullptr || property->value.empty()) continue;
-    // Kafka's tool also ignores a deserializer among the client's properties. Only warn, so that the user can reuse an
-    // application's properties file.
+    // Ignore a deserializer among the client's properties, as Kafka's tool does. Warn instead of failing, so that the
+    // user can reuse an application's properties file.
     Warn(context, absl::StrCat(key, " has no effect among the client's properties; pass it with --formatter-property"));
   }
   for (const std::string& path : args.formatter_files) {

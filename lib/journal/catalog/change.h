@@ -31,7 +31,7 @@ struct Change {
     kReplace = 8,          // `segment` replaces all segments in [segment.base, offset). Also uses cleaned_to.
                            // A repair also sets segment_base (first repaired offset) and segment_bytes (offset count).
     kImport = 9,           // segments; start; offset: the log end; epoch: the epoch of all batches
-    kDamage = 10,          // damage. Only recovery applies it; a running broker has already marked the ranges.
+    kDamage = 10,          // damage: the log's corrupt offset ranges. Only recovery applies this type.
   };
   Type type = Type::kCreate;
   Epoch epoch;

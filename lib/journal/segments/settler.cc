@@ -31,7 +31,8 @@ void UnusableDirectories::OnFailure(const PartitionKey& key, const absl::Status&
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return std::nullopt;
     log->unusable = true;
-    // `log->queued` stays set, so that a later change doesn't put the partition back in the queue.
+    // On a repeated failure, take the partition out of the settler's queue until its retry is due. Leave `log->queued`
+    // set anyway, so that a change to the partition doesn't queue it earlier.
     if (leaves_queue) std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
     return PartitionDirectoryName(log->topic, key.partition);
   });
@@ -296,7 +297,8 @@ void Settler::Step() {
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
   if (!idle || !unusable_.empty()) {
     waits_for_tick_ = true;
-    // A direct-write request that arrived during this step didn't wake the settler, so check for one.
+    // A partition may have asked for direct writes (appends that bypass the journal) during this step. Such a request
+    // doesn't wake a running settler, so check for one.
     const bool has_direct_requests =
         catalog_->With([](const Catalog& catalog) { return !catalog.direct_requests.empty(); });
     if (has_direct_requests) return Schedule(kShortTick);

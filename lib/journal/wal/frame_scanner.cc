@@ -63,8 +63,9 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::FrameAt(uint64_
   const std::optional<std::string> head = CorrectMagicAndPosition(*bytes, position);
   if (!head.has_value()) return std::nullopt;
   const bool is_in_place = *head == *bytes;
-  // Peek would reject a damaged synced_through that exceeds the frame's position. Zero that field in a copy of the
-  // header, so that only the checksum decides whether the frame is valid.
+  // The header's field synced_through says how much of the journal was durable when the frame was written. Damage may
+  // push the value beyond the frame's position, and Peek rejects such a header. Zero the field in a copy of the header,
+  // so that only the checksum decides whether the frame is valid.
   std::string unmarked = *head;
   unmarked.replace(kFrameMarkAt, sizeof(uint64_t), sizeof(uint64_t), '\0');
   const std::optional<FrameHeader> header = FrameCodec::Peek(unmarked, position);
