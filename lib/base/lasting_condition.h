@@ -11,8 +11,8 @@
 // Call Holds() each time that the condition is observed. The callback runs only if a line is due. Holds() adds its
 // argument `times` to the logged count. Pass 0 for `times` if a periodic check finds the condition unchanged.
 //
-// A condition may end and begin again within a minute. It then counts as one persistent condition, so its return isn't
-// logged until the next line is due. Ends() logs a line only if Holds() has logged a line since the previous Ends().
+// If the condition ends and begins again within a minute, its duration and count continue, and Holds() still logs at
+// most one line per minute. Ends() logs a line only if Holds() has logged a line since the previous Ends().
 //
 // The caller supplies the time and writes the line. Calls must come from one thread at a time.
 #ifndef QUORATE_BASE_LASTING_CONDITION_H_

@@ -35,7 +35,6 @@ bool FollowsFromProducerState(wire::ErrorCode error) {
 }
 
 // Formats the log line for an incident: a replica has found damage, or has decided to keep or give up records.
-
 std::string DescribeIncident(absl::string_view topic, int32_t partition, const partition::Incident& incident) {
   using Kind = partition::Incident::Kind;
   const auto line = [&](absl::string_view event, absl::string_view peer, absl::string_view effect) {
@@ -48,9 +47,9 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
                   "the leader lacks committed records from this offset on; this replica keeps them and doesn't follow");
     case Kind::kFollowerAhead:
       return line("leader_lacks_records", "follower",
-                  "this replica stops leading, because it lacks committed records that the follower has from this "
-                  "offset on; if no other replica takes over, stop this broker and run an unclean election, which "
-                  "gives up this replica's newer records");
+                  "this replica stops leading, because it lacks committed records from this offset on. The follower "
+                  "has them. If no other replica takes over, stop this broker and run an unclean election. That "
+                  "election gives up this replica's newer records");
     case Kind::kRepairStarted:
       return line("replica_repair_started", "leader", "this replica fetches its damaged ranges, and keeps the rest");
     case Kind::kRepairImpossible:

@@ -39,8 +39,9 @@ void Followers::SetReplicas(const PartitionInfo& partition, NodeId self, Offset 
     const bool was_in_isr = std::exchange(follower.in_isr, Contains(partition.isr, follower.id));
     if (!was_in_isr || follower.in_isr) continue;
     follower.just_left = true;
-    // If a follower is behind when it leaves the ISR, mark it as stalled. Otherwise the follower's recent fetch would
-    // make it look ready to rejoin, and the high watermark would keep waiting for that follower.
+    // The high watermark also waits for followers that are ready to rejoin the ISR. A follower that has just left may
+    // look ready, because its last fetch is recent. If it is behind, mark it as stalled, so that it doesn't count as
+    // ready.
     if (follower.end < leader_end) follower.stalled = true;
   }
 }

@@ -315,8 +315,9 @@ ReadPlan Replica::PlanRead(const ClientRead& read) const {
 Offset Replica::UndecidedFrom(Offset from) const {
   for (const Producers::Hole& hole : producers().holes()) {
     if (hole.end <= from) continue;
-    // A partition with one replica can't recover the transaction markers in a damaged range. The affected transactions
-    // count as aborted, so a read may continue up to that range.
+    // A hole is a damaged range, which may hide transaction markers. A read_committed read normally stops at the oldest
+    // transaction that was open where the hole begins. But a partition with one replica can't recover the markers. Its
+    // affected transactions count as aborted, so the read may continue up to the hole.
     return assignment().replicas.size() <= 1 && log_.IsStillDamaged(hole) ? hole.begin : hole.undecided_from;
   }
   return Offset(INT64_MAX);

@@ -71,7 +71,7 @@ class TcpRpcClient final : public RpcClient {
   const DialSecurity security_;
 
   // Only the I/O thread uses these.
-  std::unique_ptr<RpcClient> fallback_;
+  std::unique_ptr<RpcClient> fallback_;  // calls the servers that decline the TCP protocol, for example over gRPC
   bool stopping_ = false;
   std::map<std::string, Channel*> by_address_;                   // the channels that take new calls
   std::map<const Channel*, std::unique_ptr<Channel>> channels_;  // all channels, until their connections end

@@ -9,8 +9,8 @@
 namespace quorate::broker {
 namespace {
 
-// Whether both positions request the same records. The values of the two log start offsets don't matter. But the result
-// is false if only one of the positions has a log start offset.
+// Whether both positions request the same records. A follower omits its log start offset while it checks or repairs its
+// log, which makes the fetch a different request. So the presence of that offset is compared, but not its value.
 bool SameRecords(const FetchSessionClient::Position& a, const FetchSessionClient::Position& b) {
   return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from &&
          (a.start == kNoOffset) == (b.start == kNoOffset);

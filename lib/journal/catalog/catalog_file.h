@@ -39,8 +39,8 @@ struct WrittenCatalog {
   uint64_t bytes = 0;
   // The sorted journal positions of batches and snapshots that can't be moved out of the journal, because their
   // partition's directory is unusable. The journal segments that contain these positions are kept, even if they lie
-  // below `needs_from`. The file doesn't store this list. Instead, the header's `needs_from` is lowered to the first
-  // pinned position.
+  // below WrittenCatalog::needs_from. The file doesn't store this list. Instead, CatalogHeader::needs_from is lowered
+  // to the first pinned position.
   std::vector<uint64_t> pinned = {};
 };
 

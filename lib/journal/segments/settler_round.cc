@@ -79,7 +79,9 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   };
   std::optional<PartitionLog> log = copy_log();
   if (!log.has_value()) return absl::OkStatus();
-  if (log->direct && !log->settled_before) {  // check the directory only after direct writes have stopped
+  // `direct` means that the partition's appends bypass the journal: the DirectWriter writes them to the active segment.
+  // If the partition's directory still needs its check (below), postpone the visit until those writes have stopped.
+  if (log->direct && !log->settled_before) {
     Requeue(key);
     return absl::OkStatus();
   }
