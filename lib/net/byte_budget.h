@@ -52,8 +52,9 @@ class ByteBudget {
   std::atomic<size_t> used_{0};
   std::atomic<bool> contended_{false};  // true while a reader waits or exceeds the limit; if false, skip the lock
   Mutex mutex_;
-  const void* above_ QUORATE_GUARDED_BY(mutex_) =
-      nullptr;  // the reader that may exceed the limit; `this` once a share holds that right
+  // The reader that has the right to exceed the limit, or null. EndFrame passes that right to the completed frame's
+  // BudgetShare, and sets this field to `this` as a placeholder.
+  const void* above_ QUORATE_GUARDED_BY(mutex_) = nullptr;
   std::vector<Task> waiting_ QUORATE_GUARDED_BY(mutex_);
 };
 

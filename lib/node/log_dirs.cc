@@ -46,9 +46,10 @@ absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::s
   return files->List(path);
 }
 
-// Fails if `path` is a directory of Apache Kafka. The file meta.properties looks the same in Kafka and quorate, so the
-// check searches for two other file names that Kafka uses. A quorate directory can contain those names too. So a
-// directory always passes the check if it has quorate's election state file or checkpoint file.
+// Fails if `path` is a directory of Apache Kafka. The file meta.properties can't show that, because it looks the same
+// in quorate. A directory belongs to quorate if it has quorate's election state file or checkpoint file. Any other
+// directory belongs to Kafka if it has __cluster_metadata-0 or recovery-point-offset-checkpoint. The order of these
+// checks matters, because a quorate directory can contain Kafka's two names too.
 absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();

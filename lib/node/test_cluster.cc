@@ -374,7 +374,8 @@ absl::Status Cluster::Prepare() {
     // admits it only after the other brokers have sent their next heartbeats.
     options.broker_heartbeat_interval = absl::Milliseconds(100);
     if (!kept_cluster.empty()) {
-      // A static quorum stores no addresses, so a cluster in the caller's directory can restart on different ports.
+      // A cluster in the caller's directory may restart on different ports. Give it a static quorum, because a static
+      // quorum stores no addresses on disk.
       for (const Voter& voter : voters)
         options.static_voters.push_back({{voter.key.id, DirectoryId()}, voter.endpoints});
       options.format_if_empty = NodeFormat{.cluster_id = kept_cluster};

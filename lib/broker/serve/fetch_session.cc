@@ -85,9 +85,11 @@ void FetchSession::Begin(Call call) {
   params_.image = selects ? table_->image() : nullptr;
   params_.client_rack = std::move(request.rack_id);
   // Reread every partition if the ACLs, the isolation level or the kind of client (follower or consumer) has changed.
-  // The wake-ups that the partitions have registered are wrong in that case. Also reread every partition if the request
-  // can't wait. Such a request must see records that were just acknowledged, even if the wake-up for those records
-  // hasn't arrived yet.
+  // Normally a partition that had no new records is reread only when it wakes the session. But each partition has
+  // registered its wake-up under the old settings, so the wake-up may never come.
+  //
+  // Also reread every partition if the request can't wait. Such a request must see records that were just acknowledged,
+  // even if the wake-up for those records hasn't arrived yet.
   const uint64_t acls_version = request_->readable == nullptr ? 0 : request_->readable->version;
   const bool acls_changed = std::exchange(acls_version_, acls_version) != acls_version;
   if (visibility_changed || acls_changed || !may_wait) {
@@ -188,8 +190,8 @@ void FetchSession::SendResponse() {
 }
 
 // Ends the current request. Each partition that had records or changes is queued again for the next request, even if
-// the response included the partition. The reason is that the client may miss the response. The client's next request
-// then wouldn't list the partition, because its fetch offset hasn't changed.
+// the response included the partition. The reason is that the client may miss the response. An incremental request
+// lists only the partitions whose fetch position has changed, so the client wouldn't request this partition again.
 FetchSession::Call FetchSession::EndRequest() {
   if (timer_ != Executor::kNoTimer) context_->executor->Cancel(std::exchange(timer_, Executor::kNoTimer));
   // Partitions whose records didn't fit go first next time (K-F1).

@@ -9,8 +9,10 @@
 // next write. The bytes within the valid size never change, so a reader never gets a mixture of old and new bytes.
 //
 // Large writes bypass the page cache (direct_io_appender.h), unless a consumer has recently read from any segment.
-// A busy partition's appends may bypass the journal (direct_writer.h). A visit to such a partition copies no batches.
-// The visit only writes producer snapshots, and renames or removes the files of closed segments.
+//
+// The DirectWriter (direct_writer.h) may take over a busy partition, and write its appends straight to its segment. A
+// visit to such a partition copies no batches. The visit only writes producer snapshots, and renames or removes the
+// files of closed segments.
 //
 // Only the settler's thread may use a round.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_ROUND_H_
@@ -49,8 +51,8 @@ class SegmentLimitsTable {
   std::map<PartitionKey, SegmentLimits> limits_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Returns the number of segments that the DirectWriter may keep open. The DirectWriter and the settler together may use
-// half of `open_files`.
+// Returns the number of segments that the DirectWriter may keep open: an eighth of `open_files`. That number counts
+// against the half of `open_files` that the DirectWriter shares with the settler.
 inline size_t DirectFilesMax(const JournalOptions& options) {
   return options.direct_bytes == 0 ? 0 : options.open_files / 8;
 }

@@ -121,7 +121,7 @@ class WriteLoop {
   bool timer_armed_ = false;
   bool review_armed_ = false;
   bool waits_for_pacer_ = false;  // a timer will wake the waiters
-  bool mark_is_old_ = false;      // OnTimer must write a frame, which marks the earlier frames as durable
+  bool mark_is_old_ = false;      // OnTimer must write a journal entry that marks the earlier entries as durable
 };
 
 }  // namespace quorate::journal
