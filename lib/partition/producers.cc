@@ -220,8 +220,8 @@ void Producers::ForgetAborted(size_t among, int64_t length_max) {
 
 void Producers::OnHole(Offset begin, Offset end) {
   holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
-  // A hole is a damaged range of the log. Abort every open transaction, and give each abort a different offset in the
-  // hole if the hole is large enough. A follower can then store an abort marker at each of these offsets.
+  // A hole is a damaged range of the log. Abort every open transaction. A follower will later store an abort marker in
+  // the hole for each of them. So choose a different offset for each marker, if the hole is large enough.
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;
     EndTransaction(id, producers_[id], last, /*aborts=*/true);

@@ -370,7 +370,8 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
       std::move(reply)(std::move(response->bytes));
     }
   };
-  // A broker's request is never forwarded, because brokers find the active controller themselves.
+  // A request that is marked as forwarded isn't forwarded again. Mark a broker's request in this way too, because
+  // brokers find the active controller themselves.
   client.forwarded |= forwarded || row.of_brokers;
   Dispatch(row, *std::move(request), MinusResponseMargin(timeout), client, std::move(responded));
 }

@@ -189,9 +189,9 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (requested_.high_watermark != INT64_MAX) fetch.high_watermark = Offset(requested_.high_watermark);
     if (named_) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
-    // If the replica refused the fetch position, keep named_ set, so that the next read passes the position to the
-    // replica again. The follower itself might never resend the position. For example, a newer request may supersede
-    // this request, so that the follower never sees the error.
+    // named_ means that the leader has yet to accept the follower's fetch position. After an error it stays set, so
+    // that the next read reports the position again. The follower itself might never resend the position. For example,
+    // a newer request may supersede this request, so that the follower never sees the error.
     named_ = named_ && plan.error != wire::kNone;
     if (meets_damage()) {
       fetch.from = gap_end;

@@ -86,8 +86,8 @@ Results<PartitionOffset> DeleteRecords(ClusterClient& cluster, const std::vector
     }
     return statuses;
   };
-  // An offset of -1 means the log end. Such a request isn't idempotent, because a retry would also delete the records
-  // appended since the first attempt.
+  // An offset of -1 means the high watermark. Such a request isn't idempotent, because a retry would also delete the
+  // records appended since the first attempt.
   const Effect effect = has_log_end ? Effect::kOnce : Effect::kIdempotent;
   return Combine(partitions, cluster.SendToLeaders(partitions, effect, send), found);
 }
