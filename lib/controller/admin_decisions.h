@@ -24,12 +24,11 @@ namespace quorate::controller {
 // Returns INVALID_UPDATE_VERSION, with the reason, if a feature can't have the requested level.
 absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesRequest& request, Draft& draft);
 
-// RaiseVersion raises the feature quorate.version one level at a time, once every registered broker, voter and observer
-// supports the next level (docs/manual/operations.md). It never lowers the level.
-
 // Returns true if this controller's build and configuration allow a higher quorate.version than the cluster has now.
 bool MayRiseFurther(const ControllerConfig& config, const MetadataImage& image);
 
+// Raises the feature quorate.version one level at a time, once every registered broker, voter and observer supports the
+// next level (docs/manual/operations.md). It never lowers the level.
 RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const ControllerConfig& config, Draft& draft);
 
 // ---- Reassignments --------------------------------------------------------------------------------------------------

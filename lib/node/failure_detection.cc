@@ -144,7 +144,7 @@ void BrokerProbes::ScheduleCheck(Instant now) {
 
 std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& image) const {
   std::vector<const BrokerInfo*> others;
-  // Probe no brokers below this quorate.version, because the controller may be too old to accept the reports.
+  // Send no probes while the cluster's quorate.version is low: the controller may be too old to accept the reports.
   if (image.quorate_version() < kQuorateVersionElr) return others;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     if (broker.id != parts_.self && broker.active()) others.push_back(image.FindBroker(broker.id));

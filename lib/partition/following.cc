@@ -89,7 +89,7 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   return !log_.open() || NextRepair().has_value() ? 0 : AppendBatches(now, response, wall_ms, out);
 }
 
-// Returns whether this log is empty, and its start offset may be higher than the leader's. After an unclean election,
+// Returns true if this log is empty and may start at a higher offset than the leader's log. After an unclean election,
 // the leader may still have records below this log's start offset. The usual divergence check can't detect that,
 // because it compares leader epochs and an empty log has none.
 bool Following::MayHideRecords() const {

@@ -6,7 +6,8 @@
 // The offsets always satisfy start <= last stable <= high watermark <= end, and durable <= end. This replica's log is
 // on disk up to `durable`.
 //
-// The log starts out closed, and Truncate closes it again. Open supplies the state that was read from disk.
+// The log is closed until Open supplies the state that was read from disk. Truncate closes the log again, so the state
+// must be reloaded after a truncation.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_LOG_STATE_H_

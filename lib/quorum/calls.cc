@@ -252,9 +252,10 @@ bool Calls::MayAppend() const {
 // Appends the queued proposals as one batch. Returns true if there are effects to perform now.
 bool Calls::AppendProposals() {
   if (!proposals_.has_queued() || !MayAppend()) return false;
-  // Normally, proposals wait until the previous append is synced, or until they fill a batch. But a new leader doesn't
-  // wait for the sync of its LeaderChange record. At that time the followers are still opening their fetch sessions. So
-  // each follower receives the LeaderChange record and the first proposals in one message, and syncs only once.
+  // Normally, proposals wait until the previous append is synced, or until they fill a batch. But a new leader appends
+  // its first proposals without waiting for the sync of its LeaderChange record. The proposals are then in the log
+  // before the followers begin to fetch. So each follower receives the LeaderChange record and the proposals in one
+  // message, and syncs only once.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
   const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
   if (must_wait && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;

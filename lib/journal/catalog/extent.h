@@ -23,8 +23,8 @@
 namespace quorate::journal {
 
 struct Extent {
-  // True if the batches were durable before the frame was written. A write that starts a new segment is always synced
-  // first. So the batches of an unsynced extent are all in one segment, the last of `segments`.
+  // True if the batches were durable before the frame was written. This is always true if the write started a new
+  // segment. So if the flag is false, the batches are all in one segment, the last of `segments`.
   bool is_synced = false;
   // True for the first extent after a partition switches from the journal to direct writes. During the switch, the
   // partition's older batches were copied from the journal to the segments. No other frame records that copy, so in

@@ -127,9 +127,9 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // If one of the next three methods fails, FallBack may still send the new batches to the journal (rule 6). That would
-  // be unsafe after a failed sync of earlier extents' batches, because the sync may have lost them. These three methods
-  // never sync those batches.
+  // The next three methods never sync the batches of earlier extents, so a failure in them can't lose those batches.
+  // After such a failure, FallBack may therefore keep the directory online and send the new batches to the journal
+  // (rule 6).
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);

@@ -228,9 +228,9 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       break;
     }
   }
-  // `intact` is the range that this scan has found undamaged, so clear its damage marks. There is one exception. In a
-  // partition's first segment, `intact` may consist only of offsets below the segment's base offset, which have no
-  // batches. If the segment's first batch is corrupt, those offsets belong to its damaged range, and must stay marked.
+  // Clear the damage marks in `intact`, the range that this scan has found undamaged. But keep the marks if `intact`
+  // ends at or below the segment's base offset. That happens if a partition's very first batch is corrupt. The offsets
+  // below that batch then count as part of its damaged range.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
   if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;

@@ -131,8 +131,8 @@ void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
   replica->heard.clear();
   replica->overdue_since.reset();
   replica->lost_acknowledged.clear();
-  // The new leader needs only the records that were committed in earlier epochs. A candidate that was paused during its
-  // election may win after the other nodes have moved on to a later epoch.
+  // The new leader must hold the records that earlier epochs committed. It may lack the commits of later epochs: a
+  // candidate that was paused during its election may win after the other nodes have moved on to a later epoch.
   const LogEntry* last = evidence_.history.LastCommittedBefore(epoch);
   if (last != nullptr && replica->log.start() <= last->end && replica->log.ChainAt(last->end) != last->chain) {
     evidence_.Fail("I-06", absl::StrCat("node ", replica->node, " leads epoch ", epoch.value(),
