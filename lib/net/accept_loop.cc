@@ -43,8 +43,8 @@ constexpr absl::Duration kAcceptBackoffMin = absl::Milliseconds(10);
 constexpr absl::Duration kAcceptBackoffMax = absl::Seconds(1);
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Seconds(1);
-// A connection over the client limit has only this long to send its first bytes. That is enough for other nodes and for
-// quorate's tools, which send at once.
+// The loop accepts a few connections beyond the limit for Kafka clients, because they may come from other nodes or from
+// quorate's tools. Such a connection has only this long to send its first bytes. Nodes and tools send them at once.
 constexpr absl::Duration kOverflowTimeout = absl::Seconds(2);
 constexpr size_t kDrainBytesMax = 64u << 10;
 // The log shows this many bytes of an unknown protocol.
@@ -211,7 +211,8 @@ void AcceptLoop::AcceptSome() {
       continue;
     }
     if (errno == EAGAIN || errno == EWOULDBLOCK) return;
-    // Other errors concern one queued connection or a signal, so the next accept may succeed.
+    // Back off if descriptors or memory are scarce. Any other error comes from one queued connection or from a signal,
+    // so the next accept may succeed.
     if (IsScarcity(errno)) return OnAcceptFailure(errno);
   }
 }

@@ -81,7 +81,7 @@ class SnapshotFetch {
   Snapshots& snapshots_;
 
   std::optional<RunningDownload> download_;
-  std::optional<VerifiedSnapshot> verified_;  // a downloaded snapshot; installed once this replica follows or leads
+  std::optional<VerifiedSnapshot> verified_;  // a verified download, not installed yet; only a follower installs it
   Instant not_before_;                        // the end of the backoff after a failed download
   int failed_ = 0;                            // consecutive failed downloads
 };

@@ -65,8 +65,8 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.next_attempt = net::MonotonicNow();
     link.unreachable = false;
     link.loss_reported = false;
-    // While the old address was unreachable, this link may have used another link's stream to the same peer. End that
-    // detour.
+    // A link is the outbound connection to one address. While the old address was unreachable, this link may have
+    // borrowed the stream of another link that reaches the same peer (a detour). End that detour.
     if (std::exchange(link.detour, false)) ReportLost(peer, &link);
     old = link.stream;  // cancelling this stream makes the link redial
     Wake();

@@ -308,7 +308,7 @@ void Fetchers::SetWriting(Follower& follower, bool writing) {
   follower.writing = writing;
   int& count = LeaderOf(follower.leader).writing;
   count += writing ? 1 : -1;
-  // If the count were too high, no request would ever go to that leader again.
+  // The count must be exact, because requests to the leader are held back while it is positive.
   QUORATE_INVARIANT(count >= 0, "leader=", follower.leader.value(), " writing=", count);
 }
 

@@ -31,9 +31,8 @@ struct LogSegment {
 
   // ---- In memory only ----
   uint64_t unindexed = UINT64_MAX;  // bytes after the last index entry; UINT64_MAX: unknown
-  // The catalog is saved to a new file from time to time, and the two newest files are kept. This field is the number
-  // of files that had been saved when the segment was closed, or UINT64_MAX while the segment is active. After two more
-  // saves, both files on disk list the complete segment.
+  // How many times the catalog had been saved when this segment was closed; UINT64_MAX while the segment is active. The
+  // two newest copies of the catalog are kept on disk. So after two more saves, both copies list the complete segment.
   uint64_t complete_at = UINT64_MAX;
 };
 

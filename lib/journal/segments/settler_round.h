@@ -51,8 +51,8 @@ class SegmentLimitsTable {
   std::map<PartitionKey, SegmentLimits> limits_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Returns the number of segments that the DirectWriter may keep open: an eighth of `open_files`. That number counts
-// against the half of `open_files` that the DirectWriter shares with the settler.
+// Returns the number of segments that the DirectWriter may keep open. Half of `open_files` is reserved for writing. The
+// DirectWriter gets a quarter of that half, and the settler gets the rest.
 inline size_t DirectFilesMax(const JournalOptions& options) {
   return options.direct_bytes == 0 ? 0 : options.open_files / 8;
 }
