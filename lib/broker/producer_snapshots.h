@@ -1,8 +1,8 @@
 // File: broker/producer_snapshots.h
 //
 // Saves a partition's producer state beside its log (docs/internals/formats/producer-note.md), and restores it when the
-// log is opened. The open replays all batches after the newest snapshot. To keep that replay short, snapshots are saved
-// periodically as the log grows, even if the partition has no producers.
+// log is opened. To restore the state, the broker replays all batches that follow the newest snapshot. To keep that
+// replay short, snapshots are saved periodically as the log grows, even if the partition has no producers.
 //
 // Use a ProducerSnapshots only on its partition's serial executor. ReadStoredLog is thread-safe.
 #ifndef QUORATE_BROKER_PRODUCER_SNAPSHOTS_H_

@@ -17,9 +17,9 @@
 // unless the method says otherwise. The callbacks of Open(), Read() and SeekTime() run when their disk reads complete,
 // in any order.
 //
-// Calls for one partition must not overlap. Every refusal is reported as an error. A call that fails with
-// Outcome::kNotApplied has changed nothing. After the first failed write or sync the directory is offline until the
-// next start, and every call fails with that error (F-D08, F-D09).
+// Two threads must not make calls for the same partition at the same time. Every refusal is reported as an error. A
+// call that fails with Outcome::kNotApplied has changed nothing. After the first failed write or sync the directory is
+// offline until the next start, and every call fails with that error (F-D08, F-D09).
 #ifndef QUORATE_JOURNAL_JOURNAL_H_
 #define QUORATE_JOURNAL_JOURNAL_H_
 
@@ -212,7 +212,7 @@ struct JournalOptions {
   bool waits_for_segment_limits = false;
   // quorate.data.journal.retention.ms: a journal file is replaced once its oldest batch has been in it for this long.
   absl::Duration journal_retention = absl::InfiniteDuration();
-  // The journal deletes its spare files after this long without an append.
+  // After this long without an append, the journal frees disk space by deleting journal files that it doesn't need.
   absl::Duration shrink_after = absl::InfiniteDuration();
 
   FileSystem* files = nullptr;           // null means PosixFileSystem()

@@ -140,8 +140,8 @@ absl::Status RoutingJournal::FindRoutes() {
                                        journals_[i]->path(), ": take the outdated directory out of log.dirs"));
     }
   }
-  // Remove empty duplicates. A duplicate arises if the node crashes before the placement file lists a new log. A later
-  // start may then create that log again in another directory.
+  // Remove empty duplicates. The placement file records which directory holds each log. If the node crashes before that
+  // file lists a new log, a later start may create the log again in another directory.
   for (const auto& [key, index] : unused) {
     if (routes_.emplace(key, index).second) continue;
     --counts_[index];

@@ -42,7 +42,7 @@ namespace quorate::raft {
 // every new leader writes a record, so a faulty voter always has the most up-to-date log. Second, the faulty voters may
 // have the highest priorities.
 //
-// Voters yield only in a quorum of five or more. In a smaller quorum, the healthy voters alone wouldn't be a majority.
+// Voters yield only in a quorum of five or more. In a smaller quorum, two faulty voters leave no healthy majority.
 class FutileTerms {
  public:
   // `term` is a duration, not a Raft term. It is the time for one election, plus the time until a leader that gets no
@@ -103,7 +103,8 @@ class Candidacy {
   bool apply_stalled_ = false;
   PastRounds past_rounds_;
   // The time at which this replica will campaign as a last resort. It applies only in the Unattached and Follower
-  // roles. The timer keeps running in the Follower role, because a peer may have named a leader that is dead.
+  // roles. Becoming a follower doesn't stop the timer, because this replica may know of the leader only from a peer,
+  // and that leader may be dead.
   Instant last_resort_at_ = Instant::Infinite();
 };
 

@@ -52,7 +52,7 @@ struct Row {
   absl::string_view method;   // "/quorate.v1.Admin/CreateTopics"
   const void* tag = nullptr;  // identifies the request type; see TagOf in requests.h
   // True for requests that a broker sends to the controller, such as heartbeats. Only controller listeners serve them.
-  // The broker finds the active controller itself.
+  // Unlike other requests, they aren't forwarded to the active controller, because the broker finds that node itself.
   bool of_brokers = false;
   // Runs the checks that need no cluster state, so that the receiving node can refuse an invalid request itself.
   std::function<absl::Status(const void* request)> check;

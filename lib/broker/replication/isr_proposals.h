@@ -10,7 +10,7 @@
 //
 // One request is in flight at a time, with at most kChangesPerRequest partitions. The outcomes of a proposal:
 //
-//   success, or an error about stale metadata     wait for the metadata; propose again after 1 to 15 seconds
+//   success, or an error about stale metadata     wait 1 to 15 seconds for new metadata; if none comes, propose again
 //   INELIGIBLE_REPLICA, OPERATION_NOT_ATTEMPTED   certainly not applied: the leader reconsiders after a backoff
 //   STALE_BROKER_EPOCH, for the whole request     wait until this broker has registered again
 //   lost, or no controller                        retry after a backoff, which a new controller cuts short

@@ -35,8 +35,8 @@ constexpr uint64_t RoundUp(uint64_t value, uint64_t to) { return (value + to - 1
 
 struct SegmentHeader {
   uint64_t position = 0;  // journal position of the segment's first byte
-  // Recovery ignores the frames between `cancels_from` and `position`. A crash left those frames behind, and an earlier
-  // recovery has already copied the intact ones.
+  // Recovery ignores the frames between `cancels_from` and `position`, which lie in earlier segments. A crash left
+  // those frames behind. An earlier recovery has already copied the intact ones into a new segment.
   uint64_t cancels_from = 0;
   // If set, the writer has kept at least one spare block in the file after the last group, unless the segment is full.
   // If that block is missing, recovery knows that the file was truncated. Release 0.2 doesn't write that extra block.
@@ -101,7 +101,7 @@ class FrameCodec {
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads);
 
 // A frame's checksum covers its header and the first 21 bytes of each batch. After a mismatch the header can't be
-// trusted, so the affected partition is unknown. The functions below find the damaged byte.
+// trusted, so the affected partition is unknown. If only one byte is damaged, the functions below can correct it.
 
 // Returns the header at the start of `bytes`, with its magic and position corrected. Returns nullopt if more than one
 // byte of these two fields is wrong. The caller must still verify the checksum, because the bytes may be an old frame
