@@ -49,7 +49,7 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
       return line("leader_lacks_records", "follower",
                   "this replica stops leading, because it lacks committed records from this offset on. The follower "
                   "has them. If no other replica takes over, stop this broker and run an unclean election. That "
-                  "election gives up this replica's newer records");
+                  "election discards any other records that this replica has from this offset on");
     case Kind::kRepairStarted:
       return line("replica_repair_started", "leader", "this replica fetches its damaged ranges, and keeps the rest");
     case Kind::kRepairImpossible:

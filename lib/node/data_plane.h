@@ -142,7 +142,9 @@ class DataPlane {
   const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
   std::vector<LogDirs::Directory> directories_;            // the directories that hold records
   std::vector<journal::UnlistedPartition> unlisted_;       // partitions found on disk that the journal doesn't list
-  bool refuses_directories_ = false;                       // OnMetadata found a topic of unlisted_ in use
+  // Set once OnMetadata has found that a partition in `unlisted_` belongs to an existing topic. The data plane then
+  // fails, and ignores further metadata.
+  bool refuses_directories_ = false;
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // the epoch of this broker's registration
   std::vector<std::unique_ptr<File>> locks_;            // the lock files of log.dirs

@@ -57,8 +57,10 @@ class RefusedBatches {
   std::atomic<bool> active_{false};  // written with the lock held
   Mutex mutex_;
   absl::flat_hash_map<Key, Refusal> refusals_ QUORATE_GUARDED_BY(mutex_);
-  Instant until_ QUORATE_GUARDED_BY(mutex_);           // when the newest refusal expires
-  Instant overflow_until_ QUORATE_GUARDED_BY(mutex_);  // until this time, HasPredecessor is true for every batch
+  Instant until_ QUORATE_GUARDED_BY(mutex_);  // when the newest refusal expires
+  // If `refusals_` grows too large, Add clears it and sets this time. Until then, HasPredecessor returns true for every
+  // batch.
+  Instant overflow_until_ QUORATE_GUARDED_BY(mutex_);
 };
 
 class TransactionVerifier;

@@ -86,10 +86,12 @@ struct PartitionLog {
   // Set while a truncation is being written. No batch may settle meanwhile, because the truncation was computed from
   // the batches' current positions.
   bool truncating = false;
-  bool queued = false;        // the partition is in the settler's queue
-  bool unusable = false;      // the settler's last attempt to use the directory failed (UnusableDirectories)
-  uint64_t pass = 0;          // identifies the running compaction or repair; a truncation resets it to 0
-  bool wants_direct = false;  // the DirectWriter waits for the settler to hand over the active segment
+  bool queued = false;    // the partition is in the settler's queue
+  bool unusable = false;  // the settler's last attempt to use the directory failed (UnusableDirectories)
+  uint64_t pass = 0;      // identifies the running compaction or repair; a truncation resets it to 0
+  // The DirectWriter lets appends bypass the journal. This flag is set while the DirectWriter waits for the settler to
+  // hand over the active segment.
+  bool wants_direct = false;
   // Set while appends bypass the journal. The DirectWriter then copies `runs` and writes the active segment, in place
   // of the settler.
   bool direct = false;

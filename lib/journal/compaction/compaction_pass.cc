@@ -249,7 +249,8 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   // the retention instead.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
-  // The first segment after a damaged range must not become empty, because its base offset marks where the damage ends.
+  // A partial pass begins with the first segment after a damaged range. That segment must not become empty, because its
+  // base offset marks where the damage ends.
   const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->segments().front().bytes == 0;
   const bool holds_end = job_.has_last_segment && Offset(header.next_offset()) == job_.end;
   const bool keep = holds_border || holds_end || survey_.IsLastOfProducer(header, since_ms);

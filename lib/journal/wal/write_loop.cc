@@ -21,7 +21,7 @@
 namespace quorate::journal {
 namespace {
 
-constexpr uint64_t kGroupBytes = 4u << 20;          // a group takes no more calls once it has this size
+constexpr uint64_t kGroupBytes = 4u << 20;          // a group commit takes no more calls once it has this size
 constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone, this many unflushed bytes force a flush
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
 constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
@@ -407,7 +407,9 @@ void WriteLoop::GoOffline(absl::Status status) {
   if (!failure_.ok()) return;
   failure_ = status;
   is_offline_ = true;
-  settler_->Stop();  // the next start may replay the failed frame, so the segments must not change any more
+  // A frame whose write failed may still be on disk, and recovery would then replay it. So stop the settler, which
+  // would keep changing the segments without knowing of that frame.
+  settler_->Stop();
   queue_.Fail(status);
   if (ReasonOf(status) == Reason::kShuttingDown) return;
   options_.log_sink->Write(
