@@ -59,9 +59,9 @@ std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, parti
 // hold aborted records without their abort marker. Replicas compact their logs independently, so either the leader or
 // this replica may have removed a marker.
 //
-// If the leader has removed an abort marker, the function adds the marker to `batches`. If an aborted transaction ends
-// after `range` in a compacted topic, this replica may have removed its marker. So the function drops that
-// transaction's records from `batches`.
+// If the leader has removed an abort marker, the function adds the marker to `batches`. In a compacted topic, this
+// replica may have removed an abort marker that lay after `range`. So if an aborted transaction ends after `range` in
+// such a topic, the function drops that transaction's records from `batches`.
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches);
 

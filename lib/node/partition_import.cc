@@ -167,7 +167,7 @@ absl::StatusOr<std::vector<std::string>> FilesToReplace(FileSystem* files, const
     if (!size.ok()) return size.status();
     if (*size == 0) continue;
     return journal::InvalidError(absl::StrCat(paths.back(),
-                                              " has records: export into a new topic. If it is left from "
+                                              " has records: export into a new topic. If that file is left from "
                                               "an interrupted export, remove the directory's .log files"));
   }
   return paths;

@@ -549,8 +549,8 @@ void Leading::CheckRound(Instant now, Effects* out) {
   const RoundProgress progress = ProgressOfRound(now);
   const bool is_early_allowed = progress.members_done >= EarlyIsrFloor();
   if (progress.leader_lags && !disk_stalled_ && progress.members_done > 0) {
-    // A leader with a stalled disk resigns. If the ISR would then have fewer than EarlyIsrFloor() members, the leader
-    // first waits for replica.lag.time.max.ms.
+    // A leader with a stalled disk resigns. If the ISR would then have fewer members than min.insync.replicas, or fewer
+    // than two, the leader first waits for replica.lag.time.max.ms.
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
   }

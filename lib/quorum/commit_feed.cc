@@ -68,8 +68,8 @@ void CommitFeed::HandOut(std::vector<Batch> batches, Offset committed) {
 // Reads committed batches that are no longer in memory, as happens after a restart or with a slow state machine.
 void CommitFeed::ReadCommittedFromLog() {
   reading_committed_ = true;
-  // Note the high watermark before the read starts. The sink gets only batches below that offset, because later batches
-  // may be truncated and replaced during the read.
+  // Note the high watermark before the read starts. The state machine gets only batches below that offset, because
+  // later batches may be truncated and replaced during the read.
   const Offset committed = context_.core->high_watermark();
   auto read = [this, committed, generation = feed_generation_](absl::StatusOr<std::vector<Batch>> batches) {
     context_.RunUnlessStopped([this, committed, generation, batches = std::move(batches)]() mutable {
@@ -94,7 +94,7 @@ void CommitFeed::Applied(Offset end) {
   if (context_.dependencies.observer != nullptr) context_.dependencies.observer->OnApplied(end, /*loaded=*/false);
 }
 
-// ---- A stuck sink (F-H02) ----------------------------------------------------------------------------
+// ---- A stuck state machine (F-H02) -------------------------------------------------------------------
 
 absl::Duration CommitFeed::ApplyAge() const {
   return Applying() ? context_.Now() - apply_moved_at_ : absl::ZeroDuration();

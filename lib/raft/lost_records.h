@@ -19,8 +19,9 @@
 // after fetching some records, because it then starts with a non-empty log.
 //
 // A replica that has voted for a candidate with an empty log is called a founding member. That vote shows that the
-// replica's disk was in use before the quorum had any records. So a founding member may also vote for a candidate that
-// has records, if the candidate's log ends in the epoch of that first vote or in a later epoch.
+// replica's disk was in use before the quorum had any records. The replica therefore hasn't lost a record that it
+// acknowledged after that vote. So a founding member may also vote for a candidate that has records, if the candidate's
+// log ends in the epoch of that first vote or in a later epoch.
 //
 // A restarted replica may have forgotten that it is a founding member, because only the vote of the newest epoch is
 // stored. In a new cluster of two or four voters, its refusal to vote could then block every election. To avoid that, a

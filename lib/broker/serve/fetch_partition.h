@@ -140,8 +140,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   Offset nothing_below_ = kNoOffset;  // no batch lies between the fetch offset and this offset
   // Where the read starts: at the fetch offset, or after the damaged range if the fetch offset lies in one.
   Offset read_from_;
-  // Set if the last read reached a damaged range without finding any batch. The value is the first damaged offset,
-  // where that gap without batches ends. The next read resets this field.
+  // Set if the last read found no batch between its start and a damaged range. The value is the first damaged offset.
+  // The next read resets this field.
   Offset gap_end_ = kNoOffset;
   std::shared_ptr<Place> place_;  // null if the partition is still to be looked up
 };

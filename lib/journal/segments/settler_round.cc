@@ -20,7 +20,7 @@ namespace {
 // copied segment_bytes / kVisitsPerSegmentMax bytes, it may end early to give other partitions a turn.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
 // If a partition's appends bypass the journal, a visit to it has no batches to copy. The visit still counts as this
-// many bytes of work. Otherwise a step with many such visits would never reach its limit, kStepBytes.
+// many bytes of work. The settler pauses after every kStepBytes of work, and such visits must lead to a pause too.
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
 // Limits the number of visits in a round, because Has() searches them linearly. The limit on bytes isn't enough,
 // because a visit that only deletes files writes nothing.

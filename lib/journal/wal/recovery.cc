@@ -447,8 +447,8 @@ absl::Status Recovery::VerifyExtents() {
         JoinPath(options_.path, PartitionDirectoryName(log->topic, frame.header.key.partition));
     const absl::Status status = verifier.Verify(directory, *extent, /*rewrites=*/!was_durable);
     const bool is_lost = ReasonOf(status) == Reason::kCorruption;
-    // A segment's directory entry is synced before any extent points into that segment, so a missing file is damage and
-    // not a torn write.
+    // The directory entry of a partition's segment is synced before any extent points into that segment. So a missing
+    // segment file is damage, not a torn write.
     const std::string path = JoinPath(directory, OffsetFileName(extent->segments.back().base, kLogSuffix));
     const bool is_damaged = is_lost && (was_durable || !files_->Exists(path).value_or(true));
     if (is_damaged) {
@@ -464,8 +464,9 @@ absl::Status Recovery::VerifyExtents() {
 }
 
 // Drops the first torn frame and all pending frames after it. A crash can tear a group (the frames of one write) in the
-// middle, so valid frames may follow a torn frame. Without a sync marker, recovery can't tell a torn group from an
-// acknowledged group that was damaged later. Returns whether acknowledged records may be lost.
+// middle, so valid frames may follow a torn frame. After a group is synced, the writer adds a sync marker, which proves
+// that the group was durable. Without that marker, recovery can't tell a torn group from an acknowledged group that was
+// damaged later. Returns whether acknowledged records may be lost.
 bool Recovery::DropTorn() {
   const auto torn = std::find_if(pending_.begin(), pending_.end(), [&](const PendingFrame& frame) {
     if (frame.is_torn_extent) return true;
