@@ -408,8 +408,8 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
 }
 
 // Queues the stored partitions of the given deleted topics for removal. The function searches the stored logs, so it
-// also finds partitions that no metadata image lists. For example, a topic is transient if one metadata update contains
-// both its creation and its deletion. That can happen while a starting broker replays the metadata log.
+// also finds partitions that no metadata image lists. For example, one metadata update may both create and delete a
+// topic while a starting broker replays the metadata log. Such a "transient" topic appears in no image.
 void PartitionTable::RemoveStoredOf(const std::vector<TopicId>& transient) {
   std::set<TopicId> stored;
   for (const TopicId& topic : transient) {
@@ -492,8 +492,8 @@ bool PartitionTable::UpdateSome() {
   return true;
 }
 
-// Adds the partitions that metadata changes have affected to to_update_. The function adds them only while to_update_
-// is short. Otherwise a partition with a new leader could end up behind a long list of less urgent updates.
+// Finds partitions that metadata changes have affected, and queues them in to_update_. The function does so only while
+// that queue is short. Otherwise a partition with a new leader could end up behind a long list of less urgent updates.
 void PartitionTable::TakeAffected() {
   bool check_all_partitions = false;
   {

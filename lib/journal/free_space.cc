@@ -56,8 +56,8 @@ FreeSpace::State FreeSpace::Check() {
   Refresh();
   RelockableLock lock(mutex_);
   const uint64_t wanted = state_ == State::kEnough ? options_.reserve_bytes : ResumeBytes(options_.reserve_bytes);
-  // The fast path above skips this check until taken_ reaches enough_below_, so that threshold must not be too high.
-  // Read taken_ before calling Expected. A concurrent Take can then only make the threshold lower.
+  // enough_below_ must not be set too high, because the fast path above skips this check while taken_ is below it.
+  // So read taken_ before calling Expected. A concurrent Take can then only make enough_below_ lower.
   const uint64_t taken = taken_;
   const uint64_t expected = Expected();
   const State state = free_ < expected + options_.reserve_bytes / 2 ? State::kNone

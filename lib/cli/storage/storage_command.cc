@@ -475,7 +475,7 @@ void AddExport(CLI::App* storage, Context* context) {
   CLI::App* command = storage->add_subcommand(
       "export-partition", "Copy a partition's records to a Kafka broker; stop that broker and this node first");
   auto args = std::make_shared<ImportArgs>();
-  command->add_option("directory", args->directory, "The empty partition's directory in log.dirs of the Kafka broker")
+  command->add_option("directory", args->directory, "The directory of an empty partition in Kafka's log.dirs")
       ->type_name("DIRECTORY")
       ->required();
   command->add_option("-c,--config", args->config, "The node's properties file")->type_name("FILE")->required();

@@ -252,7 +252,7 @@ absl::Status Copier::Check(const wire::Batch& batch, const std::string& path, ui
     return CorruptionError(
         path, position,
         absl::StrCat("a batch of leader epoch ", header.partition_leader_epoch, " lies behind one of epoch ", epoch_,
-                     ", but leader epochs must not decrease within a log"));
+                     " (that is, later in the log). Leader epochs must not decrease within a log"));
   }
   epoch_ = header.partition_leader_epoch;
   end_ = Offset(header.next_offset());

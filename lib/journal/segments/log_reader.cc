@@ -87,7 +87,8 @@ constexpr size_t kPartBytesMax = 4u << 20;  // the most that is read into memory
 constexpr size_t kSendFileBytesMin = 64u << 10;
 constexpr size_t kSendFileBatchBytesMin = 8u << 10;
 constexpr size_t kIdleBufferBytesMax = 8u << 20;
-// A read counts as near the log end if its lag is at most tail_bytes / kNearPartsOfTail bytes.
+// The tail is the in-memory cache of the newest batches. A read counts as near the log end if its lag in bytes is at
+// most the tail's size divided by this number.
 constexpr uint64_t kNearPartsOfTail = 8;
 
 bool IsTransientError(const absl::Status& error) { return ErrnoOf(error) == EIO || IsOutOfDescriptors(error); }
@@ -522,7 +523,7 @@ absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, con
     return bytes.substr(sizeof(uint32_t));
   }
   const std::optional<JournalSegment> segment = segments_->Find(snapshot.position);
-  if (!segment.has_value()) return InvalidError("the producer snapshot has settled");
+  if (!segment.has_value()) return InvalidError("the producer snapshot has moved out of the journal");
   const size_t head = FrameHeader::kBytes + kSnapshotHeadBytes;
   const uint64_t position = snapshot.position - head;
   const size_t length = head + snapshot.bytes;
