@@ -423,7 +423,7 @@ absl::Status Cluster::AwaitService(int id) {
   Node* started = node(id);
   if (started == nullptr) return BadNode(id, "was stopped meanwhile");
   if (absl::Status running = started->WaitUntilBrokerRunning(given_.start_timeout); !running.ok()) return running;
-  // A cluster accepts records only from quorate.version 1 on. That level means that every node can store records.
+  // A cluster refuses records until quorate.version is at least 1. That level means that every node can store records.
   const auto takes_records = [](const MetadataImage& image) { return image.quorate_version() >= 1; };
   if (!Watcher::Wait(started, takes_records, given_.start_timeout)) {
     return TookTooLong("the cluster doesn't take records", given_.start_timeout);

@@ -7,9 +7,9 @@
 // 1. A partition's active segment has one writer. Normally that is the settler, which copies batches from the journal.
 //    The settler prepares and syncs the directory, and then grants the segment to the stream (PartitionLog::direct).
 //    The settler gets the segment back only when all of the stream's extents have been applied to the catalog.
-// 2. Batches reach a segment in offset order. So a new stream first catches up: with each group commit, it copies some
-//    of the partition's batches that are still in the journal (its *runs*). New batches go to the journal meanwhile.
-//    The stream's first extent covers all of these runs, so from then on the journal needn't keep them.
+// 2. Batches reach a segment in offset order. So a new stream must first catch up. The partition's older batches are
+//    still in the journal, in ranges called *runs*. Each group commit copies a few runs to the segment, while new
+//    batches keep going to the journal. The stream's first extent covers all runs, and lets the journal free them.
 // 3. Written bytes belong to the log only once a durable extent covers them. The settler later removes uncovered bytes.
 // 4. The batches, and a new segment's directory entry, are synced before their extent is written. FlushMode::kNone is
 //    an exception: it syncs the batches later, just before the journal's next sync. Recovery therefore checks that the
@@ -127,9 +127,8 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // The next three methods never sync the batches of earlier extents, so a failure in them can't lose those batches.
-  // After such a failure, FallBack may therefore keep the directory online and send the new batches to the journal
-  // (rule 6).
+  // A failed sync can discard earlier writes. The next three methods never sync earlier extents' batches, so an error
+  // from these methods affects only the new batches. FallBack can then send the new batches to the journal (rule 6).
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);
