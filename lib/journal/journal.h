@@ -13,9 +13,9 @@
 //   auto slices = (*journal)->ReadTail(key, Offset(0), 1 << 20);   // readable before it is on disk
 //
 // Thread-safe. Each callback runs once, never inside the call that passed it, and may call the journal again. A
-// callback should be short, because the next group commit waits for it. The callbacks of changes run in call order,
-// unless the method says otherwise. The callbacks of Open(), Read() and SeekTime() run when their disk reads complete,
-// in any order.
+// callback should be short, because the next group commit waits for it. Methods that change data run their callbacks in
+// call order, unless the method's comment says otherwise. The callbacks of Open(), Read() and SeekTime() run when their
+// disk reads complete, in any order.
 //
 // Two threads must not make calls for the same partition at the same time. Every refusal is reported as an error. A
 // call that fails with Outcome::kNotApplied has changed nothing. After the first failed write or sync the directory is
@@ -152,7 +152,7 @@ struct RetentionLimits {
 
 // The topic configuration that decides when a partition is compacted, and which records stay.
 struct CompactionLimits {
-  Offset last_stable;                                    // records from this offset on aren't compacted
+  Offset last_stable;                                    // only records below this offset are compacted
   double min_dirty_ratio = 0.5;                          // min.cleanable.dirty.ratio
   absl::Duration min_lag = absl::ZeroDuration();         // min.compaction.lag.ms
   absl::Duration max_lag = absl::InfiniteDuration();     // max.compaction.lag.ms
@@ -310,8 +310,8 @@ class Journal {
   // offset at which the caller should continue, and may run out of call order. After kOverloaded, try again in a
   // moment.
   // The journal rewrites one segment at a time. DamagedRanges keeps listing the repaired offsets until that rewrite is
-  // done. The journal finishes the rewrite when the calls reach the end of the damage or of the segment. It also
-  // finishes the rewrite if no further call arrives in time.
+  // done. One rewrite may take several Repair calls. The journal finishes the rewrite when the repaired offsets reach
+  // the end of the damage or of the segment. It also finishes the rewrite if the next Repair call doesn't come in time.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Atomically installs `log`, a copy of another broker's segments, as the partition's log. The partition must never
   // have had a record.

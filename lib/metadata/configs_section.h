@@ -60,8 +60,8 @@ class ConfigsSection {
   [[nodiscard]] const ConfigMap& OfBroker(NodeId broker) const { return Of(brokers_, broker); }
   [[nodiscard]] const MetadataDigest& digest() const { return digest_; }
 
-  // Both methods call visit(id, configs) for each id from `first` on, until `visit` returns false. They skip resources
-  // without settings.
+  // Both methods call visit(id, configs) for each id that is at least `first`. They stop when `visit` returns false.
+  // They skip resources without settings.
   template <typename F>
   void ForEachTopicFrom(const TopicId& first, F&& visit) const {
     topics_.ForEachFrom(first,

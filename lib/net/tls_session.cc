@@ -272,8 +272,8 @@ absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<cha
   if (!QUORATE_INVARIANT(room >= kReadRoomMin, "room=", room)) return absl::InternalError("no room for a TLS record");
   char* const buffer = ReadAheadBuffer();
   if (buffer == nullptr) return absl::ResourceExhaustedError("there is no memory for reading");
-  // Read kRecordBytes less than the caller's buffers can hold. OpenSSL may still have a partial TLS record from the
-  // last read, and that record's plaintext must fit into the buffers too.
+  // OpenSSL may still have a partial TLS record from the last read. That record's plaintext must fit into the caller's
+  // buffers too, so reserve kRecordBytes of `room` for it.
   const ssize_t n = ::recv(socket, buffer, std::min(kReadAheadBytes, room - kRecordBytes), MSG_DONTWAIT);
   if (n < 0 && IsTemporary(errno)) return Received{};
   if (n < 0) return absl::UnavailableError(absl::StrCat("read: ", std::strerror(errno)));

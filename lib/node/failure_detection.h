@@ -83,8 +83,8 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
 // (docs/internals/failure-detection.md). A probe is a ListOffsets request without partitions: it needs no disk and no
 // partition, and works over any channel.
 //
-// If a broker's disk hangs, that broker stops sending probes and doesn't respond to probes in time. The other brokers
-// then report it as silent.
+// Each broker also checks its own disk. While that disk hangs, the broker sends no probes, and deliberately delays its
+// responses to probes. The other brokers then report it as silent.
 //
 // Each broker probes only a few active brokers: those with the next higher ids, wrapping around after the highest id. A
 // broker's probing cost is therefore independent of the number of brokers and partitions. At most one probe and one

@@ -1,9 +1,9 @@
 // File: journal/catalog/catalog_file.h
 //
 // Reads and writes the catalog file (docs/internals/formats/catalog.md), a checkpoint of every partition's state.
-// Recovery reads the file, and then replays the journal (the shared write-ahead log) from `replay_from` on. The journal
-// keeps growing while the file is written. Each partition's entry therefore stores the journal position at which that
-// partition's state was copied.
+// Recovery reads the file, and then replays the journal (the shared write-ahead log), starting at `replay_from`. The
+// journal keeps growing while the file is written. Each partition's entry therefore stores the journal position at
+// which that partition's state was copied.
 //
 // Calls block, and only one thread at a time may make them.
 #ifndef QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_
@@ -35,7 +35,7 @@ struct CatalogHeader {
 
 struct WrittenCatalog {
   uint64_t replay_from = 0;
-  uint64_t needs_from = 0;  // the catalog needs all of the journal from here on
+  uint64_t needs_from = 0;  // the catalog needs all journal data at or above this position
   uint64_t bytes = 0;
   // The sorted journal positions of batches and snapshots that can't be moved out of the journal, because their
   // partition's directory is unusable. The journal segments that contain these positions are kept, even if they lie

@@ -36,7 +36,7 @@ class FrameScanner {
   // The end of the last returned frame, without its group's padding.
   [[nodiscard]] uint64_t end() const { return end_; }
 
-  // Evidence of durable frames in the rest of the segment, from end() on.
+  // Evidence of durable frames between end() and the end of the segment.
   struct Rest {
     // Each frame's header says how far the journal was durable when the frame was written (`synced_through`). This
     // field is the largest such position among the frames that begin a block. It may lie beyond end().
