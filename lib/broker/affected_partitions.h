@@ -1,10 +1,12 @@
 // File: broker/affected_partitions.h
 //
-// Finds the local partitions that a metadata change affects. The whole scan can be long. A change may list thousands of
-// partitions, and a deleted topic may have had a hundred thousand. If a follower's broker joins or leaves the cluster,
-// all partitions that it replicates from this node are affected. The thread that applies metadata therefore
-// only queues the old and the new metadata image, by calling Add. The thread that acts on the change calls Take, which
-// compares the images a few thousand partitions at a time.
+// Finds the local partitions that a metadata change affects. There can be very many. A change may list thousands of
+// partitions, and a deleted topic may have had a hundred thousand. A broker that joins or leaves the cluster affects
+// all partitions that it shares with this node.
+//
+// Scanning so many partitions takes long, so the thread that applies metadata doesn't scan. It only queues the old and
+// the new metadata image, by calling Add. The thread that acts on the change calls Take, which compares the images a
+// few thousand partitions at a time.
 //
 // Changed partitions are scanned first, because clients may be waiting for their new leaders. The partitions of deleted
 // topics come next. Partitions that are shared with a broker that joined or left are scanned last. A partition may be

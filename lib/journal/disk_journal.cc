@@ -37,8 +37,9 @@ absl::Status StalledError(const std::string& path) {
                    absl::StrCat("the journal of ", path, " is full, and its records can't be written to segments"));
 }
 
-// Returns the stored broker epoch, or nullopt if this directory may have lost records at unknown offsets. Damage at
-// known offsets doesn't invalidate the epoch, because the replica can repair that damage.
+// The stored broker epoch proves to the controller that this directory still has its records. Returns that epoch, or
+// nullopt if the directory may have lost records at unknown offsets. Damage at known offsets doesn't invalidate the
+// epoch, because the replica can repair that damage.
 std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
   // Release 0.2.0 doesn't store the offsets of a damaged range, so the replica can't tell which records are lost.
   const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(), [](const auto& entry) {

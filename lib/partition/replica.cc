@@ -257,7 +257,8 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
 
 void Replica::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
   if (leading() != nullptr) leading()->OnIsrResponse(now, proposal, error, out);
-  // A closed replica gets no metadata, so only the controller's response can tell it to stop resigning.
+  // A leader resigns by proposing an ISR without itself, and retries until its leader epoch is over. A closed replica
+  // gets no metadata, so it can learn only from the controller's response that the epoch is over.
   const bool is_over = error == wire::kFencedLeaderEpoch || error == wire::kUnknownTopicId;
   // A controller of release 0.2 doesn't accept a resignation. Give up resigning, because the retries would block all
   // other ISR changes.

@@ -176,8 +176,8 @@ void NodeTransactions::DescribeProducers(const wire::DescribeProducersRequest& r
 namespace {
 
 // Markers are sent in rounds until all are written. The timeout of the first round is about as long as a leader
-// failover takes. Each further round doubles the timeout, because every retry appends another marker. Retries at a
-// fixed interval could add markers faster than a slow disk writes them.
+// failover takes. Every retry appends another marker, so retries at a fixed interval could add markers faster than a
+// slow disk writes them. Each further round therefore doubles the timeout.
 constexpr absl::Duration kFirstMarkerTimeout = absl::Seconds(2);
 constexpr int kMarkerTimeoutDoublingsMax = 4;
 constexpr absl::Duration kMarkersLateAfter = absl::Minutes(1);

@@ -30,7 +30,9 @@ constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
 // group.
 constexpr SendScope::Limit kOwnSends{.sends = 4, .bytes = 128u << 10};
 
-constexpr double kPacedRateMax = 2;  // a multiple of the rate at which the Settler empties the journal
+// The Settler empties the journal in the background, by copying its batches to the partitions' segments. AppendPacer
+// limits the append rate to a multiple of the Settler's rate. These two constants bound that multiple.
+constexpr double kPacedRateMax = 2;
 constexpr double kPacedRateMin = 0.125;
 // Appends may run this far ahead of the allowed rate, because timers are too coarse to enforce a shorter wait.
 constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);
@@ -301,8 +303,8 @@ absl::Status WriteLoop::StageTruncation(TruncateCall* call) {
 }
 
 absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
-  // Flush this partition's earlier calls first. An earlier truncation cancels a compaction. An earlier append cancels
-  // an import.
+  // Flush this partition's earlier calls first, because one of them may cancel this call. A truncation cancels a
+  // compaction, and an append cancels an import.
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
   }
