@@ -44,8 +44,8 @@ class BufferBudget {
   [[nodiscard]] bool Fits(size_t bytes) const { return used_.load() + bytes <= max_; }
   void Charge(size_t bytes) { used_.fetch_add(bytes); }
   void Release(size_t bytes);
-  // Waits until `bytes` fit and at least an eighth of the buffer is free, or until `timeout` expires. Without the
-  // second condition, every released record would wake the waiting thread and cause a context switch.
+  // Waits at most `timeout` for `bytes` to fit. Even if `bytes` is small, the thread waits until an eighth of the
+  // buffer is free. Otherwise every released record would wake the thread and cause a context switch.
   void AwaitSpace(size_t bytes, absl::Duration timeout);
 
  private:

@@ -39,7 +39,8 @@ class LogReports {
     reports_.clear();
     offline_.clear();
   }
-  // Also drops the broker's earlier report of that log, so that the offline replica can't win an election.
+  // Marks the broker's replica of partition `id` as offline. Also drops the replica's earlier log report, so that the
+  // replica can't win an election.
   void AddOffline(NodeId broker, BrokerEpoch epoch, const PartitionId& id);
 
   // Whether the broker has reported that this replica's directory has failed. A report from an earlier broker epoch

@@ -27,8 +27,8 @@ class TlsSession;
 
 class TlsContext {
  public:
-  // Returns `options.context` if that is set. Fails with kInvalidArgument if the options can't be loaded. Reloads are
-  // reported to `log_sink`.
+  // Loads a new context from `options`. If `options.context` is set, returns that existing context instead. Fails with
+  // kInvalidArgument if the options can't be loaded. Reloads are reported to `log_sink`.
   static absl::StatusOr<std::shared_ptr<TlsContext>> Create(const TlsOptions& options,
                                                             std::shared_ptr<LogSink> log_sink = nullptr);
   // Like Create, for callers that can't return an error. Returns null only if `options` is nullopt. If the options

@@ -10,7 +10,7 @@
 //   kRefusal   server  a status (EncodeStatus); the server then closes
 //   kPing      client  nothing
 //   kPong      server  nothing
-//   kMessage   both    a hello, and from then on peer messages (peer_codec.h)
+//   kMessage   both    a hello in the first kMessage; a peer message in each later one (peer_codec.h)
 //   kRequest   client  u64 id, u32 timeout in ms, u16 length and name of the method, the payload
 //   kResponse  server  u64 id, the payload
 //   kError     server  u64 id, a status

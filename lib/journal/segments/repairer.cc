@@ -254,7 +254,8 @@ absl::Status Repairer::Begin(const Call& call) {
 
   // The catalog (the manifest of all segments) is saved to a file from time to time, and the two newest files are kept.
   // Recovery may start from either file. If the chosen file didn't list the old segment, recovery would replay the old
-  // segment's batches from the write-ahead log. So the swap must wait until both files list the old segment.
+  // segment's batches from the write-ahead log. So the repaired segment may replace the old segment only after both
+  // files list the old segment.
   const uint64_t catalogs = parts_.settler->catalogs_written();
   catalogs_needed_ = (is_last ? catalogs : std::min(catalogs, bounds.segment.complete_at)) + 2;
 

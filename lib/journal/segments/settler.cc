@@ -480,7 +480,8 @@ absl::Duration Settler::PacingDelay(Instant begun) const {
   const double rate = std::max(kBytesPerSecondMin, input * kFasterThanInput);
   const absl::Duration taken = options_.clock->Now() - begun;
   const double fill = static_cast<double>(segments_->used_bytes()) / static_cast<double>(options_.journal_bytes);
-  const double share = std::clamp(2 - 4 * fill, 0.0, 1.0);  // 1 up to a quarter full, 0 from half full on
+  // `share` falls from 1 to 0 as the journal goes from a quarter full to half full.
+  const double share = std::clamp(2 - 4 * fill, 0.0, 1.0);
   return std::max(absl::ZeroDuration(), absl::Seconds(share * static_cast<double>(step_bytes_) / rate) - taken);
 }
 
