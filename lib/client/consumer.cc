@@ -1,5 +1,5 @@
-// The implementation of Consumer. Read() sends one fetch, and decodes the response on the node's thread for application
-// callbacks. Poll() takes records from the Prefetcher.
+// The implementation of Consumer. Read() sends one fetch, and decodes the response on the thread that runs the
+// application's callbacks. Poll() takes records from the Prefetcher.
 //
 // If the consumer has subscribed to topics, GroupMember takes part in the group's rebalances in the background. A new
 // assignment takes effect only inside Poll(), so it never changes while the application is processing records.

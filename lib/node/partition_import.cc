@@ -383,8 +383,8 @@ absl::Status Transfer::CheckOutside() const {
 absl::Status Transfer::CheckPlaces() {
   for (const journal::DirectoryState& directory : records_.journal->Directories()) {
     // Use the directory that already holds the partition, or else the first directory. The journal (the node's
-    // write-ahead log) will make the same choice, because an import runs it at quorate.version 0. At that version, the
-    // journal doesn't spread new partitions over the directories.
+    // write-ahead log) will make the same choice. During an import, the journal runs at quorate.version 0, and at that
+    // version it doesn't spread new partitions over the directories.
     const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
                                     [&](const journal::KnownPartition& known) { return known.key == key_; });
     if (target_.empty() || has_it) target_ = directory.path;

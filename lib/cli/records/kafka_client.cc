@@ -48,10 +48,10 @@ absl::Status Set(rd_kafka_conf_t* conf, const KafkaSetting& setting, const Conte
       if (absl::StartsWith(setting.where, "--")) {
         return Bad(absl::StrCat(setting.where, ": '", setting.key, "' isn't a property that this client knows"));
       }
-      // An unknown key in a file is only a warning, as in Kafka's tools, because other programs may share the file. An
-      // unknown key may also be part of a secret. For example, if a multi-line private key lacks its continuation
-      // backslashes, each line is parsed as a property. So the warning quotes the key only if the line looks like a
-      // real property.
+      // An unknown property in a file is only a warning, as in Kafka's tools, because other programs may share the
+      // file. The warning quotes the property's name only if the line looks like a real property. Other lines may be
+      // part of a secret. For example, if a multi-line private key lacks its continuation backslashes, each of its
+      // lines is parsed as a property.
       if (setting.value.empty() || !absl::StrContains(setting.key, '.')) {
         Warn(context, absl::StrCat(setting.where, " isn't a known property, and has no effect"));
       } else {

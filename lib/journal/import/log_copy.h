@@ -60,18 +60,21 @@ absl::StatusOr<CopiedLog> CopyLog(const LogCopy& job);
 // remove.
 absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 
-// PlaceCopy moves a copied log into the directory of the partition that imports it. At first, the segments have
-// temporary names and aren't part of the partition's log. They become the partition's log when the caller writes the
-// returned Change to the journal (the shared write-ahead log). A crash before that write leaves an empty partition. The
-// next sweep (a cleanup of files that belong to no log) then deletes the segments.
-//
-// Calls block. They run on the thread `quorate-settle`, which also does the sweeps.
+// CopyLog writes the copy to this subdirectory of the data directory.
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";
 // The pass number in the temporary names of imported segments. No compaction pass has this number.
 inline constexpr uint64_t kImportPass = 1;
 inline constexpr Epoch kImportEpoch{0};
 
-// Returns the change that the caller must write. Until that change takes effect, sweeps don't remove the files.
+// Moves a copied log into the directory of the partition that imports it. At first, the segments have temporary names
+// and aren't part of the partition's log. They become the partition's log when the caller writes the returned Change to
+// the journal (the shared write-ahead log).
+//
+// A sweep normally deletes files that belong to no log, but it spares these segments while the import is running. If
+// the node crashes before the Change is written, the partition stays empty, and a sweep after the restart deletes the
+// segments.
+//
+// Calls block. They run on the thread `quorate-settle`, which also does the sweeps.
 absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, SharedCatalog* catalog,
                                  const PartitionKey& key, const CopiedLog& log);
 

@@ -13,8 +13,8 @@ namespace {
 constexpr uint64_t kHeaderReadBytes = 4096;
 constexpr uint64_t kSearchBytes = 256u << 10;
 constexpr size_t kBatchMagicAt = 16;
-// A batch longer than this is read only if another header follows it, or if it ends the segment. Otherwise a corrupt
-// length could make the scanner allocate memory for a whole segment.
+// Before the scanner reads a batch longer than this, it checks that the batch ends at another header or at the
+// segment's end. Without that check, a corrupt length could make the scanner allocate memory for a whole segment.
 constexpr uint64_t kBelievedBatchBytes = 8u << 20;
 // To find the next batch after damage, the scanner looks for a chain of batch headers, where each length field leads to
 // the next header. A record's value can contain such a chain too, but rarely a long one. So a chain that spans this

@@ -75,8 +75,8 @@ class FrameCodec {
   // Returns the frame header at the start of `bytes`, if it was written for `position`. The checksum isn't verified,
   // because that needs the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
-  // Works like Peek, but also accepts a frame of an unknown kind. Such a frame is treated as kChange, so its checksum
-  // must cover the whole body.
+  // Works like Peek, but also accepts a frame of an unknown kind. The returned header always has the kind kChange. With
+  // that kind, IsValid computes the checksum over the whole body.
   [[nodiscard]] static std::optional<FrameHeader> PeekAnyKind(absl::string_view bytes, uint64_t position);
   // Whether the checksum is right. `frame` has header and body.
   [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const {
