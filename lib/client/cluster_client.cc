@@ -327,9 +327,8 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
     return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
   };
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
-    // Give each broker only a part of the timeout, so that a hung broker doesn't use up all of it. This loop can meet a
-    // hung broker even after its partitions have got new leaders. Metadata responses list that broker until it is
-    // fenced, which happens much later.
+    // Give each broker only a part of the timeout, so that a hung broker doesn't use up all of it. Metadata responses
+    // list a hung broker until it is fenced, which happens long after its partitions get new leaders.
     //
     // A broker that seems to lead no partition is queried too, because the bootstrap server's metadata may be out of
     // date.

@@ -3,10 +3,10 @@
 // A broker's journal over several data directories. Each directory has a DiskJournal of its own, and each partition
 // lives in one of them. When a directory goes offline, only the calls for its partitions fail.
 //
-// At startup, the journals themselves show which directory holds each partition. If a directory is unavailable, the
-// placement file (placement_file.h) names its partitions, and they stay offline. A new partition goes to the directory
-// with the fewest partitions, among the directories that accept records. Create(key) and Open(key) complete only when
-// the placement file lists the partition, so their callbacks may run out of call order.
+// At startup, the journals themselves show which directory holds each partition. The partitions of an unavailable
+// directory are looked up in the placement file (placement_file.h), and stay offline. A new partition goes to the
+// directory with the fewest partitions, among the directories that accept records. Create(key) and Open(key) complete
+// only when the placement file lists the partition, so their callbacks may run out of call order.
 #ifndef QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 #define QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 

@@ -41,9 +41,9 @@ constexpr CrcTables kCrc;
 // one corrupt byte.
 constexpr size_t kByteRepairBytesMax = 64 << 10;
 
-// Returns true if the disk sector that contains position `at` was certainly written. The function examines the bytes of
-// the batch at [begin, end) that lie in that sector. There must be at least kFewBytes of them, and they must not all be
-// zero. With fewer bytes, an unwritten sector could look like one corrupt byte.
+// Returns true if the disk sector that contains position `at` was certainly written. The batch occupies [begin, end).
+// At least kFewBytes of the batch must lie in that sector, and those bytes must not all be zero. With fewer bytes, an
+// unwritten sector could look like one corrupt byte.
 bool IsSectorWritten(absl::string_view file, uint64_t begin, uint64_t end, uint64_t at) {
   constexpr uint64_t kSectorBytes = 512;
   constexpr uint64_t kFewBytes = 8;

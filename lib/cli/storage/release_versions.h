@@ -1,7 +1,7 @@
 // Implements the options and subcommands of Kafka's storage tool that deal with release versions and feature levels.
 //
-// quorate supports only one metadata.version. Existing scripts pass --release-version to `storage format`, so that
-// command accepts Kafka's releases 3.3 to 4.4. The command prints the version that the cluster actually gets.
+// quorate supports only one metadata.version. To keep existing scripts working, `storage format --release-version`
+// still accepts Kafka's releases 3.3 to 4.4. The command prints the version that the cluster actually gets.
 #ifndef QUORATE_CLI_STORAGE_RELEASE_VERSIONS_H_
 #define QUORATE_CLI_STORAGE_RELEASE_VERSIONS_H_
 

@@ -142,8 +142,8 @@ class WriteQueue {
   void FinishGroup(const std::vector<Call>& calls, bool is_durable);
   // If the queue is empty, marks the writer as idle and returns true. The next queued call then wakes the writer.
   bool IdleIfEmpty();
-  // Queues a frame with the high watermarks that have risen. If none has risen, the frame is queued only if
-  // `even_if_empty` is set. Returns whether a frame was queued.
+  // Queues a WatermarksCall with the high watermarks that have risen. If none has risen, the call is queued only if
+  // `even_if_empty` is set. Returns whether a call was queued.
   bool PushWatermarks(bool even_if_empty);
   std::vector<Task> TakeWaiters();
   // The partitions whose removal waits in the queue.
