@@ -9,7 +9,8 @@
 // After kRevoked the member goes on sending heartbeats until the consumer commits its offsets and calls Join again. The
 // heartbeats keep the coordinator from reassigning a partition that the application is still processing.
 //
-// Thread-safe. The protocol runs on the node's worker thread; only that thread uses the unguarded fields.
+// Thread-safe. The consumer uses a quorate node in its own process (local_node.h). The protocol runs on that node's
+// worker thread; only that thread uses the unguarded fields.
 #ifndef QUORATE_CLIENT_GROUP_MEMBER_H_
 #define QUORATE_CLIENT_GROUP_MEMBER_H_
 

@@ -65,7 +65,7 @@ int16_t MaxQuorateVersionOf(const BrokerInfo& broker) {
 // Returns true if a replica on the broker may have missed an unclean election. That replica may still have to truncate
 // committed records. A replica that is in the ISR has nothing left to truncate.
 //
-// quorate.version must not rise to 3 while such a replica exists. From version 3 on, a replica truncates committed
+// quorate.version must not rise to 3 while such a replica exists. In version 3 and later, a replica truncates committed
 // records only after an election that the metadata marks as unclean. Elections from before version 3 have no such mark.
 bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
   if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;

@@ -98,8 +98,8 @@ class DiskJournal final : public Journal {
   // Returns an error if the disk is full, the settler is stuck with a full journal, or a partition's directory is
   // unusable.
   [[nodiscard]] absl::Status FindObstacle(const std::vector<PartitionAppend>& appends) const;
-  // Returns an error if the writer is offline or stuck. The error blocks appends to every partition, even to a
-  // partition that may use the reserved disk space.
+  // Returns an error if the journal is offline, or if its writes are stuck. The error blocks appends to every
+  // partition, even to a partition that AllowReserve lets write to a full disk.
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
   // Stops direct writes (appends that bypass the journal), so that the settler handles every partition. Then calls

@@ -92,7 +92,7 @@ class LogState {
   // Replaces the list of damaged offset ranges. The ranges are clipped to the log's start and end.
   void SetDamage(std::vector<OffsetRange> damaged);
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return damaged_; }
-  // The first offset from `offset` on that lies in no damaged range.
+  // Returns the first undamaged offset at or after `offset`.
   [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
   // The producer state is built from the log's batches. The state is partial if damaged batches had to be skipped. The

@@ -87,9 +87,9 @@ class Replica {
   void OnStartDurable(Instant now, Offset start, Effects* out);
 
   // ---- The ISR ----
-  // Returns the ISR change to request from the controller. From now on, the high watermark also waits for the proposed
-  // members (K-R22). The same proposal is returned until it gets a response or is superseded. The caller must send only
-  // one request to the controller at a time.
+  // Returns the ISR change to request from the controller. After this call, the high watermark also waits for the
+  // proposed members (K-R22). Further calls return the same proposal until the controller responds or the proposal is
+  // superseded. The caller must send only one request to the controller at a time.
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is the Kafka error code for this partition.
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);

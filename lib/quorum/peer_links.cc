@@ -40,7 +40,7 @@ std::optional<int32_t> PeerVersions::HostVersionOf(NodeId peer) const {
 }
 
 void PeerLinks::OnMessage(Message message) {
-  // Messages are the most frequent event, so use Strand::Enter. It allocates no memory if the engine is idle.
+  // Messages are the most frequent event, so use Strand::Enter. It allocates no memory if the strand is idle.
   context_.strand.Enter([this, message = std::move(message)] {
     if (context_.runs()) context_.core->Receive(context_.Now(), message);
   });

@@ -143,9 +143,9 @@ class StoppedReplica {
 
  private:
   // Returns a voter set that has only this replica. The other voters are listed as removed, but without their directory
-  // ids. A removal blocks a node from rejoining only if the directory id matches, so these entries block no node. They
-  // only record that the node was a voter. A former voter in controller.quorum.voters rejoins automatically, even with
-  // a new disk.
+  // ids. A removal blocks a node from rejoining only if the directory id matches, so these entries block no node. Their
+  // purpose is to record which nodes were voters. If controller.quorum.voters lists such a node, the node becomes a
+  // voter again automatically, even with a new disk.
   raft::VotersRecord SoleVoter() const {
     raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
     std::erase(record.removed, stored_.replica);

@@ -48,8 +48,8 @@ class SimDirectIo final : public DirectIo {
   static absl::Status Misuse() { return ErrnoError("direct I/O", "on a simulated disk", EINVAL); }
 
   // Performs one write, but skips its leading bytes if the file already holds them. An append rewrites the file's last
-  // block, so the write begins with old data. The simulation assumes that a torn write never damages this old data. The
-  // simulated disk may tear any bytes that it is given, so the old data must not be passed to it.
+  // block, so the write begins with old data. A real device is assumed to keep this old data intact even if the write
+  // is torn. But the simulated disk may damage any bytes that it is given, so it must not be given the old data.
   absl::Status WriteChangedBytes(const Write& write) const {
     const auto position = static_cast<uint64_t>(write.bytes.data() - buffer_.get());
     const bool is_aligned = (position | write.offset | write.bytes.size()) % kBlockBytes == 0;

@@ -116,8 +116,8 @@ bool HasCordon(const ResourceDescription& broker) {
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordons) {
   ClusterPlacement placement;
   if (absl::Status read = ReadBrokers(admin, cordons, &placement); !read.ok()) return OfRead(read);
-  // Read the reassignments before the topics, in case a reassignment completes between the two calls. In this order,
-  // both responses still agree on the partition's final replicas.
+  // Read the reassignments before the topics. Then, even if a reassignment completes between the two calls, the first
+  // response still lists the added and removed replicas.
   absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return OfRead(ongoing.status());
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);

@@ -21,7 +21,7 @@
 
 namespace quorate::groups {
 
-// From this version of JoinGroup on, a new client first gets a member id and then joins with that id (KIP-394). In
+// Starting with this JoinGroup version, a new client first gets a member id and then joins with that id (KIP-394). In
 // older versions a client joins in one step. If that client misses the response, it retries as a new member, and its
 // first attempt remains in the group as a stale member.
 inline constexpr int16_t kJoinWithId = 4;
@@ -44,7 +44,7 @@ inline int32_t RebalanceTimeoutMs(const wire::JoinGroupRequest& request) {
 }
 
 // Calls `leave` with the member id and instance id of each member that the request names, and collects the error codes.
-// Up to version 2 the request names one member. From version 3 on it may name several, and may come from a tool.
+// Up to version 2 the request names one member. Later versions may name several, and may come from an admin tool.
 inline wire::LeaveGroupResponse LeaveEach(
     const Caller& caller, const wire::LeaveGroupRequest& request,
     absl::FunctionRef<wire::ErrorCode(const std::string&, const std::optional<std::string>&)> leave) {

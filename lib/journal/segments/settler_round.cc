@@ -80,7 +80,8 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   std::optional<PartitionLog> log = copy_log();
   if (!log.has_value()) return absl::OkStatus();
   // `direct` means that the partition's appends bypass the journal: the DirectWriter writes them to the active segment.
-  // If the partition's directory still needs its check (below), postpone the visit until those writes have stopped.
+  // If `settled_before` is false, the settler must check the partition's directory and remove leftover bytes. Postpone
+  // such a visit until the direct writes have stopped.
   if (log->direct && !log->settled_before) {
     Requeue(key);
     return absl::OkStatus();
@@ -98,7 +99,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
     log->sweep = log->sweep || sweep;
     // A deleted topic and a recreated topic of the same name use the same directory name. Both topics are in the
     // catalog until the broker renames the deleted topic's directory to "*-stray". So fail this visit if the directory
-    // belongs to the other of the two topics. Taking the directory over would destroy that topic's records.
+    // belongs to another topic of this name. Taking the directory over would destroy that topic's records.
     const absl::StatusOr<Uuid> owner = directories_.ForeignTopic(key, log->topic);
     if (!owner.ok()) return owner.status();
     const bool is_taken = catalog_->With([&](const Catalog& catalog) {
