@@ -78,9 +78,9 @@ class Monitor {
   // A second call to Stop has no effect.
   void Stop();
 
-  // Returns the current state of the node and its cluster. Waits up to a second for a new survey. If there is still no
-  // recent survey, waits up to `wait_max` longer. This second wait ends as soon as the survey has everything except the
-  // consumer groups.
+  // Returns the current state of the node and its cluster. Waits up to one second for a new survey. If there is still
+  // no recent survey, waits up to `wait_max` longer. This extra wait ends as soon as the survey has everything except
+  // the consumer groups.
   http::Snapshot TakeSnapshot(absl::Duration wait_max = absl::ZeroDuration());
   [[nodiscard]] std::optional<Endpoint> http_endpoint() const;
 

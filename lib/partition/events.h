@@ -44,8 +44,8 @@ struct OffsetRange {
 // epoch.
 struct Incident {
   enum class Kind : uint8_t {
-    kTruncationRefused,  // leader `peer` lacks committed records from `offset` on; this follower keeps its copy
-    kFollowerAhead,      // this leader lacks committed records from `offset` on, but follower `peer` has them
+    kTruncationRefused,  // leader `peer` lacks committed records, starting at `offset`; this follower keeps its copy
+    kFollowerAhead,      // this leader lacks committed records, starting at `offset`, but follower `peer` has them
     kRepairStarted,      // this follower fetches its damaged ranges from `peer`, the first at `offset`
     kRepairImpossible,   // the log of leader `peer` is damaged at `offset`, too
     kGapCopied,          // no replica has the records at `offset`, and follower `peer` gets a gap there
@@ -69,7 +69,7 @@ struct LogChange {
     kStartEpoch,       // `epoch` begins at `offset`. Report with OnEpochDurable
     kAdvanceLogStart,  // the log begins at `offset`. Report with OnStartDurable
     kReset,            // the log is empty and goes on at `offset`. Report with OnDurable
-    kTruncate,         // drop everything from `offset` on. Then reload the log and report with OnOpened
+    kTruncate,         // drop everything at or above `offset`. Then reload the log and report with OnOpened
   };
   Kind kind = Kind::kStartEpoch;
   int32_t epoch = -1;

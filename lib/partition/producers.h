@@ -105,9 +105,9 @@ class Producers {
   }
   // Whether the batch belongs to a transaction that is open here.
   [[nodiscard]] bool ContinuesTransaction(const BatchInfo& batch) const;
-  // The coordinator has confirmed that the producer's transaction was open, and the log ended at `log_end` at that
-  // time. Returns whether the transaction may have ended since then. That is the case if the producer has a marker at
-  // or above `log_end`, or a marker from a later coordinator epoch.
+  // Returns whether the producer's transaction may have ended since the coordinator confirmed that it was open.
+  // `log_end` is the log end offset at the time of that check. The result is true if the producer has a marker at or
+  // above `log_end`, or a marker from an epoch later than `coordinator_epoch`.
   [[nodiscard]] bool MayHaveEnded(int64_t producer_id, Offset log_end, int32_t coordinator_epoch) const;
   // When this replica saw the oldest open transaction begin; nullopt if there is none.
   [[nodiscard]] std::optional<int64_t> OldestOpenSinceMs() const;

@@ -205,7 +205,7 @@ class PeerDialer {
   std::thread thread_;
 
   std::mutex mutex_;                  // guards all below
-  std::condition_variable wake_;      // dirty_ was set; the dialer waits
+  std::condition_variable wake_;      // wakes the dialer's thread when dirty_ is set
   std::condition_variable all_gone_;  // outbound_ became empty
   bool stopping_ = false;
   bool dirty_ = false;

@@ -73,7 +73,7 @@ class LineReader {
 
   const ReadInput read_;
   TextDecoder decoder_;
-  std::string text_;  // decoded input; the part from `begin_` on hasn't been returned yet
+  std::string text_;  // decoded input; Next has already returned the part before index `begin_`
   size_t begin_ = 0;
   size_t searched_ = 0;  // the search for the next line end resumes at this index of `text_`
   bool ended_ = false;

@@ -70,7 +70,7 @@ struct Replica {
   Instant leads_since;
   std::map<ReplicaKey, Instant> heard;             // when each replica's latest fetch arrived
   std::optional<Instant> overdue_since;            // set while a majority's fetches are overdue
-  std::map<ReplicaKey, Offset> lost_acknowledged;  // offsets acknowledged to this leader before a disk rollback
+  std::map<ReplicaKey, Offset> lost_acknowledged;  // the offset a follower had acknowledged before its disk rolled back
 
   [[nodiscard]] const raft::VoterSet& voters() const {
     return voter_records.empty() ? initial_voters : voter_records.back().second;
