@@ -194,7 +194,8 @@ absl::Status RoutingJournal::CheckPresent(const PartitionKey& key) const {
   return absent == absent_.end() ? absl::OkStatus() : unavailable_[absent->second.directory].cause;
 }
 
-// Delivers `error` through a Flush, because `done` must not run before the refused method has returned.
+// Fails a call with `error`. `done` must not run before that call has returned, so this function queues a Flush and
+// runs `done` from the Flush's callback.
 void RoutingJournal::Refuse(absl::Status error, Done done) {
   Of(PartitionKey())->Flush([error = std::move(error), done = std::move(done)](const absl::Status& /*status*/) mutable {
     std::move(done)(std::move(error));

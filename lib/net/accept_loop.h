@@ -10,9 +10,9 @@
 //
 // One thread polls the listening socket, a wake-up eventfd, and the connections that have sent nothing yet. A silent
 // connection therefore costs a descriptor, but never a thread (F-X03). On a port that serves Kafka, a silent connection
-// counts as a Kafka client, and has a Kafka client's idle timeout. If the limit on Kafka clients is reached, a new
-// connection may still come from another node or a quorate tool. The loop therefore gives that connection a short time
-// to send its first bytes, and closes it if they don't arrive.
+// counts as a Kafka client, and has a Kafka client's idle timeout. The loop accepts a new connection even when the
+// limit on Kafka clients is reached, because the caller might be another node or a quorate tool. The loop closes such a
+// connection unless its first bytes arrive within a short time.
 // TLS handshakes run on the loop's thread too. A flood of handshakes therefore takes at most one core, and never
 // occupies a thread that serves records. After a handler has taken a connection, the loop no longer reads from it, and
 // only counts it against the connection limits (ConnectionRegistry).

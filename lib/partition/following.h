@@ -53,8 +53,8 @@ class Following {
   [[nodiscard]] bool MayHideRecords() const;
   size_t AppendBatches(Instant now, const Fetched& response, int64_t wall_ms, Effects* out);
   void TakeLeaderStart(Offset leader_start, Effects* out);
-  // The leader lacks the records from `offset` on, so this function drops them from this log. It keeps the records if
-  // they may be the last copy of committed data.
+  // Call it when the leader lacks the records at and after `offset`. Drops those records from this log, unless they may
+  // be the last copy of committed data.
   void Discard(Instant now, Offset offset, Offset leader_start, Effects* out);
 
   // ---- Repair of a damaged log ----

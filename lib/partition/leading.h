@@ -112,8 +112,8 @@ class Leading {
   [[nodiscard]] std::vector<IsrMember> WantedIsr(Instant now) const;
   [[nodiscard]] std::vector<IsrMember> Successors(Instant now, bool resigns) const;
 
-  // The smallest ISR size that the early removal of a stalled replica may leave. Below this size, a replica is removed
-  // only by Kafka's usual timeouts, such as replica.lag.time.max.ms.
+  // The early removal of a stalled replica never shrinks the ISR below this size. Kafka's usual timeouts, such as
+  // replica.lag.time.max.ms, can still shrink the ISR further.
   [[nodiscard]] size_t EarlyIsrFloor() const;
   [[nodiscard]] bool HasRound(const Follower& follower) const;
   [[nodiscard]] bool IsOwnDiskLate(Instant now) const;

@@ -94,7 +94,7 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   context_.Log(LogLevel::kInfo, "snapshot",
                absl::StrCat("event=snapshot_taken end=", written->id.end.value(), " epoch=", written->id.epoch.value(),
                             " bytes=", written->bytes));
-  // Keep the log back to the previous snapshot. If the new snapshot turns out corrupt, the state can be rebuilt from
+  // Trim the log only up to the previous snapshot. If the new snapshot turns out corrupt, the state can be rebuilt from
   // the previous snapshot and the log (F-D03).
   const LogPosition previous = context_.core->snapshot();
   context_.core->SnapshotTaken(context_.Now(), *written, previous);

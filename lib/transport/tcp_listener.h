@@ -1,7 +1,7 @@
 // File: transport/tcp_listener.h
 //
-// Helpers that build listeners and transports from the public options. The gRPC variants and the TCP-only variants
-// share them.
+// Helpers that build listeners and transports from the public options. Both the gRPC code and the TCP-only code use
+// these helpers.
 #ifndef QUORATE_LIB_TRANSPORT_TCP_LISTENER_H_
 #define QUORATE_LIB_TRANSPORT_TCP_LISTENER_H_
 

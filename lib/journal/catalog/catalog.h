@@ -42,7 +42,7 @@ struct Watermark {
 class Catalog {
  public:
   // A partition with batches that are still only in the journal. A background writer, the settler, will copy them to
-  // the partition's segments. Until then, the journal must keep everything from `position` on.
+  // the partition's segments. Until then, the journal must keep all frames at or after `position`.
   struct Unsettled {
     PartitionKey key;
     uint64_t position = 0;
