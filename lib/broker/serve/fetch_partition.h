@@ -112,8 +112,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   // `has_aborted` is set for a read_committed consumer if aborted records may lie at or after the fetch offset.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
-  // Like TakeSlices, but also lists the aborted transactions. Use it after a disk read, and when the replica may have
-  // dropped some aborted transactions from memory. Any thread may call it.
+  // Like TakeSlices, but also lists the aborted transactions. It is needed in two cases: the slices were read from
+  // disk, or the replica may have dropped some aborted transactions from memory. Any thread may call it.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
   // Returns true if the read hit a damaged range. The replica then learns of the damage, and the caller should plan the

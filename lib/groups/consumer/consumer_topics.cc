@@ -15,8 +15,9 @@ namespace {
 
 // RE2's memory limit for one compiled regex. It is enough for a regex that lists a thousand topics, as in "a|b|c".
 constexpr int64_t kMemoryMax = 1 << 20;
-// A search runs in short steps (slices). This constant limits the work of one slice. Work is measured as the regex's
-// instruction count times the characters scanned. A slice takes about 1 ms, or 20 ms for a deliberately slow regex.
+// The search for the topics that match a regex runs in short slices. This constant limits the steps in one slice. The
+// number of steps is the regex's instruction count times the characters scanned. A slice takes about 1 ms, or 20 ms for
+// a deliberately slow regex.
 constexpr int kStepsMax = 10'000'000;
 constexpr int kNameMax = 249;
 

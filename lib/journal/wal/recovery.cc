@@ -206,8 +206,8 @@ absl::Status Recovery::LoadCatalog() {
   return absl::OkStatus();
 }
 
-// Shrinks the journal's size limit on a small volume. Only the space that this directory could fill counts as the
-// volume's size. That is the free space, plus the size of the partitions and of the journal files.
+// Shrinks the journal's size limit on a small volume. The volume's size is taken to be the space available to this
+// directory: the free space, plus the size of the partitions and of the journal files.
 void Recovery::FitToVolume(uint64_t file_bytes) {
   const absl::StatusOr<uint64_t> free =
       options_.journal_bytes > options_.journal_bytes_min ? files_->FreeBytes(options_.path) : UINT64_MAX;
@@ -262,7 +262,7 @@ absl::Status Recovery::OpenSegments() {
 absl::Status Recovery::ReplayAll() {
   out_.durable_end = replay_from_;
   // Replay starts at `replay_from_`, right after the last frame that the catalog includes. The segment with that frame
-  // may hold later frames too, so it must exist. The check is skipped if `replay_from_` is on a block boundary.
+  // may hold later frames too. So fail if that segment is missing, unless `replay_from_` is on a block boundary.
   const bool has_last_frame = std::any_of(old_.begin(), old_.end(), [this](const OldSegment& segment) {
     return segment.header.has_value() && segment.file.position < replay_from_ && replay_from_ < segment.file.end();
   });
@@ -480,8 +480,9 @@ bool Recovery::DropTorn() {
   return drops || has_remains_ || synced_end_ > end || !unknown_ends_.empty() || IsCutShort(end);
 }
 
-// Returns true if the last journal file was truncated. Unless a file is full, the writer always extends it beyond the
-// last synced group. A file with no block beyond `end` has therefore lost bytes.
+// Returns true if the last journal file was truncated. `end` is the position after the last valid frame. The writer
+// always leaves at least one more block after the synced frames, unless the file is full. So if a file isn't full and
+// has no block beyond `end`, it has lost bytes.
 bool Recovery::IsCutShort(uint64_t end) const {
   if (last_ == nullptr || !last_->header.has_value() || !last_->header->has_trailing_block) return false;
   const JournalSegment& file = last_->file;
