@@ -99,7 +99,7 @@ void LogState::Open(StoredLog log, Effects* out) {
   durable_ = log.end;
   epochs_ = std::move(log.epochs);
   producers_ = std::move(log.producers);
-  // The stored high watermark is a lower bound; after a truncation the one in memory may be higher.
+  // Open also runs after a truncation. high_watermark_ may then be ahead of the stored value, so keep the higher one.
   high_watermark_ = std::min(std::max({high_watermark_, log.high_watermark, start_}), end_);
   producers_.OnHighWatermark(high_watermark_);
   SetDamage(std::move(log.damaged));

@@ -221,7 +221,8 @@ void Producers::ForgetAborted(size_t among, int64_t length_max) {
 void Producers::OnHole(Offset begin, Offset end) {
   holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
   // A hole is a damaged range of the log. Abort every open transaction. A follower will later store an abort marker in
-  // the hole for each of them. So end each transaction at a different offset, if the hole is large enough.
+  // the hole for each of them, and each marker needs its own offset. So end each transaction at a different offset, if
+  // the hole is large enough.
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;
     EndTransaction(id, producers_[id], last, /*aborts=*/true);

@@ -218,8 +218,8 @@ absl::Status FromWire(const v1::ErrorInfo& error) {
   return status.ok() ? MakeError(Reason::kCorruption, Outcome::kUnknown, error.message()) : status;
 }
 
-// Fails the whole request if the name is more than four times as long as limits::kTopicNameBytesMax. A name that
-// exceeds the limit by less passes here. A later check then fails only the item with that name.
+// Fails the whole request, but only for an extremely long name: more than four times limits::kTopicNameBytesMax. A
+// later check enforces the exact limit, and fails only the item whose name is too long.
 absl::Status CheckName(const std::string& name, absl::string_view what) {
   constexpr size_t kMax = limits::kTopicNameBytesMax * 4;
   if (name.size() <= kMax) return absl::OkStatus();

@@ -88,7 +88,7 @@ class Quotas {
     int64_t second = 0;   // the newest sample's second, counted from `origin`
     std::array<double, kSamples> samples = {};
     double debt = 0;
-    Instant idle_at = {};  // from this time on the budget is empty, and can be dropped
+    Instant idle_at = {};  // when the budget becomes empty and can be dropped
 
     // Adds `amount` to the sliding window, and returns the throttle time.
     absl::Duration Add(Instant now, double amount, double limit);

@@ -34,8 +34,8 @@ class PeerDoor {
   void Close();
 
   // -- For the streams --
-  // Returns the hub that serves this hello, or null if none is running. If no hub belongs to the hello's cluster, an
-  // arbitrary hub is returned. That hub then refuses the stream, and reports that the cluster ids differ.
+  // Returns the running hub that best matches the hello. If all running hubs belong to other clusters, returns one of
+  // them, which then refuses the stream and reports that the cluster ids differ. Returns null if no hub is running.
   [[nodiscard]] std::shared_ptr<PeerHub> HubFor(const Hello& hello) const;
   // Passes ownership of the stream to the caller. Returns null if PeerDoor doesn't own the stream.
   std::shared_ptr<InboundStream> Release(InboundStream* stream);

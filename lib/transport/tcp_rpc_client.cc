@@ -19,7 +19,7 @@ namespace {
 constexpr size_t kClientCallsMax = 65536;
 constexpr size_t kClientBytesMax = 16 * limits::kRpcMessageBytesMax;
 constexpr absl::Duration kFallbackPeriod = absl::Minutes(1);
-// A request frame holds its timeout as 32 bits of milliseconds, which limits the timeout to 49 days.
+// A request frame holds its timeout as 32 bits of milliseconds, or about 49 days. This limit stays below that.
 constexpr absl::Duration kWireTimeoutMax = absl::Hours(24 * 48);
 
 absl::Status ClientGone(Outcome outcome) {

@@ -50,8 +50,8 @@ class ExtentVerifier {
   explicit ExtentVerifier(FileSystem* files) : files_(files) {}
 
   // Checks that the segment in `directory` holds the extent's batches, and fails with kCorruption if not. Requires
-  // extent.IsInOneSegment(). If `rewrites` is set, Verify also writes the intact batches to the file again. After a
-  // failed sync, the batches may be readable from the page cache although they aren't on the disk (F-D09).
+  // extent.IsInOneSegment(). If `rewrites` is set, Verify also writes the intact batches to the file again. That is
+  // needed after a failed sync, when the batches may be in the page cache but not on the disk (F-D09).
   absl::Status Verify(const std::string& directory, const Extent& extent, bool rewrites);
   // Makes the rewritten batches durable.
   absl::Status Sync();

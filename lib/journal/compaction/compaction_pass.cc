@@ -244,9 +244,8 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
   CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
   // A partial pass skips the oldest segments, which may hold older values of a key. So it must not drop tombstones or
-  // transaction markers. Passing 0 as the current time achieves that, because no delete horizon has expired at time 0.
-  // But a new horizon is computed as current time + retention, and must still be correct. So the real time is added to
-  // the retention instead.
+  // transaction markers. The pass therefore uses 0 as the current time, at which no delete horizon has expired. It also
+  // adds the real time to the retention, so that a new horizon (current time + retention) still gets the right value.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
   // A partial pass begins with the first segment after a damaged range. That segment must not become empty, because its

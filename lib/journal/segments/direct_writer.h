@@ -127,8 +127,8 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // A failed sync can discard earlier writes. The next three methods never sync earlier extents' batches, so an error
-  // from these methods affects only the new batches. FallBack can then send the new batches to the journal (rule 6).
+  // An error from the next three methods affects only the new batches, so FallBack can send those to the journal
+  // (rule 6). The methods never sync the batches of earlier extents, because a failed sync could discard them.
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);
