@@ -80,9 +80,9 @@ void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal:
 
 // Expires the partition's idle producers.
 //
-// The call to Partition::Do also opens the partition's log if necessary. (A refused request can create a Partition
-// object without opening its log.) If the partition has only one replica, opening the log raises its high watermark,
-// which retention and compaction need.
+// The partition's log may still be closed, because a refused request can create a Partition object without opening the
+// log. Partition::Do then opens the log. If the partition has only one replica, opening the log also raises the high
+// watermark. That matters because retention and compaction stop at the high watermark.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
   partition->Do(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),

@@ -31,8 +31,7 @@ namespace quorate::net {
 struct FrameStreamOptions {
   size_t frame_bytes_max = 100u << 20;
   absl::Duration idle_max = absl::InfiniteDuration();
-  // The stream closes if a whole `frame_period` passes in which a partly received frame neither completes nor grows by
-  // 64 KiB.
+  // In each `frame_period`, a partly received frame must complete or grow by 64 KiB. Otherwise the stream closes.
   absl::Duration frame_period = absl::Seconds(30);
   // If true, the stream reads no further request until its earlier responses are written. Only servers may set this
   // option. If a client set it too, both sides could stop reading and deadlock.

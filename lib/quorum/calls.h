@@ -6,7 +6,7 @@
 // Group commit: a proposal is appended at once if no write to the log is in flight. Otherwise the proposal waits for
 // that write to finish. All waiting proposals then go into the next batch together. There is no linger timer.
 //
-// All calls must run on the engine's strand (its serial executor).
+// Use these classes only on the engine's strand (its serial executor).
 #ifndef QUORATE_QUORUM_CALLS_H_
 #define QUORATE_QUORUM_CALLS_H_
 

@@ -53,9 +53,10 @@ bool LostRecords::OthersHaveNoMore(const VoteTally& tally, const LogPosition& lo
   return all;
 }
 
-// Lifts the voting restriction on a replica that started with an empty log, once the replica has caught up to the high
-// watermark. The high watermark counts only if the last record below it is from the leader's own epoch. A new leader's
-// high watermark may be too low until the leader has committed such a record (M-15).
+// A replica that started with an empty log may have lost records, so it refuses some votes (IsBlankBefore). This
+// function lifts that restriction once the replica has caught up to the high watermark. A new leader's high watermark
+// may be too low until the leader has committed a record of its own epoch (M-15). So the last record below the high
+// watermark must be from the leader's epoch.
 void LostRecords::Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark) {
   if (!blank_ || high_watermark <= Offset(0) || log.end_offset() < high_watermark) return;
   if (log.epochs().EpochAt(high_watermark - 1) == epoch) blank_ = false;

@@ -34,8 +34,9 @@ struct Verdict {
 struct RuleInput {
   const security::Access& access;
   const MetadataImage& image;
-  const void* request;  // null for requests such as ListTopics (ImageRow in request_table.h), whose handlers filter the
-                        // response
+  // Null if the request is served straight from the metadata image, as ListTopics is (ImageRow in request_table.h). The
+  // handler of such a request leaves out the items that the client may not see.
+  const void* request;
   bool on_controller_listener;
 };
 

@@ -193,7 +193,7 @@ class CompactionPass {
 
   size_t group_begin_ = 0;
   std::unique_ptr<LogWriter> writer_;
-  bool is_out_of_space_ = false;  // if set, nothing more is written; the pass fails if the group needs changes
+  bool is_out_of_space_ = false;  // the group's new segment has run out of space; the pass fails if differs_ is set too
   bool differs_ = false;          // something in the group was changed or dropped
   absl::flat_hash_set<int64_t> open_data_;  // producers with retained records in their current transaction
   Change change_;
