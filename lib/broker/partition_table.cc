@@ -185,7 +185,7 @@ std::shared_ptr<Partition> PartitionTable::MakePartition(Topic& topic, int32_t i
   removed_.erase(id);
   const auto slot = static_cast<size_t>(index);
   if (topic.partitions.size() <= slot) topic.partitions.resize(slot + 1);
-  // Two state machines over one log would give two records the same offset.
+  // The partition must not be open already. Two Partition objects would share one log, and assign an offset twice.
   QUORATE_INVARIANT(topic.partitions[slot] == nullptr, "topic=", topic.name, " partition=", index);
   ++topic.open_count;
   topic.partitions[slot] = partition;

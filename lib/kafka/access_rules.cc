@@ -37,7 +37,8 @@ namespace quorate::kafka {
 // refused, the remaining calls do nothing:
 //
 //   ruling.Need(kRead, Resource::Group(request.group_id)).EachTopic(kRead, &Request::topics, &Response::topics);
-// Calls must all come from one thread.
+//
+// Only one thread may use a Ruling.
 
 // The part of a Ruling that doesn't depend on the API.
 class AnyRuling {

@@ -56,9 +56,9 @@ void MetadataLease::OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier
     }
   }
   if (barrier.ok() && CurrentImage() != nullptr) return RunWaiting();
-  // The barrier is a request to the quorum for the committed offset of the metadata log. If the barrier succeeded, this
-  // broker's metadata just haven't reached that offset yet. In that case, check again after half of kRenewInterval. The
-  // barrier's result is then still recent enough, so Renew can use it without asking the quorum again.
+  // The lease isn't valid yet, so retry later. The barrier is a request to the quorum for the committed offset of the
+  // metadata log. If that request succeeded, this broker usually only needs time to apply the log up to that offset.
+  // Retry after half of kRenewInterval in that case, so that Renew can still reuse the barrier's result.
   const absl::Duration backoff = barrier.ok() ? kRenewInterval / 2 : kRenewInterval;
   context_->executor->PostAt(context_->clock->Now() + backoff, [weak = weak_from_this()] {
     if (const std::shared_ptr<MetadataLease> self = weak.lock()) self->Renew();

@@ -58,8 +58,8 @@ class FetchSessionClient {
   void Remove(const PartitionId& id);
   // Limits each fetch of this partition to `bytes`. Limits::partition_max_bytes still applies. Call it after Set.
   void LimitBytes(const PartitionId& id, int64_t bytes);
-  // Forces the next request to list every partition, because the leader records a fetch position only when a request
-  // lists it.
+  // Forces the next request to list every partition. Call it when this broker's epoch changes. The leader adds this
+  // follower to a partition's ISR only after a request with the new epoch has listed that partition.
   void NameAllAgain();
 
   [[nodiscard]] bool empty() const { return partitions_.empty(); }

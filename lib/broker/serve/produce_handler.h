@@ -58,8 +58,8 @@ class RefusedBatches {
   Mutex mutex_;
   absl::flat_hash_map<Key, Refusal> refusals_ QUORATE_GUARDED_BY(mutex_);
   Instant until_ QUORATE_GUARDED_BY(mutex_);  // when the newest refusal expires
-  // If `refusals_` grows too large, Add clears it and sets this time. Until then, HasPredecessor returns true for every
-  // batch.
+  // If `refusals_` grows too large, Add clears it and sets this deadline. Until the deadline passes, HasPredecessor
+  // returns true for every batch.
   Instant overflow_until_ QUORATE_GUARDED_BY(mutex_);
 };
 

@@ -84,7 +84,7 @@ class SegmentScanner {
  private:
   using MaybeHeader = std::optional<wire::BatchHeader>;
 
-  // Returns fewer than `length` bytes at the end of the file.
+  // Returns `length` bytes, or fewer if the file ends first.
   absl::StatusOr<absl::string_view> BytesAt(uint64_t position, uint64_t length, uint64_t read_ahead);
   // Returns nullopt if no batch can begin at `position`.
   absl::StatusOr<MaybeHeader> HeaderAt(uint64_t position, uint64_t read_ahead);

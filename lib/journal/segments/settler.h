@@ -57,7 +57,7 @@ class UnusableDirectories {
   void OnFailure(const PartitionKey& key, const absl::Status& cause);
   // Forgets the partitions that have settled or are gone. Returns true if appends to any of them were being refused.
   bool ForgetSettled();
-  // Queues the partitions whose backoff is over by `until`.
+  // Queues the partitions whose backoff ends at or before `until`.
   void RetryDue(Instant until);
 
   [[nodiscard]] bool empty() const { return !any_; }
@@ -116,7 +116,7 @@ class Settler {
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
   void WantCatalogs();
   [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // executor's thread only
-  void SettleSoon();    // executor's thread only; makes all batches now in the journal due
+  void SettleSoon();    // executor's thread only; settles the journal's current batches, whatever their age
   void SaveCatalogs();  // like WantCatalogs, but callable from any thread
   // Deletes a partition's directory ahead of time, when the disk is too full for the journal to record the removal.
   void RemoveEarly(const PartitionKey& key);
@@ -158,7 +158,7 @@ class Settler {
   // Returns true if the settler may rest between rounds: many partitions are queued, but none of them is urgent.
   [[nodiscard]] bool MayRest() const;
   [[nodiscard]] absl::Duration RestAfter(size_t visits, absl::Duration taken) const;
-  // Returns the next partition to settle, or nullopt if none is due.
+  // Returns the next partition to settle, or nullopt if no batch needs settling yet.
   std::optional<PartitionKey> NextPartition();
   absl::Status FinishRound();
 
@@ -184,7 +184,7 @@ class Settler {
   std::atomic<bool> stopping_{false};
   std::atomic<bool> save_catalogs_{false};
   std::atomic<bool> stalled_{false};
-  // While this is set, only SettleSoon and SettleAll make batches due.
+  // While this is set, the settler copies batches only if SettleSoon or SettleAll asks for it.
   std::atomic<bool> waits_for_limits_{options_.waits_for_segment_limits};
   std::atomic<bool> is_append_wanted_{false};
 
