@@ -92,7 +92,7 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
     const char* const remedy = "Enlarge the disk, delete topics, or lower their retention";
     if (!disk.status.ok()) {
       problems->push_back({"disk_offline", absl::StrCat(name, " is offline: ", Cause(disk.status)),
-                           "Repair or replace the disk, and restart the node"});
+                           "Check the disk. If it doesn't recover, repair or replace it, and restart the node"});
     } else if (disk.space() == DiskFacts::Space::kFull) {
       const char* const effect =
           disk.free_bytes > disk.reserve_bytes ? " may be refusing records: " : " takes no records: ";

@@ -450,6 +450,9 @@ std::vector<KnownPartition> DiskJournal::Partitions() const {
 std::vector<DirectoryState> DiskJournal::Directories() const {
   std::vector<DirectoryState> one(1);
   one.front() = {options_.path, queue_.health().failure, Partitions()};
+  if (one.front().status.ok() && WriteAge() > kHungAfter) {
+    one.front().status = MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "a write hangs");
+  }
   return one;
 }
 

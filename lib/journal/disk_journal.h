@@ -71,6 +71,7 @@ class DiskJournal final : public Journal {
   void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) override;
 
   [[nodiscard]] bool HasQueueSpace() const override;
+  [[nodiscard]] bool HasQueueSpaceFor(PartitionKey /*key*/) const override { return HasQueueSpace(); }
   void WhenQueueSpace(Task ready) override;
   [[nodiscard]] absl::Status CheckAppend() const override;
   [[nodiscard]] absl::Duration WriteAge() const override { return queue_.WriteAge(); }

@@ -46,6 +46,9 @@
 
 namespace quorate::journal {
 
+// A directory counts as hung when a write has waited for this long.
+inline constexpr absl::Duration kHungAfter = absl::Seconds(5);
+
 // Identifies a partition. A recreated topic gets a new id, so it shares nothing with the deleted topic of the same
 // name.
 struct PartitionKey {
@@ -340,6 +343,8 @@ class Journal {
   // If this returns false, the caller should stop reading from producers and leaders, though appends still succeed. The
   // fuller the journal is, the longer the result stays false after an append.
   [[nodiscard]] virtual bool HasQueueSpace() const = 0;
+  // Like HasQueueSpace, but considers only the partition's own data directory.
+  [[nodiscard]] virtual bool HasQueueSpaceFor(PartitionKey key) const = 0;
   // Runs `ready` once there is space again (soon, if there is some now).
   virtual void WhenQueueSpace(Task ready) = 0;
   // Call it before assigning offsets to new batches. Returns OK, kDiskFull, or the error that took the directory

@@ -14,9 +14,6 @@
 namespace quorate::journal {
 namespace {
 
-// A directory counts as hung when a write has waited for this long.
-constexpr absl::Duration kHungAfter = absl::Seconds(5);
-
 // Returns a callback that must be called `count` times. The last call runs `done` with the first error, or with OK.
 std::function<void(absl::Status)> AfterAll(size_t count, Journal::Done done) {
   struct Results {
@@ -324,12 +321,7 @@ std::vector<KnownPartition> RoutingJournal::Partitions() const {
 std::vector<DirectoryState> RoutingJournal::Directories() const {
   std::vector<DirectoryState> all;
   all.reserve(journals_.size() + unavailable_.size());
-  for (const auto& journal : journals_) {
-    DirectoryState& state = all.emplace_back(std::move(journal->Directories().front()));
-    if (state.status.ok() && journal->WriteAge() > kHungAfter) {
-      state.status = MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown, "a write hangs");
-    }
-  }
+  for (const auto& journal : journals_) all.push_back(std::move(journal->Directories().front()));
   for (const UnavailableDirectory& directory : unavailable_) all.push_back({directory.path, directory.cause});
   for (const auto& [key, absent] : absent_) {
     all[journals_.size() + absent.directory].partitions.push_back(DescribeAbsent(key, absent.topic));

@@ -104,6 +104,7 @@ class RoutingJournal final : public Journal {
   [[nodiscard]] std::vector<LogPart> Parts(PartitionKey key) const override { return Of(key)->Parts(key); }
   void Append(std::vector<PartitionAppend> appends, Done done) override;
   [[nodiscard]] absl::Status CheckAppendTo(PartitionKey key) const override;
+  [[nodiscard]] bool HasQueueSpaceFor(PartitionKey key) const override { return Of(key)->HasQueueSpace(); }
 
   // ---- Calls that change the routes ----
   void Create(PartitionKey key, std::string topic, Done done) override;

@@ -465,10 +465,10 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
 std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
   std::vector<http::DiskFacts> disks;
   const std::string& metadata = given_.options->metadata_dir();
-  // Directories() reports which directories have failed, but the call is costly because it lists all partitions. With a
-  // single directory the call is unnecessary: if that directory fails, the node halts.
+  // Directories() reports which directories have failed, but the call is costly because it lists all partitions. A
+  // node halts if its only directory fails. So with one directory, the call is needed only while a write hangs.
   std::vector<journal::DirectoryState> states;
-  if (directories_.size() > 1) states = journal_->Directories();
+  if (directories_.size() > 1 || JournalWriteAge() > journal::kHungAfter) states = journal_->Directories();
   for (const LogDirs::Directory& directory : directories_) {
     http::DiskFacts& disk = disks.emplace_back(DescribeDisk(directory.path));
     disk.reserve_bytes = static_cast<int64_t>(std::max(given_.options->broker.reserve_bytes, config::kReserveBytesMin));

@@ -1,9 +1,11 @@
 // Tests which responses producers get, and how their batches are stored.
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "broker/replicas_fixture.h"
+#include "support/hanging_executors.h"
 
 namespace quorate::broker {
 namespace {
@@ -242,6 +244,47 @@ TEST_CASE("while the journal's write queue is full, batches wait in order instea
     CAPTURE(i);
     CHECK(answers[static_cast<size_t>(i)]->value().responses.at(0).partition_responses.at(0).base_offset == i);
   }
+}
+
+TEST_CASE("batches stop waiting for a full write queue when the disk hangs", "[replicas]") {
+  std::optional<testing::HangingExecutors> disk;
+  OneBroker broker;
+  broker.Stop();
+  broker.machine.options.executors = &disk.emplace(&broker.machine.executor, "quorate-journal");
+  broker.machine.options.queue_bytes = 4096;
+  broker.machine.options.create = false;
+  broker.Start();
+  const TopicId moved = broker.CreateTopic("moved", 1, {NodeId(1), NodeId(2)});
+  broker.CreateTopic("stays");
+  for (const char* topic : {"moved", "stays"}) REQUIRE(broker.SendNow(topic, Sent{}.Build(), 1).error_code == 0);
+  const auto send = [&](const char* topic) {
+    return broker.Send(topic, Sent{.values = {std::string(5000, 'x')}}.Build(), 1);
+  };
+  const auto error_of = [](const Later<wire::ProduceResponse>& response) {
+    return response->has_value() ? std::optional((*response)->responses.at(0).partition_responses.at(0).error_code)
+                                 : std::nullopt;
+  };
+
+  disk->hangs = true;
+  const auto queued = send("stays");
+  const auto held = send("stays");
+  const auto misdirected = send("moved");
+  metadata::PartitionChangeRecord change;
+  change.id = {moved, 0};
+  change.leader = NodeId(2);
+  broker.Apply({change});
+  broker.machine.RunFor(journal::kHungAfter - absl::Seconds(1));
+  CHECK_FALSE(held->has_value());
+  broker.machine.RunFor(absl::Seconds(2));
+  CHECK(error_of(held) == wire::kKafkaStorageError);
+  CHECK(error_of(misdirected) == wire::kNotLeaderOrFollower);
+  CHECK(error_of(send("moved")) == wire::kNotLeaderOrFollower);
+  CHECK(broker.machine.journal->Directories().front().status.message() == "a write hangs");
+
+  disk->Resume();
+  broker.machine.Run();
+  CHECK(error_of(queued) == wire::kNone);
+  CHECK(broker.SendNow("stays", Sent{}.Build()).base_offset == 2);
 }
 
 TEST_CASE("deleting a topic deletes its records, and its name can be reused", "[replicas]") {

@@ -2,10 +2,13 @@
 #include "node/records_fixture.h"
 #include "quorate/status.h"
 #include "support/catch.h"
+#include "support/hanging_executors.h"
 #include "wire/errors.h"
 
 namespace quorate::node {
 namespace {
+
+using testing::HangingExecutors;
 
 TEST_CASE("A broker that falls silent loses its partitions within two seconds, and gets back into their ISRs") {
   const bool is_controller = GENERATE(false, true);
@@ -62,40 +65,6 @@ TEST_CASE("A broker that falls silent loses its partitions within two seconds, a
   cut_off(false);
   CHECK(cluster.Await([&] { return all([](const PartitionInfo& p) { return p.isr.size() == 3; }); }, absl::Minutes(2)));
 }
-
-// Holds back the tasks of the executor called `name` while `hangs` is set.
-class HangingExecutors final : public ExecutorFactory {
- public:
-  HangingExecutors(testing::ManualExecutor* executor, std::string name) : inner_(executor), name_(std::move(name)) {}
-  std::unique_ptr<Executor> MakeSerial(absl::string_view name) override {
-    if (name != name_) return inner_.MakeSerial(name);
-    return std::make_unique<Hanging>(this, inner_.MakeSerial(name));
-  }
-  void Resume() {
-    hangs = false;
-    for (auto& [executor, task] : std::exchange(held_, {})) executor->Post(std::move(task));
-  }
-
-  bool hangs = false;
-
- private:
-  struct Hanging final : Executor {
-    Hanging(HangingExecutors* of, std::unique_ptr<Executor> wrapped) : factory(of), inner(std::move(wrapped)) {}
-    void Post(Task task) override {
-      if (!factory->hangs) return inner->Post(std::move(task));
-      factory->held_.emplace_back(inner.get(), std::move(task));
-    }
-    TimerId PostAt(Instant when, Task task) override { return inner->PostAt(when, std::move(task)); }
-    bool Cancel(TimerId id) override { return inner->Cancel(id); }
-
-    HangingExecutors* factory;
-    std::unique_ptr<Executor> inner;
-  };
-
-  testing::ManualExecutorFactory inner_;
-  const std::string name_;
-  std::vector<std::pair<Executor*, Task>> held_;
-};
 
 TEST_CASE("A broker whose disk hangs loses a partition that has no records yet") {
   RecordsCluster cluster(3, 1, /*brokers_only=*/1);

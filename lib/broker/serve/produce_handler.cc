@@ -23,6 +23,7 @@ namespace {
 // too, so that they don't overtake the retry of the refused batch.
 constexpr absl::Duration kRefusalMemory = absl::Seconds(5);
 constexpr size_t kRefusalsMax = 10'000;
+constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(250);
 
 using wire::ProduceRequest;
 using wire::ProduceResponse;
@@ -240,21 +241,39 @@ void ProduceHandler::Produce(const CallContext& context, int16_t version, Produc
 }
 
 void ProduceHandler::TakeHeld() {
-  while (true) {
-    std::optional<Call> next;
-    {
-      const MutexLock lock(mutex_);
-      if (held_.empty()) {
-        holds_.store(false, std::memory_order_release);
-        return;
-      }
-      if (stopped_ || context_->journal->HasQueueSpace()) {
-        next = std::move(held_.front());
-        held_.pop_front();
-      }
+  RelockableLock lock(mutex_);
+  if (std::exchange(is_taking_, true)) return;
+  while (!held_.empty()) {
+    Call& first = held_.front();
+    if (!stopped_ && !context_->journal->HasQueueSpace()) {
+      first.is_overdue =
+          context_->journal->WriteAge() > journal::kHungAfter || context_->clock->Now() >= first.flush_deadline;
+      if (!first.is_overdue) break;
     }
-    if (!next.has_value()) return context_->journal->WhenQueueSpace([self = shared_from_this()] { self->TakeHeld(); });
-    Take(*std::move(next));
+    Call next = std::move(first);
+    held_.pop_front();
+    lock.Unlock();
+    Take(std::move(next));
+    lock.Lock();
+  }
+  is_taking_ = false;
+  if (held_.empty()) return holds_.store(false, std::memory_order_release);
+  lock.Unlock();
+  AwaitQueueSpace();
+}
+
+void ProduceHandler::AwaitQueueSpace() {
+  const auto resume = [this](std::atomic<bool>* awaits) {
+    return [weak = weak_from_this(), awaits] {
+      const std::shared_ptr<ProduceHandler> self = weak.lock();
+      if (self == nullptr) return;
+      *awaits = false;
+      self->TakeHeld();
+    };
+  };
+  if (!awaits_space_.exchange(true)) context_->journal->WhenQueueSpace(resume(&awaits_space_));
+  if (!awaits_timer_.exchange(true)) {
+    context_->executor->PostAt(context_->clock->Now() + kHeldCheckInterval, resume(&awaits_timer_));
   }
 }
 
@@ -340,6 +359,9 @@ void ProduceHandler::TakeBatch(const Call& call, const std::shared_ptr<Pending>&
     to_store = ToStore(sent, accepted, call.frame);
     part->records = static_cast<uint64_t>(accepted.header.records_count);
     part->bytes = to_store.size;
+    if (call.is_overdue && !context_->journal->HasQueueSpaceFor(part->found.partition->key())) {
+      write.refused = wire::kKafkaStorageError;
+    }
   } else {
     // Pass the refused write to the partition anyway. If this broker doesn't lead the partition, the client must get
     // NOT_LEADER_OR_FOLLOWER instead of the validation error (K-P8).

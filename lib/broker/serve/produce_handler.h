@@ -87,12 +87,15 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
     wire::ProduceRequest request;
     std::shared_ptr<const void> frame;
     ResponseCallback<wire::ProduceResponse> respond;
+    bool is_overdue = false;  // the request stopped waiting for the journal's queue before the queue had space
   };
   struct Pending;
   struct Part;
 
   void Take(Call call);
   void TakeHeld();
+  // Arranges for TakeHeld to run again: when the journal has space, and on a timer in case the disk hangs.
+  void AwaitQueueSpace();
   void TakeBatch(const Call& call, const std::shared_ptr<Pending>& pending, Part* part,
                  const wire::ProduceRequest::TopicProduceData& topic, std::optional<absl::string_view> records);
 
@@ -104,7 +107,10 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   std::atomic<bool> holds_{false};  // held_ isn't empty, or is being drained; written with the lock held
   Mutex mutex_;
   std::deque<Call> held_ QUORATE_GUARDED_BY(mutex_);
+  bool is_taking_ QUORATE_GUARDED_BY(mutex_) = false;  // a thread is in TakeHeld; a second one would reorder requests
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
+  std::atomic<bool> awaits_space_{false};
+  std::atomic<bool> awaits_timer_{false};
 };
 
 }  // namespace quorate::broker
