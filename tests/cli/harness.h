@@ -39,6 +39,7 @@ struct FakeCluster {
   std::string fenced_broker;  // as in Apache Kafka, its settings can't be changed
   int broker_descriptions = 0;
   bool moves_delete_topic = false;
+  std::vector<AclBinding> acls;  // DescribeAcls returns them for any filter
   std::vector<GroupListing> groups;
   std::map<std::string, std::map<TopicPartition, int64_t>> committed;  // by group
   int offline_lookups = 0;  // the ListOffsets calls that had to wait for a partition without a leader
@@ -93,6 +94,11 @@ class FakeAdmin final : public AdminClient {
     std::vector<std::string> names = Names();
     std::reverse(names.begin(), names.end());  // the order isn't the client's to rely on
     return TopicList{names, cluster_->stale};
+  }
+
+  absl::StatusOr<std::vector<AclBinding>> DescribeAcls(const AclFilter& /*filter*/) override { return cluster_->acls; }
+  absl::StatusOr<std::vector<ClientQuota>> DescribeClientQuotas(const ClientQuotaFilter& /*filter*/) override {
+    return std::vector<ClientQuota>();
   }
 
   absl::StatusOr<ClusterDescription> DescribeCluster() override {

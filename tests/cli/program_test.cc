@@ -267,6 +267,21 @@ TEST_CASE("A listing whose response can't say that it is stale gets the warning 
   CHECK_THAT(Run(&cluster, args).err, Contains("can't reach a majority"));
 }
 
+TEST_CASE("A command doesn't skip a change because of stale metadata", "[cli]") {
+  std::vector<std::string> args =
+      GENERATE(std::vector<std::string>{"topics", "--delete", "--topic", "new.*", "--if-exists"},
+               std::vector<std::string>{"acls", "--add", "--deny-principal", "User:eve", "--topic", "pay"},
+               std::vector<std::string>{"configs", "--alter", "--user", "u", "--delete-config", "producer_byte_rate"});
+  args.insert(args.begin(), "quorate");
+  args.insert(args.end(), {"--bootstrap-server", "h:1"});
+  FakeCluster cluster;
+  cluster.stale = true;
+  cluster.acls.emplace_back();
+  const CommandResult result = Run(&cluster, args);
+  CHECK(result.exit_code == 1);
+  CHECK_THAT(result.err, Contains("its metadata may be outdated"));
+}
+
 TEST_CASE("A number with leading zeros is decimal", "[cli]") {
   FakeCluster cluster;
   const CommandResult result = Run(&cluster, {"kafka-topics.sh", "--bootstrap-server", "h:1", "--create", "--topic",

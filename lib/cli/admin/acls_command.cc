@@ -267,6 +267,9 @@ absl::Status AddAcls(AclsByPattern wanted, AdminClient& admin, std::ostream& out
   for (auto& [pattern, acls] : wanted) {
     const absl::StatusOr<std::vector<AclBinding>> existing = admin.DescribeAcls(pattern.filter());
     if (!existing.ok()) return OfRead(existing.status());
+    if (!existing->empty()) {
+      if (absl::Status current = RequireCurrentNode(admin); !current.ok()) return current;
+    }
     for (const AclBinding& acl : *existing) {
       if (acls.erase(acl) == 0) continue;
       out << "Acl (pattern=" << pattern.ToString() << ", entry=" << AclEntryText(acl) << ") already exists.\n";

@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "cli/admin/configs_text.h"
+#include "cli/common/connection.h"
 #include "quorate/kafka_errors.h"
 
 namespace quorate::cli {
@@ -177,6 +178,7 @@ absl::Status AlterClientConfigs(AdminClient& admin, const ClientQuotaEntity& ent
   if (!present.ok()) return OfRead(present.status());
   for (const auto& [key, value] : changes.quotas) {
     if (!value.has_value() && (present->empty() || !present->front().values.contains(key))) {
+      if (absl::Status current = RequireCurrentNode(admin); !current.ok()) return current;
       return Bad(absl::StrCat("Invalid config(s): ", key, " isn't set"));
     }
   }

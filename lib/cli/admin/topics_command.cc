@@ -218,6 +218,7 @@ absl::StatusOr<TopicSelection> Select(const TopicsArgs& args, AdminClient& admin
   } else {
     absl::StatusOr<TopicList> existing = admin.ListTopics();
     if (!existing.ok()) return OfRead(existing.status());
+    if (existing->stale && !args.describe && !args.list) return StaleError();
     if (!args.describe) WarnIfStale(context, existing->stale);  // --describe prints its own warning
     if (patterns.empty()) {
       selection.names = std::move(existing->names);

@@ -173,4 +173,14 @@ void WarnIfNodeIsStale(const Context& context, AdminClient& admin) {
   WarnIfStale(context, cluster.ok() && cluster->stale);
 }
 
+absl::Status StaleError() {
+  return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
+                   "the node can't reach a majority of the controllers, so its metadata may be outdated");
+}
+
+absl::Status RequireCurrentNode(AdminClient& admin) {
+  const absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
+  return cluster.ok() && cluster->stale ? StaleError() : absl::OkStatus();
+}
+
 }  // namespace quorate::cli

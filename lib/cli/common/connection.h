@@ -42,6 +42,10 @@ absl::StatusOr<std::unique_ptr<AdminClient>> Connect(const Context& context, con
 void WarnIfStale(const Context& context, bool stale);
 // The same after a call whose result has no `stale`. It asks the node, and ignores a failure.
 void WarnIfNodeIsStale(const Context& context, AdminClient& admin);
+// A command must not skip a change because of a stale response. StaleError is the error for such a command, and
+// RequireCurrentNode returns that error if the node's metadata may be stale.
+absl::Status StaleError();
+absl::Status RequireCurrentNode(AdminClient& admin);
 
 // The cluster id as the operator typed it. It queries the servers only for an id that was derived from a text, and
 // returns the id itself if none responds.
