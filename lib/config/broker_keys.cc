@@ -183,8 +183,9 @@ constexpr Key kBrokerRows[] = {
                     "How long a partition remembers an idle idempotent producer.")),
     ClusterWide(Int("quorate.partition.producers.max", "50000", Bounds{1, 50'000},
                     "The most idempotent producers per partition; further producers are refused.")),
-    ClusterWide(Int("quorate.decompression.ratio.max", "200", AtLeast(1),
-                    "Limits a batch's decompressed size to this multiple of its size; 16 MiB is always allowed.")),
+    ClusterWide(
+        Int("quorate.decompression.ratio.max", "200", AtLeast(1),
+            "Limits a batch's decompressed size to this multiple of its compressed size; 16 MiB is always allowed.")),
 
     // ---- Groups ----
     Int("offsets.topic.num.partitions", "50", Bounds{1, limits::kPartitionsPerTopicMax},

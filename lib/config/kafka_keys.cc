@@ -25,7 +25,7 @@ constexpr Remark kRemarks[] = {
     {"early.start.listeners",
      "has no effect: controller listeners open at once, and other listeners once the broker is ready"},
     {"metadata.max.retention.",
-     "has no effect: quorate always keeps the two newest snapshots, and the log from the older snapshot on"},
+     "has no effect: quorate always keeps the two newest snapshots, and the log that follows the older snapshot"},
     {"metadata.log.segment.ms", "has no effect: segments end by size only"},
     {"zookeeper.", "belongs to ZooKeeper, which quorate doesn't use"},
     {"ssl.", "has no effect: no listener uses it"},
