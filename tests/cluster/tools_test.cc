@@ -152,6 +152,17 @@ TEST_CASE("The console tools report a failed write or read, and exit with an err
   CHECK_THAT(nobody.text, Contains("Connection refused"));
 }
 
+TEST_CASE("console-consumer commits only the records that it has printed", "[cluster]") {
+  Shell shell;
+  shell.Text("topics --create --topic mail --partitions 1");
+  shell.Text("console-producer --topic mail", "one\ntwo\nthree\n");
+  const std::string read = "console-consumer --topic mail --group readers --from-beginning --max-messages 2";
+  const CommandOutput failed = shell.Run(read + " >/dev/full");
+  CHECK(failed.exit_code == 1);
+  CHECK_THAT(failed.text, Contains("Unable to write to standard out"));
+  CHECK_THAT(shell.Text(read), Contains("one\ntwo\n"));
+}
+
 TEST_CASE("console-consumer measures --timeout-ms from its last record", "[cluster]") {
   constexpr absl::Duration kTimeout = absl::Seconds(1);
   Shell shell;

@@ -60,6 +60,8 @@ class RecordSource {
 
   // Returns the next message, which holds a record or an error. Returns null if no message arrives within `timeout`.
   RdOwned<rd_kafka_message_t> Next(absl::Duration timeout);
+  // Lets the group commit past the records that Next has returned. Call it once those records are written out.
+  void StoreOffsets();
 
  private:
   RecordSource(const Context& context, KafkaClient* client, RecordSelection selection)
@@ -101,6 +103,18 @@ absl::StatusOr<std::unique_ptr<RecordSource>> RecordSource::Open(const Context& 
 RecordSource::~RecordSource() {
   // Commits the offsets and leaves the group, so that the other members get the partitions at once.
   if (!selection_.group.empty()) rd_kafka_consumer_close(client_->handle());
+}
+
+void RecordSource::StoreOffsets() {
+  rd_kafka_topic_partition_list_t* assigned = nullptr;
+  if (selection_.group.empty() || rd_kafka_assignment(client_->handle(), &assigned) != RD_KAFKA_RESP_ERR_NO_ERROR) {
+    return;
+  }
+  const RdOwned<rd_kafka_topic_partition_list_t> positions(assigned);
+  // If a rebalance makes these calls fail, the next owner of the partition reads a few records again.
+  if (rd_kafka_position(client_->handle(), assigned) == RD_KAFKA_RESP_ERR_NO_ERROR) {
+    rd_kafka_offsets_store(client_->handle(), assigned);
+  }
 }
 
 absl::Status RecordSource::Subscribe() {
@@ -369,18 +383,18 @@ bool IsFatalJoinError(rd_kafka_resp_err_t error) {
 // Run() returns the exit code.
 class Printer {
  public:
-  Printer(const ConsumerArgs& args, const Context& context, const RecordFormat& format)
-      : args_(args), context_(context), format_(format) {}
+  Printer(const ConsumerArgs& args, const Context& context, const RecordFormat& format, RecordSource* source)
+      : args_(args), context_(context), format_(format), source_(source) {}
 
-  int Run(RecordSource* source, const StopWatcher& stop) {
+  int Run(const StopWatcher& stop) {
     Instant last = context_.clock->Now();
     int64_t count_at_last = 0;
     while (stop.exit_code() == 0 && (!args_.max_messages || count_ < *args_.max_messages)) {
       // Output is buffered while records are available, and flushed as soon as there are none.
-      RdOwned<rd_kafka_message_t> message = source->Next(absl::ZeroDuration());
+      RdOwned<rd_kafka_message_t> message = source_->Next(absl::ZeroDuration());
       if (message == nullptr) {
         if (!Write()) return kExitFailure;
-        message = source->Next(kSignalCheckInterval);
+        message = source_->Next(kSignalCheckInterval);
       }
       const bool record = message != nullptr && message->err == RD_KAFKA_RESP_ERR_NO_ERROR;
       if (record && !Print(*message)) {
@@ -439,12 +453,18 @@ class Printer {
 
   bool Write() {
     if (!output_.empty()) *context_.out << std::exchange(output_, std::string()) << std::flush;
-    return context_.out->good();
+    if (!context_.out->good()) {
+      Fail(context_, "Unable to write to standard out, closing consumer");
+      return false;
+    }
+    source_->StoreOffsets();
+    return true;
   }
 
   const ConsumerArgs& args_;
   const Context& context_;
   const RecordFormat& format_;
+  RecordSource* const source_;
   std::string output_;
   std::set<rd_kafka_resp_err_t> reported_;
   int64_t count_ = 0;
@@ -468,7 +488,10 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   KafkaDefaults defaults = {{"client.id", "console-consumer"},
                             {"isolation.level", "read_uncommitted"},
                             {"auto.offset.reset", args.from_beginning ? "earliest" : "latest"}};
-  if (!selection.group.empty()) defaults.emplace_back("group.id", selection.group);
+  if (!selection.group.empty()) {
+    defaults.emplace_back("group.id", selection.group);
+    defaults.emplace_back("enable.auto.offset.store", "false");  // RecordSource::StoreOffsets does it
+  }
   if (!selection.includes_internal && !args.include.empty()) {
     defaults.emplace_back("topic.blacklist", "^__consumer_offsets$,^__transaction_state$,^__share_group_state$");
   }
@@ -482,8 +505,8 @@ int RunConsumer(const ConsumerArgs& args, const Context& context) {
   auto signals = Signals::Create();
   if (!signals.ok()) return Fail(context, signals.status());
   stop.emplace(*std::move(signals));
-  Printer printer(args, context, *format);
-  const int exit_code = printer.Run(source->get(), *stop);
+  Printer printer(args, context, *format, source->get());
+  const int exit_code = printer.Run(*stop);
   *context.err << "Processed a total of " << printer.count() << " messages\n";
   return stop->exit_code() != 0 ? stop->exit_code() : exit_code;
 }
