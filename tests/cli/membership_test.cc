@@ -216,6 +216,7 @@ TEST_CASE("What can be known to be wrong is refused without asking anybody", "[c
   refused({"remove-controller", "--controller-id", "-1", "--controller-directory-id", kDirectory},
           "whole number from 0");
   refused({"remove-controller", "--controller-id", "3", "--controller-directory-id", "short"}, "isn't a directory id");
+  refused({"remove-controller", "-i", "3", "-d", "AAAAAAAAAAAAAAAAAAAAAA"}, "a voter that has never started");
   refused({"transfer-leadership", "--to", "me"}, "whole number from 0");
 }
 

@@ -122,6 +122,10 @@ int RunAddController(const ConnectionArgs& connection, const QuorumChangeArgs& a
 
 int RunRemoveController(const ConnectionArgs& connection, const QuorumChangeArgs& args, const Context& context) {
   absl::StatusOr<DirectoryId> directory = DirectoryId::Parse(args.directory_id);
+  if (directory.ok() && directory->is_zero()) {
+    return Fail(context, "--controller-directory-id: the zero id isn't a directory id",
+                "To remove a voter that has never started, give any id from quorate storage random-uuid");
+  }
   if (!directory.ok() || directory->value().is_reserved()) {
     return Fail(context,
                 absl::StrCat("--controller-directory-id: '", args.directory_id,
