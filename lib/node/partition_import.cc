@@ -206,6 +206,9 @@ absl::Status PlaceKafkaFiles(FileSystem* files, const std::string& directory, co
   // Add an empty segment, whose name tells Kafka the log end offset. Kafka can't derive that offset from the records,
   // because compaction or deletion may have removed the last records.
   for (const absl::string_view suffix : suffixes) small_files[journal::OffsetFileName(log.end, suffix)] = "";
+  // Kafka's old epoch file describes an empty log. With that file, Kafka's followers would truncate the new records.
+  small_files["leader-epoch-checkpoint"] =
+      absl::StrCat("0\n1\n", journal::kImportEpoch.value(), " ", log.start.value(), "\n");
   absl::Status status = SetKafkaLogStart(files, directory, log.start);
   for (const auto& [name, bytes] : small_files) {
     if (status.ok()) status = ReplaceKafkaFile(files, journal::JoinPath(directory, name), bytes);

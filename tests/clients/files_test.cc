@@ -264,6 +264,7 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
   std::ofstream(directory + "/partition.metadata") << "theirs";
   std::ofstream(directory + "/00000000000000000000.log") << "";
   std::ofstream(kafka + "/log-start-offset-checkpoint") << "0\n2\nnew-orders 0 0\nother 3 7\n";
+  std::ofstream(directory + "/leader-epoch-checkpoint") << "0\n1\n3 0\n";
   CHECK_THAT(run(directory, "unused"), Contains("nothing to export"));
   CHECK_THAT(run(node.Directory("orders"), "orders"), Contains("is this node's own"));
   const int lock = LockAsKafka(kafka);
@@ -273,6 +274,7 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
              Contains("offsets 1 to 10. Aborted transactions: 3.") && Contains("open transactions: 1."));
   CHECK_THAT(run(directory, "orders"), Contains("has records"));
   CHECK(read(directory + "/partition.metadata") == "theirs");
+  CHECK(read(directory + "/leader-epoch-checkpoint") == "0\n1\n0 1\n");
   CHECK(read(kafka + "/log-start-offset-checkpoint") == "0\n2\nnew-orders 0 1\nother 3 7\n");
 
   // No coordinator knows the open transaction of an imported partition, so the transaction hangs.
