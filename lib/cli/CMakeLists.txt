@@ -40,7 +40,7 @@ add_library(quorate_cli STATIC
   groups/consumer_groups_command.cc groups/groups_text.cc groups/offset_reset.cc
   records/delete_records_command.cc records/get_offsets_command.cc
   server/dev_command.cc server/health_command.cc server/server_command.cc server/spdlog_sink.cc
-  server/container_environment.cc
+  server/container_environment.cc server/systemd.cc
   storage/controller_endpoints.cc storage/release_versions.cc
   storage/storage_command.cc storage/storage_format.cc
   ${kafka_client_sources})

@@ -1,15 +1,10 @@
 // quorate server: kafka-server-start.sh. Runs one node until it is told to stop, or stops itself.
-#include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/types.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <csignal>
-#include <cstddef>
-#include <cstdint>
 #include <cstring>
 #include <map>
 #include <memory>
@@ -18,21 +13,18 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/string_view.h"
-#include "absl/time/time.h"
 #include "cli/admin/quorum_text.h"
 #include "cli/commands.h"
 #include "cli/common/checks.h"
 #include "cli/common/connection.h"
-#include "cli/common/context.h"
 #include "cli/common/signals.h"
 #include "cli/server/container_environment.h"
 #include "cli/server/heap_trimmer.h"
 #include "cli/server/spdlog_sink.h"
 #include "cli/server/summarizing_log.h"
+#include "cli/server/systemd.h"
 #include "cli/storage/storage_format.h"
 #include "quorate/cluster_name.h"
 #include "quorate/metadata_directory.h"
@@ -43,93 +35,6 @@
 namespace quorate::cli {
 
 namespace {
-
-// ---- systemd --------------------------------------------------------------------------------------------------------
-//
-// Sends sd_notify datagrams to systemd, if systemd started this process. Also detects whether standard error goes to
-// the systemd journal. If the environment has no NOTIFY_SOCKET, nothing is sent.
-//
-// Calls must come from one thread at a time.
-
-class Systemd {
- public:
-  explicit Systemd(const Environment& environment);
-  ~Systemd();
-  Systemd(const Systemd&) = delete;
-  Systemd& operator=(const Systemd&) = delete;
-
-  // The text appears in `systemctl status`.
-  void Status(absl::string_view text);
-  void Ready(absl::string_view text);
-  // Asks systemd to allow at least `limit` for the shutdown, regardless of the unit's own timeout.
-  void Stopping(absl::Duration limit);
-  void PingWatchdog() { Send("WATCHDOG=1"); }
-
-  // How often the caller must call PingWatchdog. Infinite if the unit has no watchdog.
-  [[nodiscard]] absl::Duration watchdog_interval() const { return watchdog_interval_; }
-  [[nodiscard]] bool logs_to_journal() const { return logs_to_journal_; }
-
- private:
-  void Send(absl::string_view message) const;
-
-  std::string address_;
-  int socket_ = -1;
-  absl::Duration watchdog_interval_ = absl::InfiniteDuration();
-  bool logs_to_journal_ = false;
-  std::string status_;
-};
-
-Systemd::Systemd(const Environment& environment) {
-  const auto variable = [&environment](const std::string& name) {
-    const auto found = environment.find(name);
-    return found == environment.end() ? std::string() : found->second;
-  };
-  // A service's child process inherits JOURNAL_STREAM even if its standard error is redirected. So check that the
-  // variable matches the device and inode of standard error.
-  struct stat stream {};
-  logs_to_journal_ = ::fstat(STDERR_FILENO, &stream) == 0 &&
-                     variable("JOURNAL_STREAM") == absl::StrCat(stream.st_dev, ":", stream.st_ino);
-
-  address_ = variable("NOTIFY_SOCKET");
-  if (address_.empty() || address_.size() >= sizeof(sockaddr_un::sun_path)) return;
-  if (address_.front() == '@') address_.front() = '\0';  // an abstract socket
-  // Open the socket now, because a node that has run out of descriptors must still reach the watchdog.
-  socket_ = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  const std::string watched = variable("WATCHDOG_PID");
-  int64_t micros = 0;
-  if (absl::SimpleAtoi(variable("WATCHDOG_USEC"), &micros) && micros > 0 &&
-      (watched.empty() || watched == absl::StrCat(::getpid()))) {
-    watchdog_interval_ = std::max(absl::Microseconds(micros) / 3, absl::Milliseconds(10));
-  }
-}
-
-Systemd::~Systemd() {
-  if (socket_ >= 0) ::close(socket_);
-}
-
-void Systemd::Status(absl::string_view text) {
-  if (text == status_) return;
-  status_ = std::string(text);
-  Send(absl::StrCat("STATUS=", ShownText(text)));
-}
-
-void Systemd::Ready(absl::string_view text) { Send(absl::StrCat("READY=1\nSTATUS=", ShownText(text))); }
-
-void Systemd::Stopping(absl::Duration limit) {
-  Send(absl::StrCat("STOPPING=1\nSTATUS=handing over\nEXTEND_TIMEOUT_USEC=", absl::ToInt64Microseconds(limit)));
-}
-
-// This function ignores errors, because systemd's own timeouts handle a lost datagram.
-void Systemd::Send(absl::string_view message) const {
-  if (socket_ < 0) return;
-  sockaddr_un to{};
-  to.sun_family = AF_UNIX;
-  address_.copy(to.sun_path, address_.size());
-  const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + address_.size());
-  ::sendto(socket_, message.data(), message.size(), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&to), length);
-}
-
-// ---- The server -----------------------------------------------------------------------------------------------------
 
 constexpr char kComponent[] = "server";
 constexpr absl::Duration kReadyPoll = absl::Milliseconds(50);
