@@ -122,7 +122,7 @@ int RunAddController(const ConnectionArgs& connection, const QuorumChangeArgs& a
 
 int RunRemoveController(const ConnectionArgs& connection, const QuorumChangeArgs& args, const Context& context) {
   absl::StatusOr<DirectoryId> directory = DirectoryId::Parse(args.directory_id);
-  if (directory.ok() && directory->is_zero()) {
+  if (args.directory_id == DirectoryId().ToString()) {
     return Fail(context, "--controller-directory-id: the zero id isn't a directory id",
                 "To remove a voter that has never started, give any id from quorate storage random-uuid");
   }

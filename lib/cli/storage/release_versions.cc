@@ -100,7 +100,7 @@ absl::Status CheckFeature(const std::string& text, bool dynamic, const Context& 
   if (std::find(std::begin(kKafkaOnlyFeatures), std::end(kKafkaOnlyFeatures), name) == std::end(kKafkaOnlyFeatures)) {
     return Bad(absl::StrCat("Unsupported feature: ", name, ". Supported features are: ", NamesOfFeatures()));
   }
-  Warn(context, absl::StrCat("--feature ", text, " has no effect: quorate has no such feature"));
+  Warn(context, absl::StrCat("--feature ", text, " has no effect in quorate"));
   return absl::OkStatus();
 }
 

@@ -95,8 +95,9 @@ absl::StatusOr<Route> RouteToBroker(const std::string& broker, const ClusterDesc
   for (const BrokerDescription& known : cluster.brokers) {
     if (absl::StrCat(known.id.value()) != broker) continue;
     if (!known.fenced) return Route{.servers = known.endpoints, .accepts_rpc = true};
-    return MakeError(Reason::kUnreachable, Outcome::kNotApplied,
-                     absl::StrCat("broker ", broker, " is fenced, and no other node can describe its configuration"));
+    return MakeError(
+        Reason::kUnreachable, Outcome::kNotApplied,
+        absl::StrCat("broker ", broker, " is out of service, and no other node can describe its configuration"));
   }
   return MakeKafkaError(wire::kInvalidRequest, absl::StrCat("there is no broker '", broker, "'"));
 }
