@@ -185,9 +185,8 @@ TEST_CASE("A temporary read error isn't recorded as damage", "[journal]") {
     const auto save = [&](auto done) {
       machine.journal->SaveProducerSnapshot(Key(0), Offset(30), "all", std::move(done));
     };
-    machine.Settle();
-    machine.Stop();
-    REQUIRE(machine.Start() == absl::OkStatus());
+    machine.options.on_offline = nullptr;  // the failed read takes the directory offline
+    log.Restart();
     REQUIRE(machine.Call(save) == absl::OkStatus());
     machine.files.SetHook([](const testing::FileCallInfo& call) {
       const bool is_journal = call.call == testing::FileCall::kRead && !absl::StrContains(call.path, "orders-");

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <atomic>
+#include <future>
 #include <mutex>
 #include <random>
 #include <string>
 #include <thread>
 #include <vector>
 
-#include "absl/synchronization/notification.h"
 #include "base/send_scope.h"
 #include "kafka/test_client.h"
 #include "kafka/test_port.h"
@@ -190,9 +190,10 @@ TEST_CASE("A thread that has reached its send limit leaves the other responses t
   REQUIRE(WaitUntil([&] { return parked.count() == 3; }, absl::Seconds(20)));
 
   // While the I/O threads are blocked, only the responses that this thread sends can arrive.
-  const auto unblocked = std::make_shared<absl::Notification>();
+  std::promise<void> unblock;
+  const std::shared_future<void> unblocked = unblock.get_future().share();
   for (size_t i = 0; i < port.threads->size(); ++i) {
-    port.threads->Next()->Post([unblocked] { unblocked->WaitForNotificationWithTimeout(absl::Seconds(20)); });
+    port.threads->Next()->Post([unblocked] { unblocked.wait(); });
   }
   {
     const SendScope sends(limit);
@@ -200,7 +201,7 @@ TEST_CASE("A thread that has reached its send limit leaves the other responses t
   }
   CHECK(first.Receive<ProduceResponse>(kProduceVersion, 1).throttle_time_ms == 1);
   CHECK(second.IsSilentFor(absl::Milliseconds(20)));
-  unblocked->Notify();
+  unblock.set_value();
   for (const int id : {2, 3}) CHECK(second.Receive<ProduceResponse>(kProduceVersion, id).throttle_time_ms == id);
 }
 
