@@ -9,7 +9,7 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "cli/server/variables.h"
+#include "cli/server/container_environment.h"
 
 namespace quorate::cli {
 
