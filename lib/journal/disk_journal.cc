@@ -61,7 +61,7 @@ std::vector<absl::string_view> Views(const std::vector<BufferSlice>& slices) {
 
 // Periodically makes the journal delete its files instead of recycling them. Otherwise deleted records could stay on
 // disk indefinitely. A batch remains in the journal's file even after it is copied to its partition's segment, and a
-// recycled file might never be reused. A purge also frees the space of an idle journal.
+// file that is kept for reuse might never be overwritten. A purge also frees the space of an idle journal.
 //
 // A purge marks the present files as retired. The writer then begins a new file. The Settler copies the retired files'
 // batches to the partitions' segments, and then deletes those files. The purger works on `executor`, which it shares

@@ -158,9 +158,9 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   return others;
 }
 
-// Called when `broker` doesn't respond to this node's probes. Returns true if this node can skip reporting it. That
-// requires two conditions. First, probes from `broker` still arrive at this node, so `broker` is alive. Second,
-// replica.lag.time.max.ms is short, so `broker` soon removes unreachable followers from its ISRs by itself, as in
+// Called when `broker` doesn't respond to this node's probes. Returns true if this node needn't report the silence.
+// That is the case if `broker` is alive, because its own probes still arrive, and replica.lag.time.max.ms is short.
+// This node then can't fetch from `broker`, and soon drops out of that leader's ISRs through the lag timeout, as in
 // Kafka. A broker that hangs or is fully cut off sends no probes, so it is always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&

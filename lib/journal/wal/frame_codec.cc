@@ -149,8 +149,8 @@ constexpr size_t kFrameKindAt = 44;
 constexpr size_t kFrameChecksumAt = FrameHeader::kBytes - sizeof(uint32_t);
 constexpr size_t kCancelsFromAt = 32;
 // CorrectBySyndrome can correct a flipped bit in the body of a frame that holds no batches. It does so only if the body
-// is at most this long. A torn write may happen to have the same checksum as a flipped bit, and the chance of that
-// grows with the body's length (1 in 2^32 per bit).
+// is at most this long. A torn write can look like a flipped bit by chance, and would then be wrongly
+// "corrected". That chance grows with the body's length (1 in 2^32 per bit).
 constexpr size_t kCorrectedBodyBytesMax = 4096;
 // For a frame without batches, CorrectLengthOrKind tries body lengths only up to this limit. Each candidate length
 // costs a checksum over the whole body.
