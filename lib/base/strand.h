@@ -14,8 +14,8 @@
 //
 // The runner must not be kept busy for ever by other threads' tasks. After kRoundsMax rounds, the runner therefore
 // hands the strand to the fallback executor `relief`. If another thread is waiting in RunAndWait, that thread may
-// become the runner instead. The waiting thread can't rely on the fallback executor, which may be busy, or may run on
-// the waiting thread itself.
+// become the runner instead. Otherwise it could wait for ever, because the fallback executor may be busy, or may need
+// the very thread that is waiting.
 //
 // The object that owns the strand must stay alive until the strand's last task has finished. The `owner` callback
 // returns a reference to that object. The fallback executor holds this reference while it runs the strand. A caller of

@@ -16,6 +16,9 @@ constexpr uint64_t kMetadataBytes = 1u << 20;  // the file system's own overhead
 constexpr uint64_t kCopies = 2;                // a record is written to the journal and to its segment
 constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 
+// The reserve (reserve_bytes) is disk space that is kept free. AllowReserve lets chosen partitions use most of it.
+// LastReserve is the part of the reserve that even those partitions can't use for new batches.
+//
 // As the disk fills, writes stop in this order. The left column is the free space at which they stop.
 //   the reserve        new batches
 //   half the reserve   batches that already have offsets, such as a follower's

@@ -36,11 +36,11 @@ constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
 // When a new request supersedes the previous request, the leader discards the records that it has read for the previous
 // request. A follower that is catching up could thus make the leader read the same backlog over and over. To prevent
-// that, the follower delays its new request. The delay is at least this time multiplied by the number of partitions in
-// the requests in flight.
+// that, the follower delays its new request. Each partition in an in-flight request adds this duration to the minimum
+// delay.
 constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
-// The request after a failure lists every partition, and is costly to build. So the backoff is at least this time
-// multiplied by the number of partitions. Retries to a dead leader then use little CPU time.
+// The request after a failure lists every partition, and is costly to build. So each partition adds this duration to
+// the minimum backoff. Retries to a dead leader then use little CPU time.
 constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;

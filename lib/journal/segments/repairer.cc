@@ -99,9 +99,9 @@ class Repairer::Rewrite {
         const Offset behind(batch->header.next_offset());
         if (behind <= repaired_.end || Offset(batch->header.base_offset) >= end) continue;
         if (behind > bounds_.end) return InvalidError("a batch extends beyond the segment under repair");
-        // Skip a batch whose leader epoch doesn't match this log's epochs. The batches come from another replica, which
-        // may still have a batch that this log never had. That happens if the leader had compacted the batch away
-        // before this replica first fetched the range.
+        // Skip a batch whose leader epoch doesn't match this log's epochs. This log may never have had that batch:
+        // an earlier leader may have compacted the batch away before this replica fetched the range. The current
+        // leader, which supplies the repair, can still have the batch.
         if (!HasRightEpoch(bounds_, batch->header)) continue;
         if (absl::Status status = Add(*batch); !status.ok()) return status;
       }

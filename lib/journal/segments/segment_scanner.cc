@@ -120,9 +120,9 @@ absl::StatusOr<SegmentScanner::Item> SegmentScanner::Verify(uint64_t position, O
   const absl::StatusOr<absl::string_view> bytes = BytesAt(position, size + wire::kBatchHeaderBytes, read_ahead_);
   if (!bytes.ok()) return bytes.status();
   if (bytes->size() < size) return item;
-  // The CRC doesn't cover the base offset, so check that offset here. It can be trusted if it continues the previous
-  // batch's offsets without a gap. After a gap, the batch's last offset must also be below the next batch's base
-  // offset.
+  // The CRC doesn't cover the base offset, so check that offset here. The batch must begin after the previous batch,
+  // and end within the segment. If an offset gap precedes the batch, its base offset may be too high. In that case, the
+  // batch must also end before the next batch begins.
   Offset limit = bounds_.end;
   if (header.base_offset != begin.value() && bytes->size() == size + wire::kBatchHeaderBytes) {
     limit = std::min(limit, Offset(wire::ReadBatchHeader(bytes->data() + size).base_offset));
