@@ -103,8 +103,8 @@ class DiskJournal final : public Journal {
   // partition, even to a partition that AllowReserve lets write to a full disk.
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
-  // Stops direct writes (appends that bypass the journal), so that the settler handles every partition. Then calls
-  // Settler::SettleAll.
+  // Some partitions write their batches directly to their segments, without the settler. This method stops those
+  // direct writes, and then calls Settler::SettleAll.
   void SettleAll(absl::Duration limit, Done done, bool is_last);
 
   // Calls `done` with the result of `work` on the lane's thread.

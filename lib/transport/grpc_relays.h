@@ -31,11 +31,12 @@
 
 namespace quorate::transport {
 
-// Limits the size of HTTP/2 header blocks. It parses the frames that a client sends, from the preface on.
+// Limits the size of HTTP/2 header blocks. Pass all of a client's bytes to Feed, starting with the HTTP/2 preface.
 class HeaderLimit {
  public:
   explicit HeaderLimit(size_t bytes_max) : bytes_max_(bytes_max) {}
-  // Returns an error as soon as a frame's length would make the header block too long. Frame headers count too.
+  // Returns an error as soon as a frame's length would make the header block too long. The block's size includes the
+  // 9-byte prefix of each of its frames.
   absl::Status Feed(absl::string_view bytes);
 
  private:

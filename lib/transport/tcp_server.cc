@@ -191,8 +191,8 @@ void TcpServer::Session::Tick(Instant now) {
   silent_ticks_ = has_received || has_sent || is_held_up ? 0 : silent_ticks_ + 1;
   if (silent_ticks_ >= kSilentTicksUntilClose)
     return stream().Close(absl::DeadlineExceededError("the client is silent"));
-  // Send an unsolicited pong, so that the client doesn't consider this node dead. The server may be unable to read the
-  // client's ping, because a handler is running for a long time or a large frame is still arriving.
+  // The server can't read the client's ping while a slow handler is running or a large frame is still arriving. Send a
+  // pong anyway, so that the client doesn't consider this node dead.
   const bool got_frame = got_frame_.exchange(false, std::memory_order_relaxed);
   if (unsent == 0 && (is_held_up || (has_received && !got_frame))) stream().Send(EncodeFrame(FrameType::kPong));
 }
@@ -367,7 +367,8 @@ void TcpServedCalls::Begin(const Caller& caller, const RequestBody& request, net
 }
 
 void TcpServedCalls::Complete(const net::FrameStream* stream, uint64_t serial, absl::StatusOr<std::string> result) {
-  Entries::node_type call;  // destroyed after unlocking, because freeing its budget may resume reads
+  // Destroy `call` after unlocking. It holds a share of the memory budget, and freeing that share may resume reads.
+  Entries::node_type call;
   {
     const MutexLock lock(mutex_);
     const auto entries = calls_.find(stream);

@@ -1,7 +1,7 @@
 // File: broker/lifecycle/strays.h
 //
-// A stray is a partition that this broker stores, although the metadata don't assign it to this broker. The broker also
-// never saw the partition being deleted. The topic may have been deleted while the broker was down for a long time, or
+// A broker may store a partition that the metadata don't assign to it. If the broker never saw that partition being
+// deleted, the partition is called a stray. The topic may have been deleted during a long outage of the broker, or
 // the metadata log may have been reformatted. The broker can't tell these cases apart. So it logs a warning, moves the
 // records to a separate directory, and deletes them only after a delay.
 //

@@ -75,8 +75,8 @@ class FrameCodec {
   // Returns the frame header at the start of `bytes`, if it was written for `position`. The checksum isn't verified,
   // because that needs the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
-  // Works like Peek, but also accepts a frame of an unknown kind. The returned header always has the kind kChange. With
-  // that kind, IsValid computes the checksum over the whole body.
+  // Works like Peek, but also accepts a frame of an unknown kind. To make IsValid compute the checksum over the whole
+  // body, PeekAnyKind always sets the returned header's kind to kChange.
   [[nodiscard]] static std::optional<FrameHeader> PeekAnyKind(absl::string_view bytes, uint64_t position);
   // Whether the checksum is right. `frame` has header and body.
   [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const {
@@ -100,8 +100,8 @@ class FrameCodec {
 // Stops at an incomplete batch.
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads);
 
-// A frame's checksum covers its header and the first 21 bytes of each batch. After a mismatch the header can't be
-// trusted, so the affected partition is unknown. If only one byte is damaged, the functions below can correct it.
+// The functions below correct one damaged byte. A frame's checksum covers its header and the first 21 bytes of each
+// batch. So if the checksum is wrong, the header may be damaged, and may name the wrong partition.
 
 // Returns the header at the start of `bytes`, with its magic and position corrected. Returns nullopt if more than one
 // byte of these two fields is wrong. The caller must still verify the checksum, because the bytes may be an old frame
