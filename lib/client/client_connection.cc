@@ -34,7 +34,7 @@ constexpr size_t kWaitingCallsMax = 1024;
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
-// The version of the first ApiVersions request. Every broker from Kafka 2.4 on supports it.
+// The version of the first ApiVersions request. Kafka 2.4 and later support this version.
 constexpr int16_t kApiVersionsVersion = 3;
 // The size limit for a connection's first response. If a plaintext client connects to a TLS port, the server responds
 // with a TLS alert. The alert's first bytes look like a huge frame length, which this limit rejects. A valid first

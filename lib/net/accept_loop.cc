@@ -43,8 +43,9 @@ constexpr absl::Duration kAcceptBackoffMin = absl::Milliseconds(10);
 constexpr absl::Duration kAcceptBackoffMax = absl::Seconds(1);
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Seconds(1);
-// The loop accepts a few connections beyond the limit for Kafka clients, because they may come from other nodes or from
-// quorate's tools. Such a connection has only this long to send its first bytes. Nodes and tools send them at once.
+// When Kafka clients have reached their connection limit, the loop still accepts a few extra connections, so that other
+// nodes and quorate's tools can connect. An extra connection has only this long to send its first bytes. Nodes and
+// tools send those bytes at once.
 constexpr absl::Duration kOverflowTimeout = absl::Seconds(2);
 constexpr size_t kDrainBytesMax = 64u << 10;
 // The log shows this many bytes of an unknown protocol.

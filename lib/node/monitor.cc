@@ -34,8 +34,9 @@ constexpr absl::Duration kProblemLogInterval = absl::Minutes(1);
 constexpr absl::Duration kSurveyWait = absl::Seconds(1);
 constexpr absl::Duration kSurveyTimeout = absl::Seconds(2);  // the timeout of each request in a survey
 constexpr absl::Duration kSurveyAgeMax = absl::Seconds(10);
-// How long an HTTP request waits if there is no recent survey. A survey can finish in this time even if a broker hangs.
-// The wait must stay below ten seconds, because Prometheus and the status page give up after that time.
+// If there is still no recent survey after kSurveyWait, an HTTP request waits up to this much longer. A survey can
+// finish in this time even if a broker hangs. The total wait must stay below ten seconds, because Prometheus and the
+// status page give up after ten seconds.
 constexpr absl::Duration kScrapeWaitMax = absl::Seconds(6);
 constexpr size_t kLagSeriesMax = 2000;
 

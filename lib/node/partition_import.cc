@@ -137,8 +137,8 @@ absl::Status ReplaceKafkaFile(FileSystem* files, const std::string& path, absl::
   return status.ok() ? files->Rename(draft, path) : status;
 }
 
-// Fails if Kafka is running. The export removes the partition's empty segment. A running Kafka broker would keep
-// appending to the removed file, and would lose the appended records.
+// Fails if Kafka is running. Kafka creates an empty segment file for each new partition, and the export removes that
+// file. A running Kafka broker would keep appending to the removed file, and would lose the appended records.
 absl::Status CheckKafkaStopped(const PartitionExport& job) {
   if (!IsKafkaRunning(job.files, job.directory)) return absl::OkStatus();
   return MakeError(Reason::kInUse, Outcome::kNotApplied,

@@ -228,9 +228,9 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       break;
     }
   }
-  // This scan has found no damage in the range `intact`, so clear the range's damage marks. There is one exception. If
-  // a partition's very first batch is corrupt, the offsets below that batch count as damaged too, and must stay marked.
-  // In that case, `intact` ends at or below the segment's base offset.
+  // This scan has found no damage in the range `intact`, so clear the range's damage marks. The exception is a range
+  // that ends at or below the segment's base offset. That happens when the log begins with a gap, and the first batch
+  // after the gap is corrupt. The offsets in the gap then count as damaged too, and must stay marked.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
   if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;

@@ -110,7 +110,7 @@ class WriteLoop {
   std::atomic<uint64_t> durable_bytes_{0};  // the journal's fill level, cached so that OnAppended needs no lock
   std::atomic<bool> is_offline_{false};
 
-  // Only the writer's thread uses the members below.
+  // Only the thread `quorate-journal` uses the members below.
   DirectWriter direct_;
   GroupWriter writer_;
   std::vector<Call> calls_;      // the current group's calls
