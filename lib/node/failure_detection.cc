@@ -159,9 +159,10 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
 }
 
 // Called when `broker` doesn't respond to this node's probes. Returns true if this node needn't report the silence.
-// That is the case if `broker` is alive, because its own probes still arrive, and replica.lag.time.max.ms is short.
-// This node then can't fetch from `broker`, and soon drops out of that leader's ISRs through the lag timeout, as in
-// Kafka. A broker that hangs or is fully cut off sends no probes, so it is always reported.
+// Two conditions must hold: probes from `broker` still arrive, and replica.lag.time.max.ms is short. The arriving
+// probes show that `broker` is alive. As a leader, `broker` soon removes this node from its ISRs, because this node
+// can't fetch from it. Kafka behaves the same way. A broker that hangs or is fully cut off sends no probes, so it is
+// always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();

@@ -153,8 +153,11 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
     log_.Reset(leader_start, out);
     history_matches_ = true;
   } else {
-    if (history_matches_) TakeLeaderStart(leader_start, out);  // the leader may have deleted the damaged range
-    BackOff(now + kBackoff);                                   // the offset was in range after all, or will be
+    // This log ends within the leader's log, so keep the log and fetch again later. The failed fetch may have been a
+    // repair of damaged records that the leader has deleted. Taking the leader's log start offset deletes them here
+    // too.
+    if (history_matches_) TakeLeaderStart(leader_start, out);
+    BackOff(now + kBackoff);
   }
 }
 
@@ -179,7 +182,8 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   if (response.error == wire::kCorruptMessage) {
     if (leader_damage_.empty())
       out->incidents.push_back({Incident::Kind::kRepairImpossible, requested.leader, requested.from});
-    // A leader of an earlier release doesn't say where its damage ends, so assume that it lacks the whole range.
+    // The leader's copy is damaged too, and `response.start` says where that damage ends. A leader of an earlier
+    // release doesn't report the end. In that case, assume that the leader lacks the whole requested range.
     const OffsetRange lacking{requested.from, response.start > requested.from ? response.start : requested.repair_end};
     leader_damage_.insert(std::ranges::upper_bound(leader_damage_, lacking.begin, {}, &OffsetRange::begin), lacking);
     return ReloadIfDue(out);

@@ -72,8 +72,8 @@ class Replica {
   // Whether appending `batch` would open a transaction here. If so, the transaction coordinator must confirm the
   // transaction before the append (K-T10).
   [[nodiscard]] bool NeedsVerification(const BatchInfo& batch, size_t producers_max) const;
-  // Checks in advance whether Append would accept a coordinator's batch for this producer, given `verification`.
-  // Returns the error that the batch would get, or NONE.
+  // Checks in advance whether Append would accept the group coordinator's batch with this producer's offset commits.
+  // `verification` is the transaction coordinator's confirmation. Returns the error that the batch would get, or NONE.
   [[nodiscard]] wire::ErrorCode CheckVerified(const Verification& verification, int64_t producer_id,
                                               int16_t epoch) const;
   void OnDurable(Instant now, Offset end, Effects* out);

@@ -94,7 +94,7 @@ constexpr Assignor kAssignors[] = {{"uniform", AssignUniformly}, {"range", Assig
 //
 // If subscriptions differ, the shares are unknown, so partitions are moved until no move improves the balance. A
 // subscriber's load is its total number of partitions. Within each topic, partitions move from the most loaded
-// subscriber to the least loaded one, until their loads differ by at most one. The loop must end, because each move
+// subscriber to the least loaded one, until their loads differ by at most one. The loop always ends, because each move
 // reduces the sum of the squared loads. Balancing one topic takes time in proportion to its subscribers and partitions.
 // Each topic is balanced a few times.
 

@@ -262,7 +262,8 @@ absl::Status Recovery::OpenSegments() {
 absl::Status Recovery::ReplayAll() {
   out_.durable_end = replay_from_;
   // Replay starts at `replay_from_`, right after the last frame that the catalog includes. The segment with that frame
-  // may hold later frames too. So fail if that segment is missing, unless `replay_from_` is on a block boundary.
+  // may hold later frames too, so fail if that segment is missing. Skip this check if `replay_from_` is on a block
+  // boundary, because the frame may then have filled its segment, or the journal may be new.
   const bool has_last_frame = std::any_of(old_.begin(), old_.end(), [this](const OldSegment& segment) {
     return segment.header.has_value() && segment.file.position < replay_from_ && replay_from_ < segment.file.end();
   });
