@@ -22,8 +22,8 @@
 //   partition.Step(event);
 //   if (absl::Status broken = InvariantScope::Take(); !broken.ok()) return Halt(std::move(broken));
 //
-// Outside any scope the macro only returns its value. In tests the first broken invariant ends the program
-// (tests/support/catch_main.cc installs the hook).
+// Outside any scope the macro only returns its value. In tests the first broken invariant ends the program, because
+// tests/support/catch_main.cc installs an InvariantHook (see below).
 //
 // Threads: a scope belongs to the thread that made it. Any thread may call SetInvariantHook.
 #ifndef QUORATE_BASE_INVARIANT_H_

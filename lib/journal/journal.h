@@ -174,10 +174,10 @@ enum class FlushMode {
   kNone,     // a change completes when it is written, as in Kafka; it is synced within a second
 };
 
-// From this level of quorate.version on, no node can be downgraded to release 0.2. The journal may then use two
+// Once quorate.version reaches this level, no node can be downgraded to release 0.2. The journal may then use two
 // features that release 0.2 lacks: entries that describe damaged offsets, and several data directories.
 inline constexpr int16_t kQuorateVersionJournal = 3;
-// From this level of quorate.version on, busy partitions may write straight to their segments. The journal then holds
+// Once quorate.version reaches this level, busy partitions may write straight to their segments. The journal then holds
 // "extent" entries that point to those batches.
 inline constexpr int16_t kQuorateVersionDirectWrites = 6;
 
@@ -251,7 +251,8 @@ class Journal {
   // ---- Queries ----
   // All partitions, by key, as they are on disk at the time of the call.
   [[nodiscard]] virtual std::vector<KnownPartition> Partitions() const = 0;
-  // Returns the partitions of each directory. Below kQuorateVersionJournal, new partitions go to the first directory.
+  // Returns the partitions of each directory. Until quorate.version reaches the level kQuorateVersionJournal, all new
+  // partitions go to the first directory.
   [[nodiscard]] virtual std::vector<DirectoryState> Directories() const = 0;
   // Whether the partition was created and not removed since, even if that isn't on disk yet.
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;

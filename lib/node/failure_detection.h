@@ -29,9 +29,9 @@ namespace quorate::node {
 //
 // Detects another broker's death at once, when the connections to that broker break and a new connection is refused.
 // This node then reports the dead broker to the active controller. The dead broker's partitions get new leaders within
-// milliseconds, without waiting for its session to expire. Replication usually connects this node to only a few
-// brokers. BrokerWatch therefore keeps a connection open to every unfenced broker. BrokerProbes handles the other kind
-// of failure: a broker that is silent, but doesn't refuse connections.
+// milliseconds, without waiting for its session to expire. BrokerWatch keeps a connection open to every unfenced
+// broker, because the replication connections usually cover only a few brokers. BrokerProbes handles the other kind of
+// failure: a broker that is silent, but doesn't refuse connections.
 //
 // If the controller doesn't fence the reported broker, BrokerWatch waits a third of the session timeout, and tries to
 // connect to that broker again. BrokerWatch keeps trying for as long as the broker is unfenced and unreachable. A

@@ -156,8 +156,8 @@ constexpr size_t kCorrectedBodyBytesMax = 4096;
 // costs a checksum over the whole body.
 constexpr size_t kTriedBodyBytesMax = 2u << 20;
 
-// The syndrome is the stored checksum XOR the computed checksum. This function undoes one byte's step of the CRC
-// calculation on the syndrome. To locate a damaged byte, call it once per byte, going from the end of the data to the
+// The syndrome is the stored checksum XOR the computed checksum. This function takes the syndrome and runs the CRC
+// backwards by one byte. To locate a damaged byte, call it once per byte, going from the end of the data to the
 // start. At the damaged byte, the result fits into eight bits, and shows which bits were flipped.
 uint32_t MoveSyndromeBack(uint32_t syndrome) {
   for (int bit = 0; bit < CHAR_BIT; ++bit) {
