@@ -43,11 +43,11 @@ class LastingCondition {
   [[nodiscard]] std::string Lasts(Instant now) const;
 
   bool holds_ = false;
-  bool reported_ = false;  // the current occurrence was logged
+  bool reported_ = false;  // Holds() has logged a line since the previous Ends()
   Instant since_;
   std::optional<Instant> ended_;
   std::optional<Instant> last_reported_;
-  int64_t times_ = 0;  // occurrences since the condition began
+  int64_t times_ = 0;  // the sum of Holds()'s `times` arguments since the condition began
 };
 
 }  // namespace quorate

@@ -59,9 +59,10 @@ std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, parti
 // hold aborted records without their abort marker. Replicas compact their logs independently, so either the leader or
 // this replica may have removed a marker.
 //
-// If the leader has removed an abort marker, the function adds the marker to `batches`. In a compacted topic, this
-// replica may have removed an abort marker that lay after `range`. So if an aborted transaction ends after `range` in
-// such a topic, the function drops that transaction's records from `batches`.
+// The function makes two adjustments:
+// - If the leader has removed an abort marker, the function adds the marker to `batches`.
+// - In a compacted topic, the function drops the records of each aborted transaction that ends after `range`, because
+//   this replica may have removed that transaction's marker.
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches);
 

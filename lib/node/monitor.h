@@ -37,8 +37,8 @@ namespace quorate::node {
 //
 // Calls block, and any thread may make them.
 
-// The key of a read-only broker config. The value is the name of a partition that has a long-running open transaction,
-// such as "orders-3". Each broker checks only the partitions that it leads. The broker inspects the partitions' own
+// The key of a read-only broker config. The value names a partition, such as "orders-3", that has a long-running open
+// transaction. Each broker checks only the partitions that it leads. The broker inspects the partitions' own
 // state, so it also finds hanging transactions, which no coordinator knows about.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 

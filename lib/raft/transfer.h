@@ -11,9 +11,9 @@
 // before the leader resigns, the leader simply keeps leading.
 //
 // A successor has nearly caught up once it has all committed records. It also qualifies if it passes the catch-up test
-// for new voters (raft/running_change.h). Until then, proposals are accepted as usual, so writes don't stop while a
-// successor loads a snapshot. Proposals are held back for at most an election timeout, which is what a failover would
-// cost (thesis, 3.10).
+// for new voters (raft/running_change.h). While the successor is further behind, the leader accepts proposals as usual,
+// so writes don't stop while a successor loads a snapshot. Once the successor qualifies, the leader holds back
+// proposals for at most an election timeout, which is what a failover would cost (thesis, 3.10).
 #ifndef QUORATE_RAFT_TRANSFER_H_
 #define QUORATE_RAFT_TRANSFER_H_
 

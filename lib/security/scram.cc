@@ -264,7 +264,7 @@ class ScramClient final : public SaslClient {
       return ScramFailure(absl::StrCat("the server asks for ", iterations, " iterations; ", kScramIterationsMin, " to ",
                                        kClientIterationsMax, " are allowed"));
     }
-    const std::string without_proof = absl::StrCat("c=biws,r=", *nonce);  // "n,," in base64
+    const std::string without_proof = absl::StrCat("c=biws,r=", *nonce);  // "biws" is the header "n,," in base64
     absl::StrAppend(&transcript_, ",", response, ",", without_proof);
     const EVP_MD* const digest = DigestOf(login_->mechanism());
     const std::string salted = login_->SaltedPassword(*salt, iterations);

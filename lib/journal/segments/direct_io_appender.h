@@ -38,8 +38,8 @@ class DirectIoQueue {
   DirectIoQueue(FileSystem* files, std::string directory, std::unique_ptr<DirectIo> io)
       : files_(files), directory_(std::move(directory)), io_(std::move(io)) {}
 
-  // Makes all queued writes durable. After one failure, every later call fails too. One flush covers several files, and
-  // this rule makes sure that the writer of each file sees the error.
+  // Makes all queued writes durable. After one failure, every later call fails too. The reason is that one flush covers
+  // several files, and the writer of each file must see the error.
   absl::Status Flush();
 
   [[nodiscard]] bool has_failed() const { return !failure_.ok(); }

@@ -199,9 +199,9 @@ absl::Status LogWriter::WriteParts(uint64_t position) {
   if (uses_direct_io()) return direct_io_->Append(parts_);
   if (absl::Status status = file_->WriteAt(position, parts_); !status.ok()) return status;
   if (!options_.starts_write_out) return absl::OkStatus();
-  // Wait until the previous chunk has gone from the page cache to the disk: a second StartWriteOut on a range waits for
-  // the first. This keeps at most two chunks in flight, so that they don't slow down the syncs of the journal (the
-  // shared write-ahead log).
+  // Keep at most two chunks on their way from the page cache to the disk. More would slow down the syncs of the journal
+  // (the shared write-ahead log). StartWriteOut first waits for any write-out in progress in its range. So the first
+  // call below waits for the previous chunk, and the second call starts writing out the new chunk.
   if (position > written_out_) {
     if (absl::Status status = file_->StartWriteOut(written_out_, position - written_out_); !status.ok()) return status;
   }
