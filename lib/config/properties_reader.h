@@ -1,8 +1,8 @@
 // File: config/properties_reader.h
 //
 // Reads one server.properties file. The reader remembers each value's line number, and collects the problems so that
-// all are reported at once. JudgeTheRest checks the remaining keys against the key table (keys.h). server_properties.cc
-// gives the keys their meaning.
+// all are reported at once. server_properties.cc reads the keys and gives them their meaning. Afterwards, JudgeTheRest
+// uses the key table (keys.h) to report keys that are unknown or have no effect.
 //
 // Not thread-safe.
 #ifndef QUORATE_CONFIG_PROPERTIES_READER_H_

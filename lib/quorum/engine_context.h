@@ -125,7 +125,7 @@ struct EngineContext {
   QuorumDependencies dependencies;
   CommitSink* const sink;
   absl::AnyInvocable<void(absl::Status)> halt;  // stops this node for good
-  std::unique_ptr<Executor> timer;              // runs timers, the fault callback and leftover strand tasks
+  std::unique_ptr<Executor> timer;              // runs timers, the fault callback and a busy strand's backlog
   Strand strand;
   std::unique_ptr<raft::Core> core;           // null before Start
   std::unique_ptr<SnapshotWorker> snapshots;  // null without a snapshot store

@@ -158,9 +158,9 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   }
 }
 
-// Verifies this node's snapshot file. It is called when a follower downloads the whole snapshot and then starts again,
-// which means that the follower's copy was corrupt. The corruption may come from the follower's disk or from this
-// node's disk (F-D03).
+// Verifies this node's snapshot file. This function runs when a follower has downloaded the whole snapshot and then
+// requests the first chunk again. The repeated download suggests that the follower's copy was corrupt. The corruption
+// may come from the follower's disk or from this node's disk (F-D03).
 void SnapshotDriver::CheckSnapshot(LogPosition id) {
   context_.snapshots->Check(id, [this, id](absl::Status found) {
     context_.RunUnlessStopped([this, id, found = std::move(found)] {

@@ -33,6 +33,8 @@ size_t BudgetKey(const Parts&... parts) {
 }  // namespace
 
 // ---- Budgets -------------------------------------------------------------------------------------------------
+//
+// A budget tracks the recent usage that counts against one quota.
 
 // Computes the throttle time as Kafka does: (rate - limit) / limit * window. The window is ten full seconds plus the
 // elapsed part of the current second.

@@ -62,7 +62,8 @@ absl::Status RemoveCopy(FileSystem* files, const std::string& data_directory);
 
 // CopyLog writes the copy to this subdirectory of the data directory.
 inline constexpr absl::string_view kCopyDirectoryName = "quorate-import";
-// The pass number in the temporary names of imported segments. No compaction pass has this number.
+// A compaction gives its new segments temporary names that contain the compaction's number (BASE.log.PASS.cleaned).
+// Imported segments get such names too, with this number. No compaction uses this number.
 inline constexpr uint64_t kImportPass = 1;
 inline constexpr Epoch kImportEpoch{0};
 

@@ -98,7 +98,7 @@ class Settler {
 
   // Signals that the journal has new data. Cheap; the settler sleeps while there is none.
   void Wake();
-  void WakeNow();  // runs a step at once, to serve Catalog::direct_requests
+  void WakeNow();  // runs a step at once, because a partition has asked to bypass the journal
   void Stop();     // no further step begins
   void SetSegmentLimits(const PartitionKey& key, const SegmentLimits& limits) { limits_.Set(key, limits); }
   [[nodiscard]] SegmentLimits LimitsOf(const PartitionKey& key) const { return limits_.Of(key); }
