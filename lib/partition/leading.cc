@@ -400,7 +400,8 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
   const bool same = wanted.size() == assignment_.isr.size() &&
                     std::all_of(wanted.begin(), wanted.end(),
                                 [&](const IsrMember& member) { return Contains(assignment_.isr, member.id); });
-  // A leader elected from outside the ISR reports that it has recovered once its log is open (KIP-704).
+  // Normally an unchanged ISR isn't proposed. But a leader that was elected from outside the ISR must send a proposal
+  // anyway, to tell the controller that the leader has recovered (KIP-704).
   if (same && assignment_.recovery == LeaderRecoveryState::kRecovered) return std::nullopt;
   QUORATE_INVARIANT(!wanted.empty() && std::any_of(wanted.begin(), wanted.end(),
                                                    [this](const IsrMember& one) { return one.id == options_.self; }),

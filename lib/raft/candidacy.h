@@ -19,7 +19,7 @@
 // but the leader reaches that record first. A successor could therefore get stuck right after the transfer. So the
 // leader first gives the followers time to report that they are stuck.
 //
-// To keep leadership from flapping, a stuck replica may lead again only after its state machine has made progress.
+// To keep leadership from flapping, a stuck replica regains its priority only when its state machine makes progress.
 #ifndef QUORATE_RAFT_CANDIDACY_H_
 #define QUORATE_RAFT_CANDIDACY_H_
 

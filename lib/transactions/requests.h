@@ -1,7 +1,7 @@
 // File: transactions/requests.h
 //
 // The requests and responses of a transaction coordinator. They are Kafka's own messages, but each covers only one
-// transactional id. If a client's request names several ids, the caller splits it and merges the responses. The caller
+// transactional id. If a client's request names several ids, the broker splits it and merges the responses. The broker
 // also converts AddOffsetsToTxn to an AddRequest for a partition of __consumer_offsets.
 //
 // These types only hold data, and do no locking.

@@ -5,7 +5,7 @@
 // (partition/replica.h, K-R20 to K-R24).
 //
 //   auto proposals = IsrProposals::Make(context, controller);
-//   context->hooks.on_isr = …                       // OnChange
+//   context->hooks.on_isr = …;   // a function that calls proposals->OnChange
 //   proposals->SetBrokerEpoch(epoch);
 //
 // One request is in flight at a time, with at most kChangesPerRequest partitions. The outcomes of a proposal:

@@ -26,7 +26,7 @@ namespace quorate::journal {
 
 struct CatalogHeader {
   static constexpr size_t kBytes = 80;
-  uint64_t replay_from = 0;   // recovery replays the frames from this position on
+  uint64_t replay_from = 0;   // the journal position at which recovery starts its replay
   uint64_t needs_from = 0;    // the journal below this position isn't needed
   uint64_t complete_to = 0;   // the journal's durable end when this catalog was finished
   int64_t broker_epoch = -1;  // -1 if there is none

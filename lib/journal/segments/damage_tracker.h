@@ -1,7 +1,7 @@
 // File: journal/segments/damage_tracker.h
 //
-// Keeps the list of damaged offsets in the catalog (the data directory's manifest) up to date. All code that reads
-// stored batches reports damage to this class. Each change to the list is logged once, and reported once through
+// Maintains the list of damaged offsets, which is part of the catalog (a data directory's manifest). All code that
+// reads stored batches reports damage to this class. Each change to the list is logged once, and reported once through
 // JournalOptions::on_damage.
 //
 // Thread-safe.

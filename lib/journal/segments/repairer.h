@@ -79,9 +79,9 @@ class Repairer {
   Phase phase_ = Phase::kBefore;
   PartitionKey key_;
   uint64_t number_ = 0;  // the value of PartitionLog::pass that identifies this repair
-  // The swap waits until Settler::catalogs_written() reaches this value. By then, both catalog files (checkpoints) list
-  // the old segment. Recovery may start from either file, and replays from the journal the batches that the file
-  // doesn't cover. The wait thus keeps recovery from replaying the batches of a segment that was already replaced.
+  // Recovery must not replay the old segment's batches after the swap. It starts from one of the two newest catalog
+  // files (checkpoints), and replays every batch that is missing from that file. So the swap waits until both files
+  // list the old segment. That is the case once Settler::catalogs_written() reaches this value.
   uint64_t catalogs_needed_ = 0;
   Instant continue_by_;
   Journal::OffsetDone last_done_;  // callback of the call that completed the range

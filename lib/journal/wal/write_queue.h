@@ -40,7 +40,7 @@ struct ChangeCall {
   std::optional<Change> change;  // unset if the call only flushes
   Journal::Done done;
   absl::Status refusal;
-  bool imports = false;  // whether the call ends an import that BeginImport began
+  bool imports = false;  // whether the call ends an import of copied segments (see BeginImport)
 };
 struct TruncateCall {
   PartitionKey key;
@@ -115,8 +115,8 @@ class WriteQueue {
   // nullopt, and the caller must read the disk again.
   std::optional<std::vector<BufferSlice>> ReadAfterGap(const PartitionKey& key, Offset from, size_t max_bytes,
                                                        std::optional<Offset>* tail_from);
-  // Begins an import into a partition that never had records. Appends are refused until a ChangeCall with `imports` has
-  // completed.
+  // Begins an import, which installs a copy of another broker's segments in a partition that never had records. Appends
+  // are refused until a ChangeCall with `imports` has completed.
   absl::Status BeginImport(const PartitionKey& key);
   // Push and PushChange queue a call without checking it.
   void Push(CallBody body);
