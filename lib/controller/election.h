@@ -13,7 +13,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 #include "controller/config.h"
-#include "controller/election.h"
 #include "quorate/metadata.h"
 
 namespace quorate::controller {
