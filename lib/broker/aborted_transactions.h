@@ -3,8 +3,11 @@
 // Lists the aborted transactions in a read_committed Fetch response (K-F5). Also rebuilds abort markers that a log has
 // lost.
 //
+// A marker is the control batch that commits or aborts a transaction. A slice is a buffer with record batches. In a
+// repair, the leader sends its own batches to replace a damaged range of another replica's log.
+//
 // A function that takes a Replica must run on that partition's strand (its serial executor). The other functions may
-// run on any thread, one at a time.
+// run on any thread, but their calls must not overlap.
 #ifndef QUORATE_BROKER_ABORTED_TRANSACTIONS_H_
 #define QUORATE_BROKER_ABORTED_TRANSACTIONS_H_
 
@@ -24,19 +27,18 @@ class AbortedInResponse {
  public:
   explicit AbortedInResponse(const std::vector<BufferSlice>& slices);
 
-  // Adds the aborted transactions that the replica remembers. `from` is the offset that the slices were read from.
+  // Adds the aborted transactions that the replica keeps in memory. `from` is the offset at which the read began.
   void AddKnown(const partition::Replica& replica, Offset from);
-  // Adds the aborted transactions that the replica no longer remembers. The function searches for their markers in the
-  // response, and in the log after the response's last batch. `done` runs once, possibly before the call returns.
-  // `done` must hold a reference that keeps this object alive.
+  // Adds the aborted transactions that the replica has dropped from memory. The function searches for their markers,
+  // first in the response and then in the log's later batches. `done` runs once, possibly before the call returns.
+  // `done` must keep this object alive.
   void AddForgotten(journal::Journal* journal, journal::PartitionKey key, const partition::Replica& replica,
                     journal::Journal::Done done);
-  // Returns the aborted transactions to list in the response. Only transactions that have a batch in the response are
-  // listed.
+  // Returns the aborted transactions that have a batch in the response.
   //
-  // A consumer skips all batches of a listed producer until it sees that producer's abort marker. If the log has lost
-  // the marker, the consumer would skip the producer's next transaction too. In that case, Finish truncates `slices`
-  // before the next transaction.
+  // If the log has lost an abort marker, Finish also truncates `slices` before that producer's next transaction.
+  // Otherwise the consumer would skip the next transaction too, because it skips the producer's batches until it sees
+  // an abort marker.
   std::vector<wire::FetchResponse::AbortedTransaction> Finish(std::vector<BufferSlice>* slices) const;
 
  private:
@@ -51,18 +53,18 @@ class AbortedInResponse {
 
 [[nodiscard]] int32_t LeaderEpochAt(const partition::Replica& replica, Offset offset);
 
-// Builds the markers of the aborted transactions that end in `range`. If all replicas have lost that range, the leader
-// sends these markers instead of the lost batches. Without these markers, a follower would end the aborted transaction
-// at the producer's next marker. If that marker is a commit, the aborted records would count as committed.
+// Builds a marker for each aborted transaction that ends in `range`. If all replicas have lost that range, the leader
+// sends these markers instead of the lost batches. Without them, a follower would end the aborted transaction at the
+// producer's next marker. That next marker may be a commit, and the aborted records would then count as committed.
 std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range);
-// Adjusts the `batches` that a leader has sent to repair this replica's damaged `range`. The repaired log must never
-// hold aborted records without their abort marker. Replicas compact their logs independently, so either the leader or
-// this replica may have removed a marker.
+// Adjusts a repair, so that the repaired log never holds aborted records without their abort marker. `range` is the
+// damaged part of this replica's log, and `batches` are the leader's replacement. Replicas compact their logs
+// independently, so either the leader or this replica may have removed a marker.
 //
 // The function makes two adjustments:
-// - If the leader has removed an abort marker, the function adds the marker to `batches`.
-// - In a compacted topic, the function drops the records of each aborted transaction that ends after `range`, because
-//   this replica may have removed that transaction's marker.
+// - It adds an abort marker to `batches` if the leader has removed that marker.
+// - In a compacted topic, it drops the records of each aborted transaction that ends after `range`. This replica may
+//   have removed the marker of such a transaction.
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches);
 

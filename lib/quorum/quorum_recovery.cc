@@ -1,6 +1,14 @@
-// Recovers a quorum that has lost its majority. FormNewQuorum appends one control batch to a surviving replica's log.
-// The batch's epoch is far ahead of the old quorum's epoch. This gap fences the old quorum: a replica with a non-empty
-// log halts when it sees an epoch that far ahead of its own (raft/epoch_gaps.h).
+// Recovers a quorum that has lost its majority. Each function works on the data directory of a stopped replica.
+//
+// FormNewQuorum makes one surviving replica the only voter of a new quorum. It appends one control batch to that
+// replica's log. The batch's epoch is far ahead of the old quorum's epoch. This gap fences the old replicas: a replica
+// with a non-empty log halts when it sees an epoch that far ahead (raft/epoch_gaps.h).
+//
+// RejoinQuorum prepares an old replica to join the new quorum. It saves a copy of the replica's log, and then empties
+// the log.
+//
+// A node id identifies a node, and a directory id identifies the node's data directory. A new disk normally gets a new
+// directory id.
 #include "quorate/quorum_recovery.h"
 
 #include <algorithm>
@@ -29,7 +37,7 @@ absl::Status RefuseRecovery(const Parts&... parts) {
   return MakeError(Reason::kRefused, Outcome::kNotApplied, absl::StrCat(parts...));
 }
 
-// The data directory of a stopped replica, opened in the same way as at a node's start.
+// Opens the data directory of a stopped replica in the same way as a starting node does.
 class StoppedReplica {
  public:
   absl::Status Open(FileStorageOptions options) {
@@ -79,8 +87,8 @@ class StoppedReplica {
     if (stored_.log_end.end == Offset(0)) {
       return RefuseRecovery("the log in ", options_.path, " is empty: choose a directory that has records");
     }
-    // Randomize the epoch. An operator may form two quorums from copies of one directory. Those quorums write different
-    // records at the same offsets. A replica can detect the conflict only if the two epochs differ.
+    // Randomize the epoch, because an operator may form two quorums from copies of one directory. Those quorums write
+    // different records at the same offsets. A replica can detect this conflict only if the two epochs differ.
     const auto jitter = static_cast<int64_t>(SystemRandom()->Below(raft::kLeftBehindEpochGap / 2));
     const int64_t next = int64_t{stored_.epoch.value()} + raft::kRecoveryEpochGap - jitter;
     if (next + raft::kLeftBehindEpochGap > raft::kEpochJumpMax) {
@@ -102,9 +110,10 @@ class StoppedReplica {
     return epoch;
   }
 
-  // Makes this replica join the new quorum of `epoch` with an empty log. The old records are removed in one of the last
-  // steps (ResetLog). So a crash before that step is safe: the replica still has a non-empty log, and halts when the
-  // new quorum contacts it.
+  // Prepares this replica to join the new quorum of `epoch` with an empty log. Returns the path of the old log's copy.
+  //
+  // The function removes the old records in one of its last steps (ResetLog). A crash before that step is safe: the
+  // replica still has a non-empty log, so it halts when the new quorum contacts it.
   absl::StatusOr<std::string> Rejoin(Epoch epoch) {
     if (int64_t{epoch.value()} - stored_.epoch.value() < raft::kLeftBehindEpochGap ||
         epoch.value() > raft::kEpochJumpMax) {
@@ -119,9 +128,9 @@ class StoppedReplica {
     for (int n = 2; std::count(names->begin(), names->end(), kept) > 0; ++n) kept = absl::StrCat("before-recovery-", n);
     kept = storage::JoinPath(options_.path, kept);
     absl::Status status = CopyLog(*names, kept);
-    // This replica keeps its directory id but loses the records that it acknowledged, so it must not vote in the old
-    // quorum. To prevent such a vote, pretend that the replica has lost a record of the new epoch. The replica then
-    // refuses every candidate whose log ends in an older epoch (raft/lost_records.h).
+    // Pretend that this replica has lost a record of the new epoch. The replica then refuses every candidate whose log
+    // ends in an older epoch (raft/lost_records.h). This keeps the replica from voting in the old quorum. Such a vote
+    // would be unsafe, because the replica keeps its directory id but loses its acknowledged records.
     if (status.ok()) {
       status = storage::RememberLostEnd(files, options_.path, stored_.replica.directory, {epoch, Offset(1)});
     }
@@ -142,10 +151,11 @@ class StoppedReplica {
   }
 
  private:
-  // Returns a voter set that has only this replica. The other voters are listed as removed, but without their directory
-  // ids. A removal blocks a node from rejoining only if the directory id matches, so these entries block no node. Their
-  // purpose is to record which nodes were voters. If controller.quorum.voters lists such a node, the node becomes a
-  // voter again automatically, even with a new disk.
+  // Returns a voter set that has only this replica.
+  //
+  // The result lists the other voters as removed, to record which nodes were voters. If controller.quorum.voters names
+  // such a node, the node automatically becomes a voter again, even with a new disk. The new entries have no directory
+  // id. They therefore block no node, because a removal blocks a node only if the directory id matches.
   raft::VotersRecord SoleVoter() const {
     raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
     std::erase(record.removed, stored_.replica);

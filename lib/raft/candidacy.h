@@ -1,25 +1,23 @@
 // File: raft/candidacy.h
 //
-// Decides whether this replica may become a candidate, and how soon.
+// Decides whether this replica may become a candidate, and how soon. docs/internals/elections.md has the details.
 //
-// Two kinds of replicas avoid leading: voters with priority 0, and a replica whose state machine is currently stuck
-// (F-H02). A stuck replica replicates normally, but is useless as a leader, because callers get no result for the
-// records that it commits. docs/internals/elections.md has the details.
+// A replica is stuck while its state machine can't make progress (F-H02). A stuck replica is useless as a leader,
+// because callers get no result for the committed records. A last resort is a voter that avoids leading: it campaigns
+// only if no other voter takes the lead. A voter is a last resort if it has priority 0 or is stuck.
 //
-// A stuck replica behaves like a voter with priority 0. It still votes and stores records, but campaigns only as a last
-// resort. A leader never chooses it as a successor. The replica's fetches carry priority 0, so the leader knows that
-// the replica is stuck.
+// A stuck replica still votes and stores records. It reports priority 0 in its fetch requests, so the leader never
+// chooses it as a successor. The replica regains its priority only when its state machine makes progress. This keeps
+// leadership from flapping.
 //
-// A stuck leader transfers its leadership (transfer.cc) to a voter that isn't stuck. That voter must have all committed
-// records, or get them soon. The leader doesn't simply resign, because a successor that lacks records can't win the
-// election. If no voter qualifies, the stuck leader keeps leading, since it can still commit. So the quorum keeps a
-// leader even if one record blocks every state machine.
+// A stuck leader transfers its leadership to a voter that isn't stuck (transfer.cc). The successor must have all
+// committed records, or get them soon. The leader doesn't simply resign, because a successor that lacks records can't
+// win the election. If no voter qualifies, the stuck leader keeps leading, since it can still commit. So the quorum
+// keeps a leader even if one record blocks every state machine.
 //
-// A stuck leader doesn't hand over at once. The record that blocks its state machine probably blocks the followers too,
-// but the leader reaches that record first. A successor could therefore get stuck right after the transfer. So the
-// leader first gives the followers time to report that they are stuck.
-//
-// To keep leadership from flapping, a stuck replica regains its priority only when its state machine makes progress.
+// Before the transfer, a stuck leader gives the followers time to report that they are stuck too. The same record
+// probably blocks their state machines, but they reach it later than the leader. Without the wait, the successor could
+// get stuck right after the transfer.
 #ifndef QUORATE_RAFT_CANDIDACY_H_
 #define QUORATE_RAFT_CANDIDACY_H_
 
@@ -36,17 +34,17 @@ namespace quorate::raft {
 // Detects a voter that is elected again and again without committing anything. Such a voter yields: for a while, it
 // lets the other voters win the elections.
 //
-// If no follower can fetch from a leader, the leader resigns and names a successor (M-09). That rule isn't enough if
-// two voters are faulty and can't serve fetches. The two can take turns as leader: while one of them leads, the other
-// wins a new election before the leader has resigned. The healthy voters may then never win, for two reasons. First,
-// every new leader writes a record, so a faulty voter always has the most up-to-date log. Second, the faulty voters may
-// have the highest priorities.
+// A voter is called faulty here if it can't serve fetch requests. A faulty leader normally resigns and names a
+// successor (M-09). But two faulty voters can take turns as leader, because each wins a new election before the other
+// has resigned. The healthy voters may then never win, for two reasons:
+// - Every new leader writes a record, so a faulty voter always has the most up-to-date log.
+// - The faulty voters may have the highest priorities.
 //
 // Voters yield only in a quorum of five or more. In a smaller quorum, two faulty voters leave no healthy majority.
 class FutileTerms {
  public:
-  // `term` is a duration, not a Raft term. It is the time for one election, plus the time until a leader that gets no
-  // fetches resigns.
+  // Call when this replica wins an election. `term` is a duration, not a Raft term. It covers one election, plus the
+  // time that a faulty leader takes to resign.
   void Elected(Instant now, Offset high_watermark, size_t voters, absl::Duration term) {
     const size_t minority = (voters - 1) / 2;
     const bool again = high_watermark == elected_at_;
@@ -64,7 +62,8 @@ class FutileTerms {
   Instant yields_until_;
 };
 
-// Statistics on this replica's past rounds of pre-votes and votes. They are kept when the role or the epoch changes.
+// Statistics on this replica's past elections. A round is one attempt to collect pre-votes or votes. The statistics
+// survive a change of role or epoch.
 struct PastRounds {
   absl::Duration round_trip;  // how long it took to win the last pre-vote round
   absl::Duration stored_for;  // how long it took to store the last epoch or vote
@@ -82,11 +81,11 @@ class Candidacy {
 
   uint8_t Priority() const;  // the effective priority
   bool MayLead() const;      // whether this replica may become a candidate
-  // Whether this replica is a voter that avoids leading. Such a voter still campaigns as a last resort, because it may
-  // hold the only copy of the last committed record.
+  // Whether this replica is a last resort. Such a voter must still be able to campaign, because it may hold the only
+  // copy of the last committed record.
   bool IsLastResort() const;
-  // Does nothing unless IsLastResort(). Schedules a pre-vote after `timeouts` election timeouts, unless an earlier
-  // pre-vote is already scheduled. Hearing from a leader cancels the pre-vote.
+  // Schedules a pre-vote after `timeouts` election timeouts, unless an earlier pre-vote is already scheduled. This
+  // replica cancels the pre-vote when it hears from a leader. The call does nothing unless IsLastResort() is true.
   void CampaignAtLatest(int timeouts);
   void CancelLastResort() { last_resort_at_ = Instant::Infinite(); }
   Instant last_resort_at() const { return last_resort_at_; }
@@ -102,9 +101,9 @@ class Candidacy {
 
   bool apply_stalled_ = false;
   PastRounds past_rounds_;
-  // The time at which this replica will campaign as a last resort. It applies only in the Unattached and Follower
-  // roles. Becoming a follower doesn't stop the timer, because this replica may know of the leader only from a peer,
-  // and that leader may be dead.
+  // The time at which this replica will campaign as a last resort. The timer applies only in the Unattached and
+  // Follower roles. It keeps running when this replica becomes a follower. The replica may have learned of the leader
+  // only from a peer, and that leader may be dead.
   Instant last_resort_at_ = Instant::Infinite();
 };
 

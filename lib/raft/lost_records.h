@@ -1,33 +1,37 @@
 // Tracks records that a replica has lost, or may have lost, and restricts its vote accordingly.
 //
-// Raft assumes that a voter keeps every record that it has acknowledged. Under that assumption, any majority includes a
-// voter that has a given committed record. But a voter that has lost records could help to elect a candidate that lacks
-// committed records. Until the risk is gone, such a voter therefore refuses any candidate that may lack the lost
-// records.
+// Raft assumes that a voter keeps every record that it has acknowledged. For each committed record, any majority then
+// includes a voter with that record. A voter that has lost records breaks this assumption, and could help to elect a
+// candidate that lacks committed records. Such a voter therefore refuses every candidate that may lack the lost
+// records. The restriction lasts until the risk is gone.
 //
-// There are two cases. In the first, the replica's last batch is corrupt, and the replica knows where its log had ended
-// (RecoveredState::lost_end). Until its log reaches that position again, the replica refuses every candidate whose log
-// ends before that position. The replica itself campaigns only if all other voters grant its pre-vote. A voter with a
-// longer log would refuse, so the grants show that no voter has the batch. Waiting for the batch is then pointless.
-// Grants from a majority aren't enough: a voter in that majority may have lost the same batch, while a voter outside
-// the majority still has it.
+// This file uses three terms:
+// - The lost end is the position where a log ended before it lost records (RecoveredState::lost_end).
+// - A blank replica started with an empty log, and hasn't caught up with a leader yet.
+// - A founding member is a blank replica that has voted for a candidate with an empty log.
 //
-// In the second case, the replica's disk was replaced, and the new disk was formatted with the old identity. The
-// replica doesn't know what it acknowledged before, and can't distinguish itself from a member of a new cluster. So a
-// replica that starts with an empty log votes only for candidates with empty logs. This restriction ends once the
-// replica has caught up to a high watermark in its leader's epoch. The restriction also ends if the replica restarts
-// after fetching some records, because it then starts with a non-empty log.
+// Case 1: the last batch is corrupt. The replica knows its lost end. Until its log reaches the lost end again, the
+// replica follows two rules:
+// - It refuses every candidate whose log ends before the lost end.
+// - It campaigns only if all other voters grant its pre-vote. A voter with a longer log would refuse, so these grants
+//   show that no voter has the batch. A majority of grants isn't enough: one voter in the majority may have lost the
+//   same batch, while a voter outside the majority still has the batch.
 //
-// A replica that has voted for a candidate with an empty log is called a founding member. That vote shows that the
-// replica's disk was in use before the quorum had any records. The replica therefore hasn't lost a record that it
-// acknowledged after that vote. So a founding member may also vote for a candidate that has records, if the candidate's
-// log ends in the epoch of that first vote or in a later epoch.
+// Case 2: the disk was replaced, and the new disk was formatted with the old identity. The replica doesn't know what it
+// acknowledged before. It can't even distinguish itself from a member of a new cluster. So every blank replica votes
+// only for candidates with empty logs. A replica stops being blank once it has caught up to a high watermark in its
+// leader's epoch. It also stops being blank if it restarts with a non-empty log.
 //
-// A restarted replica may have forgotten that it is a founding member, because only the vote of the newest epoch is
-// stored. In a new cluster of two or four voters, its refusal to vote could then block every election. To avoid that, a
-// restarted replica with an empty log notes the log end in each vote request that it receives. Once it knows the log
-// ends of all other voters, it may vote for the voter with the most up-to-date log. That vote is safe, because no other
-// voter has more records.
+// Case 2 has two exceptions. First, a founding member may vote for a candidate that has records. The candidate's log
+// must end in the epoch in which the replica became a founding member, or in a later epoch. This is safe, because the
+// replica's disk was already in use before the quorum had any records. The replica has kept every record that it has
+// acknowledged since then.
+//
+// Second, a blank replica that has restarted may vote for the voter with the most up-to-date log. The replica must
+// first learn the log ends of all other voters from their vote requests. The vote is then safe, because no other voter
+// has more records. This exception is needed because the disk stores only the vote of the newest epoch. After a
+// restart, a replica may therefore have forgotten that it is a founding member. In a new cluster of two or four voters,
+// its refusal to vote could block every election.
 //
 // Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_
@@ -51,25 +55,26 @@ class LostRecords {
   explicit LostRecords(const RecoveredState& recovered);
 
   [[nodiscard]] bool Lacks(const LogPosition& log_end) const { return lost_end_.has_value() && log_end < *lost_end_; }
-  // Whether this replica must refuse the candidate because this replica started with an empty log (the second case
-  // above). Returns false if the candidate's log is empty.
+  // Whether this replica must refuse the candidate because this replica is blank. Returns false if the candidate's log
+  // is empty.
   [[nodiscard]] bool IsBlankBefore(const LogPosition& asker) const;
-  // Whether this replica may have lost records that the candidate lacks. Then it must not vote for that candidate.
+  // Whether this replica may have lost records that the candidate lacks. If so, this replica must refuse its vote.
   [[nodiscard]] bool MayHaveForgotten(const LogPosition& log_end, const LogPosition& asker) const;
 
   // Records the log end from another replica's vote or pre-vote request. Call only while listens_to_askers() is true.
   void Asked(const ReplicaKey& by, const LogPosition& asker, const std::vector<ReplicaKey>& other_voters);
   // Call after this replica has granted its vote in `epoch`.
   void VotedFor(const LogPosition& asker, Epoch epoch);
-  // Whether the granted pre-votes show that no other voter has a longer log. If so, no replica has the lost records.
+  // Returns true if this replica's log has no known loss, or if all voters have granted the pre-vote. If all have
+  // granted it, no voter has the lost records, so the function clears the lost end.
   bool OthersHaveNoMore(const VoteTally& tally, const LogPosition& log_end);
-  // The leader of `epoch` has committed up to `high_watermark`; `log` must be a prefix of the leader's log.
+  // Call when the leader of `epoch` has committed up to `high_watermark`. `log` must be a prefix of the leader's log.
   void Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark);
 
   [[nodiscard]] bool listens_to_askers() const { return blank_ && ran_before_; }
-  // Returns where the log had ended, or nullopt if nothing is known to be lost.
+  // Returns the lost end, or nullopt if no loss is known.
   [[nodiscard]] const std::optional<LogPosition>& lost_end() const { return lost_end_; }
-  // A readable description; empty if nothing is missing.
+  // Describes the restriction on this replica's vote. Returns an empty string if there is nothing to report.
   [[nodiscard]] std::string Describe(const LogPosition& log_end, Epoch epoch) const;
 
  private:

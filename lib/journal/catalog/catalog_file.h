@@ -1,11 +1,17 @@
 // File: journal/catalog/catalog_file.h
 //
-// Reads and writes the catalog file (docs/internals/formats/catalog.md), a checkpoint of every partition's state.
-// Recovery reads the file, and then replays the journal (the shared write-ahead log), starting at `replay_from`. The
-// journal keeps growing while the file is written. Each partition's entry therefore stores the journal position at
-// which that partition's state was copied.
+// Reads and writes the catalog file (docs/internals/formats/catalog.md). The catalog file is a checkpoint of every
+// partition's state. The journal is the write-ahead log that these partitions share. A position is a byte's address in
+// the journal.
 //
-// Calls block, and only one thread at a time may make them.
+// Recovery first reads the catalog file, and then replays the journal. The journal keeps growing while the catalog file
+// is written, so the partitions are copied at different positions. Each partition's entry therefore stores the position
+// at which it was copied.
+//
+// Batches and producer snapshots normally move from the journal into their partition's directory. If that directory is
+// unusable, they must stay in the journal. Their positions are then called pinned.
+//
+// These functions are blocking. Only one thread at a time may call them.
 #ifndef QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_
 #define QUORATE_JOURNAL_CATALOG_CATALOG_FILE_H_
 
@@ -37,15 +43,14 @@ struct WrittenCatalog {
   uint64_t replay_from = 0;
   uint64_t needs_from = 0;  // the catalog needs all journal data at or above this position
   uint64_t bytes = 0;
-  // The sorted journal positions of batches and snapshots that can't be moved out of the journal, because their
-  // partition's directory is unusable. The journal segments that contain these positions are kept, even if they lie
-  // below WrittenCatalog::needs_from. The file doesn't store this list. Instead, CatalogHeader::needs_from is lowered
-  // to the first pinned position.
+  // The pinned positions, in ascending order. The journal keeps every segment file that contains one, even below
+  // WrittenCatalog::needs_from. The catalog file doesn't store this list. Instead, WriteCatalog lowers
+  // CatalogHeader::needs_from so that no pinned position lies below it.
   std::vector<uint64_t> pinned = {};
 };
 
-// Writes the catalog durably to a new file in `directory`. After the last entry, calls `durable_end` to get the
-// header's `complete_to`.
+// Writes the catalog durably to a new file in `directory`. After writing the last entry, the function calls
+// `durable_end` and stores the result in CatalogHeader::complete_to.
 absl::StatusOr<WrittenCatalog> WriteCatalog(FileSystem* files, const std::string& directory, DirectoryId id,
                                             SharedCatalog* catalog, absl::FunctionRef<uint64_t()> durable_end);
 

@@ -1,9 +1,16 @@
 // File: journal/wal/frame_codec.h
 //
-// The format of the journal's segments: a header block, then groups of frames (docs/internals/formats/journal.md). A
-// frame carries its journal position, which is never reused, and its checksum covers the directory's id. Recovery can
-// therefore reject two kinds of stray frame (F-D06): old frames in a reused segment file, and frames that the disk
-// wrote to the wrong place.
+// Defines the on-disk format of the journal (docs/internals/formats/journal.md). The journal is the write-ahead log
+// that all partitions of a data directory share. This file uses these terms:
+// - A position is a byte's address in the journal. Positions are never reused.
+// - A segment is one file of the journal. It begins with a header block. Segment files are reused.
+// - A frame is one journal entry. It has a header and a body.
+// - A group is a set of frames that are written and synced together.
+// - A sync marker follows a group, and records that the group is durable.
+// - A batch's head is its first 21 bytes. The batch's own CRC doesn't cover the head.
+//
+// Each frame stores its position, and its checksum covers the directory's id. Recovery can therefore reject two kinds
+// of stray frame (F-D06): old frames in a reused segment file, and frames that the disk wrote to the wrong place.
 //
 // The functions keep no state and the types only hold data, so any thread may use them.
 #ifndef QUORATE_JOURNAL_WAL_FRAME_CODEC_H_
@@ -23,8 +30,7 @@
 
 namespace quorate::journal {
 
-// A group is the set of frames that are written and synced together. Each group begins at a multiple of this size, so
-// that a block with durable data is never written again.
+// Each group begins at a multiple of this size, so that a block with durable data is never written again.
 inline constexpr uint64_t kBlockBytes = 4096;
 inline constexpr uint64_t kFrameAlignment = 8;
 inline constexpr uint32_t kFrameMagic = 0x32465251;  // "QRF2"
@@ -38,12 +44,13 @@ struct SegmentHeader {
   // Recovery ignores the frames between `cancels_from` and `position`, which lie in earlier segments. A crash left
   // those frames behind. An earlier recovery has already copied the intact ones into a new segment.
   uint64_t cancels_from = 0;
-  // If set, the writer has kept at least one spare block in the file after the last group, unless the segment is full.
-  // If that block is missing, recovery knows that the file was truncated. Release 0.2 doesn't write that extra block.
+  // If true, the writer keeps at least one spare block after the last group, unless the segment is full. A missing
+  // spare block then tells recovery that the file was truncated. Release 0.2 doesn't write the spare block.
   bool has_trailing_block = false;
 };
 std::string EncodeSegmentHeader(DirectoryId directory, const SegmentHeader& header);
-// Returns nullopt unless `block` is the header of a segment of this directory that begins at `position`.
+// Parses the segment header in `block`. Returns nullopt if the header is invalid, or if it doesn't match `directory`
+// and `position`.
 std::optional<SegmentHeader> ParseSegmentHeader(absl::string_view block, DirectoryId directory, uint64_t position);
 
 enum class FrameKind : uint32_t {
@@ -51,7 +58,7 @@ enum class FrameKind : uint32_t {
   kChange = 2,            // a change to a partition, such as a truncation (change.h)
   kProducerSnapshot = 3,  // i64 offset, then the producer snapshot
   kWatermarks = 4,        // high watermarks of any partitions; an empty list only records synced_through
-  kExtent = 5,            // batches that were written directly to a segment (extent.h)
+  kExtent = 5,            // batches that were written directly to a partition's own file (extent.h)
 };
 
 struct FrameHeader {
@@ -62,7 +69,7 @@ struct FrameHeader {
   PartitionKey key;
   FrameKind kind = FrameKind::kWatermarks;
   Offset high_watermark;
-  uint32_t group_offset = 0;  // distance from the group's first byte; reveals a missing frame
+  uint32_t group_offset = 0;  // distance from the group's first byte; lets recovery detect a missing frame
 
   [[nodiscard]] uint64_t end() const { return RoundUp(position + kBytes + body_bytes, kFrameAlignment); }
 };
@@ -70,24 +77,25 @@ struct FrameHeader {
 class FrameCodec {
  public:
   explicit FrameCodec(DirectoryId directory);
-  // Writes FrameHeader::kBytes bytes. `covered` lists the parts of the body that have no checksum of their own.
+  // Writes the header to `out`, which must have FrameHeader::kBytes bytes. `covered` lists the parts of the body that
+  // the frame's checksum covers: the batch heads for kBatches, and the whole body for any other kind.
   void Encode(const FrameHeader& header, absl::Span<const absl::string_view> covered, char* out) const;
-  // Returns the frame header at the start of `bytes`, if it was written for `position`. The checksum isn't verified,
-  // because that needs the body.
+  // Returns the frame header at the start of `bytes`, if that header was written for `position`. Peek doesn't verify
+  // the checksum, because the checksum depends on the body.
   [[nodiscard]] static std::optional<FrameHeader> Peek(absl::string_view bytes, uint64_t position);
-  // Works like Peek, but also accepts a frame of an unknown kind. To make IsValid compute the checksum over the whole
-  // body, PeekAnyKind always sets the returned header's kind to kChange.
+  // Works like Peek, but also accepts a frame of an unknown kind. The returned header always has the kind kChange, so
+  // that IsValid computes the checksum over the whole body.
   [[nodiscard]] static std::optional<FrameHeader> PeekAnyKind(absl::string_view bytes, uint64_t position);
-  // Whether the checksum is right. `frame` has header and body.
+  // Whether the checksum is right. `frame` must contain both the header and the body.
   [[nodiscard]] bool IsValid(const FrameHeader& header, absl::string_view frame) const {
     return Syndrome(header, frame) == 0;
   }
-  // The stored checksum XOR the computed one.
+  // Returns the XOR of the stored checksum and the computed checksum.
   [[nodiscard]] uint32_t Syndrome(const FrameHeader& header, absl::string_view frame) const;
 
-  // Writes a sync marker of kSyncMarkerBytes bytes, which records that a group is durable. Once the group's sync has
-  // returned, the marker is written after the group's end. The next group overwrites the marker. The marker itself is
-  // never synced, so it survives a killed process, but usually not a power loss.
+  // Writes a sync marker of kSyncMarkerBytes bytes to `out`. The journal puts the marker after a group once the group's
+  // sync has returned. The next group overwrites the marker. The marker itself is never synced. It therefore survives a
+  // killed process, but usually not a power loss.
   void EncodeSyncMarker(uint64_t position, uint64_t durable_end, char* out) const;
   // Returns the `durable_end` of the sync marker at the start of `bytes`, if that marker was written for `position`.
   [[nodiscard]] std::optional<uint64_t> ParseSyncMarker(absl::string_view bytes, uint64_t position) const;
@@ -96,24 +104,24 @@ class FrameCodec {
   uint32_t seed_;  // CRC of the directory id
 };
 
-// Appends the first 21 bytes of each batch to `heads`. These are the bytes that the batch's own CRC doesn't cover.
-// Stops at an incomplete batch.
+// Appends the head of each batch to `heads`. Stops at an incomplete batch.
 void AddBatchHeads(absl::string_view batches, std::vector<absl::string_view>* heads);
 
-// The functions below correct one damaged byte. A frame's checksum covers its header and the first 21 bytes of each
-// batch. So if the checksum is wrong, the header may be damaged, and may name the wrong partition.
+// The functions below handle one damaged byte. A frame with a wrong checksum can't be used uncorrected: the damage may
+// be in its header, so the frame may name the wrong partition.
 
 // Returns the header at the start of `bytes`, with its magic and position corrected. Returns nullopt if more than one
 // byte of these two fields is wrong. The caller must still verify the checksum, because the bytes may be an old frame
 // in a reused segment file.
 std::optional<std::string> CorrectMagicAndPosition(absl::string_view bytes, uint64_t position);
 
-// Returns the frame as it was written, if exactly one damaged byte explains its wrong checksum. That byte may be in the
-// frame's header or in a batch's leading bytes. In a frame without batches, one flipped bit in the body is corrected
-// too, if the body is short. `frame` has header and body.
+// Returns the frame as it was written, if exactly one damaged byte explains the wrong checksum. That byte may be in the
+// frame's header or in a batch's head. If the body is short and holds no batches, the function can also correct one
+// flipped bit in the body. `frame` must contain both the header and the body.
 std::optional<std::string> CorrectFrame(const FrameCodec& codec, const FrameHeader& header, absl::string_view frame);
 
-// Returns the frame as it was written, if one byte of its length or its kind is damaged. `rest` begins with the frame.
+// Returns the frame as it was written, if one byte of its length field or kind field is damaged. The frame must be at
+// the start of `rest`.
 std::optional<std::string> CorrectLengthOrKind(const FrameCodec& codec, uint64_t position, absl::string_view rest);
 
 // Whether `frame` is intact except for one byte of its header. The frame must be of kind kBatches.
