@@ -1,3 +1,19 @@
+// FreeSpace decides whether the disk has space for more records. Each record is written twice. It first goes to the
+// journal, the write-ahead log that partitions share. Later it is copied to its partition's segment. Until that copy
+// exists, the record is unsettled.
+//
+// The reserve (reserve_bytes) is disk space that is normally kept free. A partition is privileged if AllowReserve was
+// called for it. A privileged partition may use most of the reserve. The last reserve is the part that even a
+// privileged partition can't use for new batches. A batch is new if it has no offsets yet. A follower's batches, for
+// example, already have offsets.
+//
+// As the free space shrinks, writes stop in this order:
+// 1. Below the reserve, ordinary partitions refuse new batches.
+// 2. Below half of the reserve, ordinary partitions refuse all batches.
+// 3. Below the last reserve, privileged partitions refuse new batches.
+// 4. Below three quarters of the last reserve, privileged partitions refuse all batches.
+// 5. Below half of the last reserve, compaction stops.
+// The remaining space is for the metadata log, for deletions, and for the catalog (the manifest of all partitions).
 #include "journal/free_space.h"
 
 #include <algorithm>
@@ -16,20 +32,13 @@ constexpr uint64_t kMetadataBytes = 1u << 20;  // the file system's own overhead
 constexpr uint64_t kCopies = 2;                // a record is written to the journal and to its segment
 constexpr uint64_t kLastReserveBytesMax = 32u << 20;
 
-// The reserve (reserve_bytes) is disk space that is kept free. AllowReserve lets chosen partitions use most of it.
-// LastReserve is the part of the reserve that even those partitions can't use for new batches.
-//
-// As the disk fills, writes stop in this order. The left column is the free space at which they stop.
-//   the reserve        new batches
-//   half the reserve   batches that already have offsets, such as a follower's
-//   LastReserve        new batches of the partitions that may use the reserve
-//   3/4 LastReserve    the same partitions' batches that already have offsets
-//   1/2 LastReserve    compaction; the rest stays for the metadata log, the catalog files and deletions
+// Returns the size of the last reserve.
 uint64_t LastReserve(const JournalOptions& options) {
   return std::min(options.reserve_bytes / 4, kLastReserveBytesMax);
 }
 
-// After a shortage, records are accepted again at this much free space. The margin keeps the state from flapping.
+// Returns the free space that is needed to accept records again after a shortage. The value is higher than the reserve,
+// so that the state doesn't flap.
 uint64_t ResumeBytes(uint64_t reserve_bytes) { return reserve_bytes + reserve_bytes / 8; }
 
 }  // namespace
@@ -59,8 +68,8 @@ FreeSpace::State FreeSpace::Check() {
   Refresh();
   RelockableLock lock(mutex_);
   const uint64_t wanted = state_ == State::kEnough ? options_.reserve_bytes : ResumeBytes(options_.reserve_bytes);
-  // enough_below_ must not be set too high, because the fast path above skips this check while taken_ is below it.
-  // So read taken_ before calling Expected. A concurrent Take can then only make enough_below_ lower.
+  // Read taken_ before calling Expected, so that a concurrent Take can only lower enough_below_. A value that is too
+  // high would be unsafe, because Check returns kEnough early while taken_ is below enough_below_.
   const uint64_t taken = taken_;
   const uint64_t expected = Expected();
   const State state = free_ < expected + options_.reserve_bytes / 2 ? State::kNone

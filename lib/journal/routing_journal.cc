@@ -1,3 +1,11 @@
+// RoutingJournal spreads a broker's partitions over several data directories. Each directory has its own journal, which
+// is the write-ahead log for the partitions in that directory. A route maps a partition to its journal.
+//
+// A directory is unavailable if it couldn't be opened at startup. The partitions in such a directory are absent. The
+// placement file records which directory holds each partition, so the node can tell which partitions are absent.
+//
+// A stray is a partition that is still on disk, but isn't assigned to this broker any more. Setting a stray aside
+// removes it from its journal, but keeps its records on disk.
 #include "journal/routing_journal.h"
 
 #include <algorithm>
@@ -84,9 +92,9 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
       return opened.status();
     }
   }
-  // Release 0.2 finds the records only if they are all in one directory. So while a downgrade to that release is still
-  // possible, all new partitions go to the first directory. Move the directories that hold partitions to the front, so
-  // that new partitions join the existing ones.
+  // Move the directories that hold partitions to the front, so that new partitions join the existing ones. This matters
+  // while a downgrade to release 0.2 is possible. That release finds the records only if they are all in one directory,
+  // so all new partitions go to the first directory.
   std::stable_partition(routing->journals_.begin(), routing->journals_.end(),
                         [](const auto& journal) { return !journal->Partitions().empty(); });
   if (absl::Status status = routing->FindRoutes(); !status.ok()) return status;
@@ -109,7 +117,7 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
   return routing;
 }
 
-// One journal's callback may call another journal. Close all journals before destroying any of them.
+// Closes all journals before destroying any of them, because a callback from one journal may call another journal.
 RoutingJournal::~RoutingJournal() {
   if (placement_ != nullptr) placement_->Close();
   for (const auto& journal : journals_) journal->Close();
@@ -137,8 +145,8 @@ absl::Status RoutingJournal::FindRoutes() {
                                        journals_[i]->path(), ": take the outdated directory out of log.dirs"));
     }
   }
-  // Remove empty duplicates. The placement file records which directory holds each log. If the node crashes before that
-  // file lists a new log, a later start may create the log again in another directory.
+  // Remove an empty log if another directory has the same partition. A crash can cause such a duplicate. If the node
+  // crashes before the placement file lists a new log, a later start may create the log again in another directory.
   for (const auto& [key, index] : unused) {
     if (routes_.emplace(key, index).second) continue;
     --counts_[index];
@@ -155,8 +163,8 @@ absl::Status RoutingJournal::FindAbsent(const std::optional<Placement>& stored) 
     const auto listed = stored->directories.find(directory.path);
     if (listed == stored->directories.end()) return directory.cause;
     directory.id = listed->second;
-    // If a directory with this id is open under another path, the mount points have changed. The placement file then
-    // can't tell which disk is missing.
+    // Fail if a directory with this id is open under another path. The mount points have then changed, so the placement
+    // file can't tell which disk is missing.
     if (std::ranges::any_of(ids_, [&](const auto& open) { return open.second == directory.id; }))
       return directory.cause;
     for (const auto& [key, partition] : stored->partitions) {
@@ -191,8 +199,8 @@ absl::Status RoutingJournal::CheckPresent(const PartitionKey& key) const {
   return absent == absent_.end() ? absl::OkStatus() : unavailable_[absent->second.directory].cause;
 }
 
-// Fails a call with `error`. `done` must not run before that call has returned, so this function queues a Flush and
-// runs `done` from the Flush's callback.
+// Fails a call with `error`. The callback `done` must not run before the call has returned. So this function queues a
+// Flush, and runs `done` when the Flush completes.
 void RoutingJournal::Refuse(absl::Status error, Done done) {
   Of(PartitionKey())->Flush([error = std::move(error), done = std::move(done)](const absl::Status& /*status*/) mutable {
     std::move(done)(std::move(error));
@@ -270,8 +278,8 @@ void RoutingJournal::Create(PartitionKey key, std::string topic, Done done) {
   });
 }
 
-// Forgets the partition's directory only once the removal is durable. Otherwise the partition could be recreated
-// elsewhere, and a crash could leave it in two directories.
+// Erases the partition's route, but only if the partition's removal is durable. If the route were erased earlier, the
+// partition could be recreated in another directory. A crash could then leave the partition in both directories.
 void RoutingJournal::ForgetIfRemoved(const PartitionKey& key) {
   const MutexLock lock(mutex_);
   const auto route = routes_.find(key);
@@ -329,8 +337,9 @@ std::vector<DirectoryState> RoutingJournal::Directories() const {
   return all;
 }
 
-// Returns the lowest epoch, or nullopt if any directory has none. A directory without an epoch may be new or may have
-// lost its partitions. A directory with an older epoch may be an outdated copy.
+// Returns the lowest broker epoch of all directories, because a directory with an older epoch may be an outdated copy.
+// Returns nullopt if a directory is unavailable or has no epoch. A directory without an epoch may be new, or may have
+// lost its partitions.
 std::optional<int64_t> RoutingJournal::LastBrokerEpoch() const {
   if (!unavailable_.empty()) return std::nullopt;
   std::optional<int64_t> oldest = INT64_MAX;

@@ -1,3 +1,17 @@
+// The accept loop accepts a port's connections, and hands each connection to the handler of its protocol. The loop
+// identifies ("sniffs") the protocol from the client's first bytes. A connection is pending until the loop hands it
+// over or closes it.
+//
+// Each pending connection holds a slot, which means that it counts against one of three limits:
+// * On a port without Kafka, the connection counts against the port's own limit. ConnectionRegistry keeps that count.
+// * On a port with Kafka, the connection counts against the limit on Kafka clients.
+// * If the limit on Kafka clients is reached, the connection gets one of a few overflow slots. These slots let other
+//   nodes and quorate's tools still connect.
+//
+// The loop refuses a connection if the port doesn't serve the client's protocol. After sending a refusal, the loop
+// drains the connection: it discards all input for a short time, or until the client disconnects.
+//
+// The loop also keeps one spare file descriptor, called the reserve, for the case that descriptors run out.
 #include "net/accept_loop.h"
 
 #include <fcntl.h>
@@ -26,16 +40,15 @@
 namespace quorate::net {
 namespace {
 
-// A client gets one of these refusals if the port doesn't serve its protocol. Each refusal is in the client's own
-// protocol, so that the user sees the reason instead of a broken connection. The HTTP response has no Content-Length,
-// because closing the connection ends its body.
+// The refusal for an HTTP/1 client. It is a valid HTTP response, so that the user sees the reason instead of a broken
+// connection. It needs no Content-Length, because the body ends when the connection closes.
 constexpr absl::string_view kHttp1Refusal =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
     "This is the gRPC port of a quorate node; it doesn't speak HTTP/1. Use the quorate command-line tools, a gRPC "
     "client or, where the node is a broker, a Kafka client.\n";
 
-// The fatal TLS alert handshake_failure (RFC 8446, section 6). Kafka's clients report this alert at once. If the loop
-// only closed the connection, the clients would keep retrying.
+// The refusal for a TLS mismatch is the fatal alert handshake_failure (RFC 8446, section 6). Kafka's clients report
+// this alert at once. Without the alert, they would keep retrying.
 constexpr absl::string_view kTlsRefusal("\x15\x03\x01\x00\x02\x02\x28", 7);
 
 constexpr int kAcceptsPerRound = 64;
@@ -43,19 +56,18 @@ constexpr absl::Duration kAcceptBackoffMin = absl::Milliseconds(10);
 constexpr absl::Duration kAcceptBackoffMax = absl::Seconds(1);
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr absl::Duration kDrainTimeout = absl::Seconds(1);
-// When Kafka clients have reached their connection limit, the loop still accepts a few extra connections, so that other
-// nodes and quorate's tools can connect. An extra connection has only this long to send its first bytes. Nodes and
-// tools send those bytes at once.
+// A connection in an overflow slot has only this long to send its first bytes. That is enough for nodes and quorate's
+// tools, which send their first bytes at once.
 constexpr absl::Duration kOverflowTimeout = absl::Seconds(2);
 constexpr size_t kDrainBytesMax = 64u << 10;
-// The log shows this many bytes of an unknown protocol.
+// When the loop refuses a protocol, it logs at most this many of the first bytes.
 constexpr size_t kShownBytesMax = 12;
 
 bool IsScarcity(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS; }
 
-// Returns true if a client that sent plaintext to a TLS port would understand a TLS alert in response. Only quorate's
-// nodes and admin clients understand the alert. Kafka's client would read the alert as a huge frame length, and run out
-// of memory.
+// Decides whether a TLS port may send a TLS alert to a plaintext client. Only quorate's nodes and admin clients
+// understand the alert. Kafka's client would mistake the alert for the length of a huge response, and run out of
+// memory.
 bool UnderstandsTlsAlert(absl::string_view first_bytes) {
   constexpr absl::string_view kSniffedAdminClientId = "quorate-ad";
   const WireProtocol protocol = Sniff(first_bytes);
@@ -160,7 +172,7 @@ void AcceptLoop::PollOnce() {
   std::vector<pollfd> set;
   set.reserve(pending_.size() + 2);
   set.push_back({wakeup_.read, POLLIN, 0});
-  // While descriptors are scarce the listening socket isn't polled, or the loop would spin.
+  // Don't poll the listening socket during the backoff after a failed accept. Otherwise the loop would spin.
   set.push_back({listening_ && now >= accept_again_ ? listen_fd_ : -1, POLLIN, 0});
   for (const Pending& pending : pending_) {
     set.push_back({pending.fd, static_cast<int16_t>(pending.wants_write ? POLLOUT : POLLIN), 0});
@@ -169,7 +181,7 @@ void AcceptLoop::PollOnce() {
   const int timeout_ms =
       static_cast<int>(absl::ToInt64Milliseconds(absl::Ceil(PollTimeout(now), absl::Milliseconds(1))));
   if (::poll(set.data(), set.size(), timeout_ms) < 0 && errno != EINTR) {
-    // Only ENOMEM can cause this, so wait briefly and retry.
+    // Wait briefly and retry, because poll can fail here only with ENOMEM.
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
     return;
   }
@@ -237,8 +249,8 @@ bool AcceptLoop::TakeSlot(Pending* pending) {
     if (!Register(*pending)) return false;
   } else if (const std::optional<absl::Duration> idle_max = options_.kafka->AdmitSilent(pending->host)) {
     pending->slot = Slot::kClient;
-    // Allow at least 100 ms, even with connections.max.idle.ms=0: the connection may come from a quorum member whose
-    // first bytes are still in transit.
+    // Wait at least 100 ms for the first bytes, even with connections.max.idle.ms=0. The connection may come from a
+    // quorum member, and its bytes may still be in transit.
     timeout = std::max(*idle_max, absl::Milliseconds(100));
   } else {
     pending->slot = Slot::kOverflow;
@@ -277,8 +289,8 @@ void AcceptLoop::ReleaseSlot(Pending* pending) {
   }
 }
 
-// Drops the oldest of the connections that exceed the client limit. If the loop dropped the newest connection instead,
-// idle connections could fill all the slots, and another node could never connect.
+// Frees the overflow slot of the oldest connection. If the loop dropped the newest connection instead, idle connections
+// could hold all overflow slots, and another node could never connect.
 void AcceptLoop::DropOldestOverflow() {
   const auto oldest = std::find_if(pending_.begin(), pending_.end(),
                                    [](const Pending& pending) { return pending.slot == Slot::kOverflow; });
@@ -292,9 +304,9 @@ void AcceptLoop::DropOldestOverflow() {
   pending_.erase(oldest);
 }
 
-// Handles a shortage of descriptors. The loop closes its spare descriptor. With the freed descriptor, it accepts one
-// queued connection and closes that connection at once. The client thus fails now instead of timing out. Then the loop
-// backs off before it accepts again.
+// Handles a shortage of descriptors or memory: the loop backs off before it accepts again. If descriptors have run out,
+// the loop first rejects one queued connection, so that this client fails at once instead of timing out. Rejecting a
+// connection needs a free descriptor, so the loop briefly closes its reserve.
 void AcceptLoop::OnAcceptFailure(int error) {
   ++accept_failures_;
   if ((error == EMFILE || error == ENFILE) && reserve_fd_ >= 0) {
@@ -361,8 +373,8 @@ bool AcceptLoop::FailHandshake(Pending* pending, const absl::Status& why) {
   // A client such as a health check may complete the handshake and then disconnect. That isn't a failed handshake.
   if (pending->secured && absl::IsUnavailable(why)) return GiveUp(pending);
   ++failed_handshakes_;
-  // Log lines with the same error text are throttled together. Remove the quoted certificate subject from that text.
-  // Otherwise a client could flood the log by varying its subject.
+  // Remove the quoted certificate subject from the error text, and use the rest as the key for log throttling. If the
+  // key included the subject, a client could flood the log by varying its subject.
   const absl::string_view text = why.message();
   const size_t quote = text.find(" '");
   Log(quote == absl::string_view::npos ? std::string(text)
@@ -426,7 +438,7 @@ bool AcceptLoop::HandOverKafka(Pending* pending) {
 
 bool AcceptLoop::Refuse(Pending* pending, absl::string_view why, absl::string_view response) {
   ++refused_protocol_;
-  // Bytes that came encrypted stay out of the log.
+  // Don't log bytes that arrived encrypted.
   const std::string shown = absl::CHexEscape(pending->bytes.substr(0, pending->secured ? 0 : kShownBytesMax));
   Log(why, absl::StrCat("event=connection_refused port=", port_, " peer=", pending->peer, " reason=", why,
                         " first_bytes=\"", shown, "\""));
@@ -503,7 +515,7 @@ bool ConnectionRegistry::HasRoom(const std::string& address) {
 }
 
 void ConnectionRegistry::Add(int fd, const std::string& address) {
-  // The number may have belonged to a connection that ended since the last sweep.
+  // Remove any stale entry for `fd`. The kernel may have reused the descriptor of a closed connection.
   Remove(fd);
   struct stat info {};
   if (::fstat(fd, &info) != 0) return;

@@ -1,3 +1,12 @@
+// Fetchers sends the Fetch requests of this broker's follower replicas. All replicas with the same leader share one
+// fetch session. The leader parks a request until it has data. Within a session, a new request supersedes the parked
+// request.
+//
+// The replicas store the fetched records in the journal, which is the write-ahead log that partitions share. A replica
+// can be in three special states:
+// * A lost replica has a fetch offset that is out of range. It must look up the leader's log start and end offsets.
+// * A replica under repair fetches the damaged ranges of its own log again.
+// * A throttled replica needs the throttle's permission for each fetch. That permission is called a turn.
 #include "broker/replication/fetchers.h"
 
 #include <algorithm>
@@ -34,21 +43,19 @@ using partition::Replica;
 // two, and 64 times as long with three.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
-// When a new request supersedes the previous request, the leader discards the records that it has read for the previous
-// request. A follower that is catching up could thus make the leader read the same backlog over and over. To prevent
-// that, the follower delays its new request. Each partition in an in-flight request adds this duration to the minimum
-// delay.
+// Each partition in an in-flight request adds this duration to the minimum delay before the next request. The delay
+// protects the leader while a follower is catching up. The leader discards the records that it has read for a
+// superseded request. Without the delay, it could read the same backlog over and over.
 constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
-// The request after a failure lists every partition, and is costly to build. So each partition adds this duration to
-// the minimum backoff. Retries to a dead leader then use little CPU time.
+// Each partition of a session adds this duration to the minimum backoff after a failed request. A retry lists every
+// partition, so it is costly to build. The longer backoff limits the CPU time that a follower spends on a dead leader.
 constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
 
-// A throttled follower needs the throttle's permission, called a turn, for each fetch. The size of a fetch isn't known
-// in advance. So the throttle charges a deposit when it grants a turn. The deposit is the number of bytes that the rate
-// allows within kTurnDeposit. Without the deposit, all waiting followers would get a turn before the first response is
-// counted.
+// The throttle charges a deposit when it grants a turn, because the size of the response isn't known yet. The deposit
+// is the number of bytes that the throttled rate allows in this duration. Without a deposit, all waiting followers
+// would get a turn before the first response arrives.
 constexpr absl::Duration kTurnDeposit = absl::Milliseconds(10);
 
 int64_t DepositOf(int64_t rate, const ReplicasOptions& options) {
@@ -70,9 +77,8 @@ bool HasBytes(const wire::Records& records) {
   return std::any_of(records.begin(), records.end(), [](const BufferSlice& slice) { return slice.size() > 0; });
 }
 
-// The batches that a leader has sent for one partition. For each batch, the struct holds the header fields that the
-// replica needs, and the bytes to store. The bytes stay in the response's frame.
-
+// The batches that a leader has sent for one partition. `infos` holds the header fields that the replica needs. `bytes`
+// points into the response's buffer, so the batches aren't copied.
 struct FetchedBatches {
   std::vector<partition::BatchInfo> infos;
   std::vector<BufferSlice> bytes;  // one slice for each entry of `infos`
@@ -97,8 +103,8 @@ bool HasOffsets(const wire::BatchHeader& header) {
   return header.base_offset >= 0 && header.base_offset <= kOffsetMax && header.last_offset_delta >= 0;
 }
 
-// Drops a partial batch at the end, which a Kafka leader sends when it reaches the response's byte limit (K-F2).
-// `records` must be in memory.
+// Splits `records` into batches, and checks each batch. `records` must be in memory. An incomplete last batch is
+// dropped. A Kafka leader sends such a batch when the response reaches its byte limit (K-F2).
 FetchedBatches ReadFetched(const wire::Records& records) {
   FetchedBatches out;
   for (const BufferSlice& slice : records) {
@@ -135,11 +141,11 @@ std::vector<BufferSlice> FetchedBatches::First(size_t count) const {
   return out;
 }
 
-// Looks up a leader's log start and log end offsets. A follower needs them when its fetch offset is out of range
-// (K-R32). One lookup serves all partitions that are out of range at the same moment. It requests the log end offsets
-// first, then the log start offsets. Then each replica gets its result, or backs off.
+// Looks up a leader's log start and log end offsets for replicas whose fetch offset is out of range (K-R32). One lookup
+// serves all replicas that are waiting when it begins. It requests the log end offsets first, and then the log start
+// offsets. Each replica gets its two offsets, or backs off if the lookup has failed.
 //
-// Each object makes one lookup. The channel's callbacks keep it alive.
+// Each object makes one lookup. The channel's callbacks keep the object alive.
 class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup> {
  public:
   struct Entry {
@@ -238,7 +244,8 @@ void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
     if (epoch == kNoBrokerEpoch) return;
     const bool is_new = std::exchange(epoch_, epoch) != epoch;
     for (const auto& [id, leader] : leaders_) {
-      // Resend all positions: the leader adds a follower to the ISR only after a fetch with its current broker epoch.
+      // Resend all fetch positions after the broker epoch has changed. The leader adds a follower to the ISR only after
+      // a fetch that carries the follower's current broker epoch.
       if (is_new) leader->session.NameAllAgain();
       leaders.push_back(id);
     }
@@ -247,7 +254,7 @@ void Fetchers::SetBrokerEpoch(BrokerEpoch epoch) {
 }
 
 void Fetchers::Stop() {
-  // Destroyed last, so that the partitions are released after unlocking.
+  // `followers` is declared before the lock, so that the partitions are released after the mutex is unlocked.
   absl::btree_map<PartitionId, Follower> followers;
   const MutexLock lock(mutex_);
   stopped_ = true;
@@ -289,8 +296,8 @@ void Fetchers::OnChange(const std::shared_ptr<Partition>& partition, const Repli
   }
   if (is_lost) RequestOffsets(leader);
   SendDue(leader);
-  // A request to a leader is held back while any local replica is writing records from that leader. If this replica has
-  // changed leaders, the request to `former_leader` may therefore have become due.
+  // If the replica has changed leaders, check whether a request to the former leader is due. Fetchers sends no request
+  // to a leader while a replica is writing that leader's records. This replica may have been the last such writer.
   if (former_leader != leader && former_leader != kNoNode) SendDue(former_leader);
 }
 
@@ -308,14 +315,14 @@ void Fetchers::SetWriting(Follower& follower, bool writing) {
   follower.writing = writing;
   int& count = LeaderOf(follower.leader).writing;
   count += writing ? 1 : -1;
-  // The count must be exact, because requests to the leader are held back while it is positive.
+  // The count must be exact, because Fetchers sends no request to the leader while the count is positive.
   QUORATE_INVARIANT(count >= 0, "leader=", follower.leader.value(), " writing=", count);
 }
 
 void Fetchers::Update(Follower& follower, const PartitionId& id, const Replica& replica) {
   const Instant now = context_->clock->Now();
-  // Don't fetch for a replica in an offline directory. If the partition is idle, the replica is still at the leader's
-  // log end offset. A fetch would then bring the unusable replica back into the ISR.
+  // Don't fetch for a replica that has left the ISR and whose directory is offline. On an idle partition, that replica
+  // is still at the leader's log end offset. A fetch would therefore bring the unusable replica back into the ISR.
   const bool is_offline =
       !replica.assignment().InIsr(context_->options.self) && context_->journal->IsOffline(follower.partition->key());
   const std::optional<Position> next = is_offline ? std::nullopt : replica.NextFetch(now);
@@ -362,8 +369,8 @@ void Fetchers::ResumeAt(Instant when, const std::shared_ptr<Partition>& partitio
 // ---- The throttle ----
 
 bool Fetchers::AwaitsTurn(Follower& follower, const PartitionId& id, const Replica& replica) {
-  // Don't throttle a follower that is about to join the ISR. The high watermark waits for that follower, so throttling
-  // it would delay the producers.
+  // Don't throttle a follower that is in the ISR or about to join it. The high watermark waits for such a follower, so
+  // throttling would delay the producers.
   const bool is_in_sync = replica.assignment().InIsr(context_->options.self) ||
                           (follower.leader_watermark != kNoOffset && replica.end() >= follower.leader_watermark);
   if (is_in_sync || follower.partition->follower_rate() == partition::kUnthrottled) {
@@ -441,9 +448,9 @@ void Fetchers::SendDue(NodeId id) {
       if (!context_->journal->HasQueueSpace()) return WaitForSpace();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
       FetchSessionClient::Limits limits = LimitsOf(context_->options);
-      // Without a session, a new request can't supersede a request that is waiting for data at the leader. A replica
-      // that repairs its log needs many fetches, and each fetch is delayed until the waiting request returns. So use a
-      // short wait time during a repair.
+      // Shorten the wait at the leader if a replica is under repair and no session is open. A repair needs many
+      // fetches. Without a session, a new request can't supersede the parked request, so each fetch would have to wait
+      // for the parked request to return.
       const auto repairs = [id](const auto& entry) { return entry.second.leader == id && entry.second.repairs; };
       if (!leader.session.is_open() && std::any_of(followers_.begin(), followers_.end(), repairs)) {
         limits.wait_ms = std::min(limits.wait_ms, kRepairWaitMs);
@@ -572,9 +579,9 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      // If the replica rejects records or refuses to truncate, its fetch offset stays the same, and the leader sends
-      // the same response again. The follower must back off in that case, just as after an error. So `errors` counts
-      // every consecutive non-empty response for the same fetch offset, even if the response has no error code.
+      // `errors` determines the backoff. It counts consecutive non-empty responses for the same fetch offset, even
+      // those without an error code. Such responses repeat when the replica rejects the records or refuses to truncate.
+      // The follower must then back off, just as after an error.
       const bool is_quiet =
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;

@@ -1,3 +1,12 @@
+// A compaction pass keeps the newest record of each key. It reads a partition's segments in three phases:
+// * The survey phase finds out how each transaction ended, and which batch is each producer's last.
+// * The keys phase collects the newest offset of each key.
+// * The copy phase writes the retained records to new segments. Each new segment replaces a group, which is one or more
+//   adjacent old segments.
+//
+// A marker is the control batch that commits or aborts a transaction. A delete horizon is the time after which a pass
+// may drop a tombstone or a marker. A partial pass begins after a damaged range of offsets, and skips all older
+// segments.
 #include "journal/compaction/compaction_pass.h"
 
 #include <algorithm>
@@ -95,7 +104,7 @@ bool KeyMap::IsNewest(absl::string_view key, int64_t offset) const {
 namespace {
 
 constexpr uint64_t kCompactionStepBytes = 1u << 20;
-constexpr uint64_t kGroupSpaceMin = 64u << 10;  // disk space reserved up front; the rest is reserved batch by batch
+constexpr uint64_t kGroupSpaceMin = 64u << 10;  // a group reserves up to this much disk space before it is copied
 
 }  // namespace
 
@@ -176,9 +185,9 @@ void CompactionPass::EndPhase() {
     while (next_segment_ < job_.log.size() && EndOf(next_segment_) <= job_.cleaned_to) ++next_segment_;
     return;
   }
-  // Skip the copy phase if no keys were collected. Keys are collected from `cleaned_to` up to `keys_end_`. If damage or
-  // retention has left the first segment above `cleaned_to`, they are collected from that segment's base offset
-  // instead.
+  // Skip the copy phase if the keys phase covered no offsets. The covered range ends at `keys_end_`, and normally
+  // begins at `cleaned_to`. After damage or retention, the first segment may begin above `cleaned_to`. The range then
+  // begins with that segment.
   phase_ = keys_end_ > std::max(job_.cleaned_to, job_.log.front().base) ? Phase::kCopy : Phase::kDone;
 }
 
@@ -230,8 +239,8 @@ absl::Status CompactionPass::BeginGroup() {
   options.directory = job_.directory;
   options.limits.segment_bytes = INT32_MAX;
   options.limits.segment_age = absl::InfiniteDuration();
-  // Put a lower bound on the topic's index interval. A smaller interval could fill the index before the merged segment
-  // is complete.
+  // Use an index interval of at least kIndexIntervalMin. With a smaller interval, the index could fill up before the
+  // new segment is complete.
   options.limits.index_interval_bytes = std::max(job_.segment_limits.index_interval_bytes, kIndexIntervalMin);
   options.now_ms = job_.now_ms;
   options.pass = job_.number;
@@ -243,13 +252,13 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
   CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
-  // A partial pass skips the oldest segments, which may hold older values of a key. So it must not drop tombstones or
-  // transaction markers. The pass therefore uses 0 as the current time, at which no delete horizon has expired. It also
-  // adds the real time to the retention, so that a new horizon (current time + retention) still gets the right value.
+  // A partial pass must not drop tombstones or markers, because the skipped segments may hold older records. So the
+  // pass uses 0 as the current time, which is before every delete horizon. A new horizon is the current time plus the
+  // retention. To keep that sum correct, the pass adds the real time to the retention.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
-  // A partial pass begins with the first segment after a damaged range. That segment must not become empty, because its
-  // base offset marks where the damage ends.
+  // The first segment of a partial pass must not become empty, because its base offset shows where the damaged range
+  // ends.
   const bool holds_border = job_.is_partial && group_begin_ == 0 && writer_->segments().front().bytes == 0;
   const bool holds_end = job_.has_last_segment && Offset(header.next_offset()) == job_.end;
   const bool keep = holds_border || holds_end || survey_.IsLastOfProducer(header, since_ms);
@@ -277,7 +286,7 @@ absl::Status CompactionPass::Copy(const wire::Batch& batch) {
 absl::StatusOr<CompactionPass::Progress> CompactionPass::EndGroup() {
   QUORATE_INVARIANT(segments_end_ > group_begin_ && segments_end_ <= job_.log.size(), "files=", group_begin_, " to ",
                     segments_end_, " of=", job_.log.size());
-  // Exactly one new segment replaces the group of old segments. Records in a second new segment would be lost.
+  // The pass must write exactly one new segment for each group. The records in a second new segment would be lost.
   const size_t written = writer_->segments().size();
   if (!QUORATE_INVARIANT(written == 1, "written=", written)) {
     return MakeError(Reason::kHalted, Outcome::kNotApplied, "a compaction wrote more than one segment");
@@ -352,7 +361,8 @@ std::string Assemble(wire::BatchHeader header, absl::string_view records) {
   return batch;
 }
 
-// Rebuilds the batch with these records. A delete horizon replaces the base timestamp (K-L42).
+// Builds a batch from `header` and `records`. If `horizon` is set, the batch stores that delete horizon in place of its
+// base timestamp (K-L42).
 std::string Rebuild(wire::BatchHeader header, const std::vector<wire::RecordView>& records,
                     std::optional<int64_t> horizon) {
   const int64_t old_base = header.base_timestamp;
@@ -398,8 +408,8 @@ BatchFate CleanBatch(const wire::Batch& batch, absl::FunctionRef<bool(absl::stri
   std::optional<std::vector<wire::RecordView>> records = ReadRecords(*bytes);
   if (!records.has_value()) return BatchFate::kAsItIs;
   const bool drops_tombstones = IsPast(batch.header, times);
-  // A record without a key was written before compaction was enabled, and no later record can replace it. Kafka drops
-  // such records too.
+  // Drop records that have no key, as Kafka does. Such a record was written before compaction was enabled, and no later
+  // record can replace it.
   const size_t dropped = std::erase_if(*records, [&](const wire::RecordView& record) {
     if (!record.key.has_value() || (drops_tombstones && !record.value.has_value())) return true;
     return !is_newest(*record.key, batch.header.base_offset + record.offset_delta);

@@ -1,3 +1,17 @@
+// The write loop writes the journal, which is the write-ahead log that all partitions of a directory share. A call is a
+// queued request to the journal, such as an append or a truncation. The loop takes several calls at a time, as one
+// group. It first stages each call, which turns the call into journal entries, called frames. It then commits the group
+// by writing its frames together, and finally runs the callbacks.
+//
+// The loop works with these parts:
+// * The catalog is the manifest of all partitions. A call takes effect when its frames are applied to the catalog.
+// * The settler empties the journal in the background, by copying batches to their partitions' segments.
+// * The pacer slows appends down when the settler falls behind.
+// * The direct writer writes a busy partition's batches straight to its segment. Such batches form an extent. The
+//   journal gets only an extent frame, which says where the batches are.
+//
+// A pass is one compaction or one repair of a partition. A producer snapshot stores the state of a partition's
+// producers.
 #include "journal/wal/write_loop.h"
 
 #include <algorithm>
@@ -25,13 +39,12 @@ constexpr uint64_t kGroupBytes = 4u << 20;          // a group commit takes no m
 constexpr uint64_t kUnflushedBytesMax = 32u << 20;  // with FlushMode::kNone, this many unflushed bytes force a flush
 constexpr absl::Duration kTimerInterval = absl::Seconds(1);
 constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
-// After each group commit, the journal's writer sends a few responses itself. A lightly loaded broker then needn't wake
-// an I/O thread. The I/O threads send the remaining responses, so that many producers or consumers don't delay the next
-// group.
+// After each group commit, the write loop sends a few responses itself, so that a lightly loaded broker needn't wake an
+// I/O thread. The I/O threads send all responses beyond this limit. Otherwise a large number of clients would delay the
+// next group.
 constexpr SendScope::Limit kOwnSends{.sends = 4, .bytes = 128u << 10};
 
-// The Settler empties the journal in the background, by copying its batches to the partitions' segments. AppendPacer
-// limits the append rate to a multiple of the Settler's rate. These two constants bound that multiple.
+// The pacer limits the append rate to a multiple of the settler's rate. These two constants bound that multiple.
 constexpr double kPacedRateMax = 2;
 constexpr double kPacedRateMin = 0.125;
 // Appends may run this far ahead of the allowed rate, because timers are too coarse to enforce a shorter wait.
@@ -42,7 +55,7 @@ constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);
 
 void AppendPacer::Charge(uint64_t bytes, uint64_t used_bytes, double settler_rate) {
   if (used_bytes <= journal_bytes_ / 2 || settler_rate <= 0) return;
-  const double slack = 3 - 4 * static_cast<double>(used_bytes) / static_cast<double>(journal_bytes_);  // from 1 to 0
+  const double slack = 3 - 4 * static_cast<double>(used_bytes) / static_cast<double>(journal_bytes_);  // 1 if half full
   const double rate = settler_rate * std::max(kPacedRateMax * slack, kPacedRateMin);
   const absl::Duration cost = absl::Seconds(static_cast<double>(bytes) / rate);
   const Instant now = clock_->Now();
@@ -124,8 +137,8 @@ void WriteLoop::StopDirectWrites(Task next) {
 bool WriteLoop::HasQueueSpace() const { return CanTakeCalls() && !pacer_.ResumeAt().has_value(); }
 
 bool WriteLoop::CanTakeCalls() const {
-  // A stalled or stopped settler may never free space, so in that case ignore a full journal. Callers then get an error
-  // instead of waiting for ever.
+  // A full journal normally makes callers wait. But a stalled or stopped settler may never free space. In that case,
+  // let the calls through, so that the callers get an error instead of waiting for ever.
   return queue_.bytes() < options_.queue_bytes && (!IsJournalFull() || settler_->stalled() || is_offline_);
 }
 
@@ -188,8 +201,8 @@ absl::Status WriteLoop::StageAll() {
   return absl::OkStatus();
 }
 
-// Handles a full disk. The journal leaves some disk space free (quorate.data.reserve.bytes), but other programs can use
-// that space up. The current group of calls is retried on a timer until there is space.
+// Handles a full disk: the loop retries the current group on a timer until there is space. The journal leaves some disk
+// space free (quorate.data.reserve.bytes), but other programs can still fill the disk.
 void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   waits_for_disk_ = true;
   queue_.WaitForDisk();
@@ -204,8 +217,9 @@ void WriteLoop::WaitForDisk(const absl::Status& full, bool again) {
   runner_->PostAt(options_.clock->Now() + kFullDiskInterval, [this] { Drain(); });
 }
 
-// Removing a partition frees space, but recording the removal in the journal needs space. The partition's directory is
-// therefore deleted first. After a crash in between, the partition counts as damaged until it is removed again.
+// Frees disk space by deleting the directories of partitions that are waiting for removal. Normally the journal records
+// a removal first, but a full disk has no space for that frame. If the node crashes before the frame is written, the
+// partition counts as damaged until it is removed again.
 void WriteLoop::RemoveDirectoriesEarly() {
   std::vector<PartitionKey> keys;
   for (size_t i = 0; i < calls_.size(); ++i) {
@@ -235,8 +249,8 @@ absl::Status WriteLoop::Stage(Call* call) {
   }
   if (auto* retention = std::get_if<RetainCall>(&call->body)) return StageRetention(retention);
   if (auto* snapshot = std::get_if<SnapshotCall>(&call->body)) {
-    // A producer snapshot needs no flush of its own. A later change may delete the records that the snapshot covers,
-    // but that change's flush makes the snapshot durable too.
+    // A producer snapshot needs no flush of its own. The snapshot must be durable only when a later change deletes the
+    // records that it covers. The flush for that change also makes the snapshot durable.
     if (snapshot->refusal.ok()) writer_.AddSnapshot(snapshot->key, snapshot->offset, snapshot->snapshot);
     mark_is_old_ = true;
     return absl::OkStatus();
@@ -250,7 +264,7 @@ absl::Status WriteLoop::Stage(Call* call) {
     if (replaces) return StageReplacement(change);
     if (change->change->type == Change::Type::kDamage) return StageDamage(change);
     if (change->change->type == Change::Type::kRemove) {
-      // The topic's name is in the catalog only after the partition's earlier calls have taken effect.
+      // Flush the partition's earlier calls first. The catalog has the topic's name only after they have taken effect.
       if (writer_.Concerns(change->key)) {
         if (absl::Status status = FlushAll(); !status.ok()) return status;
       }
@@ -265,9 +279,9 @@ absl::Status WriteLoop::Stage(Call* call) {
 }
 
 absl::Status WriteLoop::StageChange(const PartitionKey& key, Change change) {
-  // An extent frame points to batches that were written straight to their segment. If an unsynced extent's batches are
-  // missing, recovery assumes a torn write and drops the rest of the journal. But `change` may delete those batches on
-  // purpose. So flush first: the frame of `change` then records that the earlier extents were synced.
+  // Flush first if the journal may have unsynced extents. The frame of `change` then records that those extents were
+  // synced. Recovery needs this proof, because `change` may delete an extent's batches on purpose. Without the proof,
+  // recovery would mistake the missing batches for a torn write, and drop the rest of the journal.
   const bool needs_proof = options_.flush == FlushMode::kNone && writer_.MayHaveExtents();
   if (needs_proof || (direct_.IsStoppedBy(key, change) && writer_.Concerns(key))) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -311,7 +325,7 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
   const bool current = catalog_.With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(call->key);
     if (log == nullptr || log->pass == 0) return false;
-    // A pass is one compaction or repair. Refuse the result of a cancelled pass, even if a new pass has begun since.
+    // Refuse the result of a cancelled pass, even if a new pass has begun since.
     if (const uint64_t pass = call->change->segment.pass; pass != 0 && pass != log->pass) return false;
     return call->change->type == Change::Type::kReplace || log->IsUnused();
   });
@@ -320,8 +334,8 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
   return absl::OkStatus();
 }
 
-// The damaged ranges are read from the catalog here, and not when the call is queued. A truncation may remove some of
-// them in between.
+// Stages a frame that lists the partition's damaged offset ranges. The loop reads the ranges from the catalog only at
+// this point, because a truncation may have removed some ranges while the call was queued.
 absl::Status WriteLoop::StageDamage(ChangeCall* call) {
   if (writer_.Concerns(call->key)) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -409,8 +423,8 @@ void WriteLoop::GoOffline(absl::Status status) {
   if (!failure_.ok()) return;
   failure_ = status;
   is_offline_ = true;
-  // A frame whose write failed may still be on disk, and recovery would then replay it. So stop the settler, which
-  // would keep changing the segments without knowing of that frame.
+  // Stop the settler, because its view of the journal may be incomplete. A frame can reach the disk even though its
+  // write has failed. Recovery would replay that frame, but the settler doesn't know about it.
   settler_->Stop();
   queue_.Fail(status);
   if (ReasonOf(status) == Reason::kShuttingDown) return;
@@ -430,13 +444,14 @@ void WriteLoop::ArmTimer() {
 
 void WriteLoop::OnTimer() {
   timer_armed_ = false;
-  // Check that the file still exists, because writes and syncs succeed even on a removed file.
+  // Check that the journal's current file still exists, because writes and syncs succeed even on a deleted file.
   if (absl::Status status = writer_.CheckSegmentExists(); !status.ok()) return GoOffline(std::move(status));
   const bool needs_frame = std::exchange(mark_is_old_, false) || writer_.unflushed_bytes() > 0;
   if (queue_.PushWatermarks(needs_frame)) must_flush_ = true;
 }
 
-// Calls DirectWriter::Review on a timer, so that an idle partition also stops writing straight to its segment.
+// Schedules DirectWriter::Review, which ends direct writes for partitions that aren't busy any more. The review needs a
+// timer, because an idle partition makes no calls.
 void WriteLoop::ArmReview() {
   if (!direct_.has_streams() || !failure_.ok() || std::exchange(review_armed_, true)) return;
   runner_->PostAt(options_.clock->Now() + DirectWriter::kWindow, [this] {
