@@ -1,3 +1,12 @@
+// A client's connection to one Kafka listener. A "call" is a request together with the callback for its response. A
+// "frame" is one request or response on the wire, preceded by its length.
+//
+// A new connection starts with a "setup": the client sends ApiVersions, and then logs in with SASL if it has
+// credentials. Calls wait until the setup is complete.
+//
+// When a connection breaks, the client can run a "liveness check": it reconnects to find out whether the peer is down.
+// The peer is "gone" if it refuses the new connection.
+
 #include "client/client_connection.h"
 
 #include <algorithm>
@@ -27,22 +36,23 @@ namespace quorate::client {
 namespace {
 
 constexpr size_t kWaitingCallsMax = 1024;
-// After a connection breaks, the client reconnects to find out whether the peer is down. A dying process may still
-// accept and reset connections for a while, so this can take several attempts. The client retries quickly until
-// kFastAttemptsAfterLoss has passed since the connection broke, and then uses the normal backoff. It stops when it
-// connects, when the peer refuses the connection, or when kAttemptsAfterLoss has passed since the connection broke.
+// A liveness check can take several attempts, because a dying process may still accept and reset connections. The check
+// ends as soon as the client connects or the peer refuses the connection.
+//
+// The client retries quickly during this first part of a liveness check. Afterwards it uses the normal backoff.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
+// The client gives up a liveness check after this time.
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // The version of the first ApiVersions request. Kafka 2.4 and later support this version.
 constexpr int16_t kApiVersionsVersion = 3;
-// The size limit for a connection's first response. If a plaintext client connects to a TLS port, the server responds
-// with a TLS alert. The alert's first bytes look like a huge frame length, which this limit rejects. A valid first
-// response (ApiVersions) is much smaller than the limit.
+// The size limit for a connection's first response. A valid ApiVersions response is much smaller. The limit catches a
+// plaintext client that has connected to a TLS port. The server then sends a TLS alert, whose first bytes look like a
+// huge frame length.
 constexpr size_t kFirstResponseBytesMax = 1u << 20;
 constexpr absl::string_view kHandshakeFailureUrl = "quorate.dev/handshake-failure";
 constexpr absl::string_view kTlsFailureUrl = "quorate.dev/tls-failure";
-// Once this fraction of the SASL session's lifetime has passed, the next call makes the connection log in again.
+// The client logs in again at the first call after this fraction of the SASL session's lifetime.
 constexpr double kSessionUsedMax = 0.8;
 
 absl::Status Unreachable(Outcome outcome, absl::string_view why) {
@@ -58,7 +68,7 @@ absl::Status TlsFailure(absl::string_view why) {
 // ---- SASL login ----------------------------------------------------------------------------------------------
 
 constexpr int16_t kSaslHandshakeVersion = 1;
-// Login requests use correlation id 0. This can't collide with ordinary requests, whose ids start at 1.
+// Login requests use correlation id 0. The ids of calls start at 1, so the ids can't collide.
 constexpr int32_t kLoginCorrelationId = 0;
 constexpr absl::Duration kSessionLifetimeMax = absl::Hours(24 * 365);
 
@@ -66,7 +76,7 @@ absl::Status MalformedLoginResponse() { return absl::DataLossError("the response
 
 // The client's side of a SASL login in Kafka's protocol: SaslHandshake, then one SaslAuthenticate for each token.
 //
-// Only one thread at a time may use it. It uses no sockets and no clock.
+// Only one thread at a time may use an object of this class. The class uses no sockets and no clock.
 class ClientLogin {
  public:
   // `version` is the newest version of SaslAuthenticate that the server supports.
@@ -215,8 +225,7 @@ class ConnectionImpl final : public ClientConnection,
   Instant login_due_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
   absl::Status login_failure_ QUORATE_GUARDED_BY(mutex_);  // set if stream_ is closing because the login failed
   Instant ready_since_ QUORATE_GUARDED_BY(mutex_);
-  // True while the client is reconnecting to find out whether the peer is down. A disconnect or a call to CheckAlive
-  // starts this check.
+  // True during a liveness check. A disconnect or CheckAlive starts the check.
   bool lost_ QUORATE_GUARDED_BY(mutex_) = false;
   Instant lost_at_ QUORATE_GUARDED_BY(mutex_);
   bool gone_ QUORATE_GUARDED_BY(mutex_) = false;  // the peer refused the last connection attempt
@@ -282,8 +291,8 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
   absl::StatusOr<wire::ResponseFrame> response = absl::InternalError("");
   {
     const MutexLock lock(mutex_);
-    // During reauthentication, responses still arrive in request order. So a frame is a login response only if no
-    // ordinary call is in flight.
+    // Treat the frame as a login response only if no call is in flight. Responses arrive in request order, even while
+    // the client logs in again.
     if (state_ == State::kReady && (login_ == nullptr || !in_flight_.empty())) {
       if (!in_flight_.empty()) {
         const Pending& first = in_flight_.front();
@@ -569,8 +578,7 @@ void ConnectionImpl::Stop() {
   if (dial_ != nullptr) dial_->Cancel();
   if (stream_ != nullptr) stream_->Close(absl::CancelledError("this node is stopping"));
   while (dial_ != nullptr || stream_ != nullptr) closed_.Wait(mutex_);
-  // A callback may still be running on the I/O thread. To wait for the callback, post a task to the same thread and
-  // wait until the task has run.
+  // Post a task to the I/O thread and wait for it, because a callback may still be running on that thread.
   bool through = false;
   thread_->Post([this, &through] {
     const MutexLock inner(mutex_);

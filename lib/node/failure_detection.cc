@@ -1,3 +1,12 @@
+// A broker detects the failures of other brokers in two ways, and reports each failure to the controller.
+//
+// BrokerWatch detects a dead broker, whose port refuses connections.
+//
+// BrokerProbes detects a broker that hangs or is cut off. It runs a periodic "check", which sends a small request (a
+// "probe") to a few other brokers (the "targets"). A target's "silence" is the time since its last response. A target
+// becomes "suspected" when its silence reaches the failure-detection timeout. This broker is "isolated" when neither
+// its targets nor the controller respond.
+
 #include "node/failure_detection.h"
 
 #include <algorithm>
@@ -14,11 +23,12 @@ namespace quorate::node {
 
 namespace {
 
-// If the connection to the controller breaks, BrokerWatch resends its report of a dead broker at once, up to this many
-// times. The connection often breaks because the dead broker was also the active controller. The resent report then
-// waits until a new controller is elected.
+// BrokerWatch resends a report at once if the controller is unreachable, up to this many times. This case is common,
+// because the dead broker may have been the active controller. The resent report waits until a new controller is
+// elected.
 constexpr int kReportRepeatsMax = 2;
-// If a report fails in any other way, BrokerWatch waits this long and checks the broker's port before reporting again.
+// BrokerWatch waits this long after a failed report that it doesn't resend at once. It then tries the broker's port
+// again.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 
 }  // namespace
@@ -103,15 +113,15 @@ void BrokerWatch::Report(controller::BrokerGoneRequest request, Instant refused_
 
 namespace {
 
-// Each broker probes this many other brokers, and is probed by the same number. The controller needs reports from only
+// Each broker probes up to this many targets, and is probed by as many brokers. The controller needs reports from only
 // two brokers. So a failure is detected even if two of the four probing brokers have failed too.
 constexpr size_t kProbeTargetsMax = 4;
-// The timeout is short, because the controller that gets the report may hang, too.
+// The report of a silent target has a short timeout, because the controller may hang too.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
 constexpr absl::Duration kShortLagTimeMax = absl::Seconds(5);
-// A broker considers itself isolated after this many consecutive checks in which no peer responded. The first check
-// reports the silent peers to the controller. The second check gives the controller time to respond to those reports.
+// This broker becomes isolated after this many consecutive checks find all targets silent. The first check reports the
+// targets to the controller. Waiting for the second check gives the controller time to respond.
 constexpr int kLonelyChecksUntilIsolated = 2;
 
 }  // namespace
@@ -144,7 +154,7 @@ void BrokerProbes::ScheduleCheck(Instant now) {
 
 std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& image) const {
   std::vector<const BrokerInfo*> others;
-  // Send no probes while the cluster's quorate.version is low: the controller may be too old to accept the reports.
+  // Send no probes if the cluster's quorate.version is too low. The controller may be too old to accept the reports.
   if (image.quorate_version() < kQuorateVersionElr) return others;
   image.ForEachBroker([&](const BrokerInfo& broker) {
     if (broker.id != parts_.self && broker.active()) others.push_back(image.FindBroker(broker.id));
@@ -158,19 +168,19 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
   return others;
 }
 
-// Called when `broker` doesn't respond to this node's probes. Returns true if this node needn't report the silence.
-// Two conditions must hold: probes from `broker` still arrive, and replica.lag.time.max.ms is short. The arriving
-// probes show that `broker` is alive. As a leader, `broker` soon removes this node from its ISRs, because this node
-// can't fetch from it. Kafka behaves the same way. A broker that hangs or is fully cut off sends no probes, so it is
-// always reported.
+// Returns true if this broker needn't report the suspected target `broker`. Two conditions must hold:
+// * replica.lag.time.max.ms is short.
+// * Probes from the target still arrive, so the target is alive.
+// This broker can't fetch from the target. So the target soon removes this broker from the ISRs of the partitions that
+// the target leads, as in Kafka. A target that hangs or is fully cut off sends no probes, so it is always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();
 }
 
-// Returns false if this broker's disk hangs. The broker must check its own disk, because other brokers may not notice.
-// A leader notices a follower's hung disk only while records are in flight. A hung disk can also keep a follower from
-// applying metadata, and no leader notices that at all.
+// Returns false if this broker's disk hangs. Each broker checks its own disk, because other brokers can miss the
+// problem. A leader notices a follower's hung disk only while records are in flight. No leader notices when the disk
+// only keeps the follower from applying metadata.
 bool BrokerProbes::CheckOwnDisk(bool has_probe_targets) {
   const bool hangs = has_probe_targets && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {
@@ -183,16 +193,16 @@ bool BrokerProbes::CheckOwnDisk(bool has_probe_targets) {
 void BrokerProbes::Check(Instant due) {
   const MetadataImagePtr image = parts_.requests->Image();
   std::vector<const BrokerInfo*> chosen = ChooseTargets(*image);
-  // Check the disk before taking `mutex_`, because the check calls into the Raft engine's serial executor.
+  // Call CheckOwnDisk before taking `mutex_`, because CheckOwnDisk calls into the Raft engine's serial executor.
   if (!CheckOwnDisk(!chosen.empty())) chosen.clear();
   RelockableLock lock(mutex_);
   scheduled_ = false;
   if (stopped_ || epoch_ == kNoBrokerEpoch) return parts_.contact->SetIsolated(false);
   const Instant now = parts_.clock->Now();
   ScheduleCheck(now);
-  // A check that runs late shows that this process was paused. The peers may then seem silent although they are
-  // healthy. So each pause raises the failure-detection timeout. The increase is capped, so that one long pause doesn't
-  // slow down the detection of later failures.
+  // Raise the failure-detection timeout if this check runs late. A late check means that this process was paused, and a
+  // pause can make healthy targets seem silent. Cap the increase, so that one long pause doesn't delay the detection of
+  // later failures.
   own_timeout_.Observe(now, std::min(now - due, own_timeout_.Get(now, parts_.bounds) / 2));
   std::erase_if(targets_, [&](const auto& target) {
     return std::none_of(chosen.begin(), chosen.end(), [&](const BrokerInfo* broker) {
@@ -248,8 +258,8 @@ void BrokerProbes::OnProbed(NodeId broker, Instant sent_at, bool responded) {
   target.probing = false;
   if (!responded) return;
   const Instant now = parts_.clock->Now();
-  // A suspected broker stays suspected if its response took longer than the timeout. Such a response doesn't raise the
-  // timeout either.
+  // Ignore a suspected target's response if it took longer than the timeout. The target stays suspected, and its
+  // timeout doesn't grow.
   if (target.suspected && now - sent_at > target.timeout.Get(now, parts_.bounds)) return;
   target.timeout.Observe(now, std::min(now - sent_at, parts_.bounds.min / 2));
   target.silence = absl::ZeroDuration();

@@ -1,13 +1,16 @@
 // File: partition/log_state.h
 //
-// The in-memory state of one replica's log: its offsets, leader epochs, producers, and waiting readers. It holds no
-// records. The state is kept when the replica changes between leader and follower.
+// LogState is the in-memory state of one replica's log: its offsets, leader epochs, producers, and waiting readers.
+// LogState holds no records. The replica keeps this state when it changes between leader and follower.
 //
-// The offsets always satisfy start <= last stable <= high watermark <= end, and durable <= end. This replica's log is
-// on disk up to `durable`.
+// The log is on this replica's disk up to the "durable" offset. The offsets always satisfy these conditions:
+//   start <= last stable <= high watermark <= end
+//   durable <= end
 //
-// The log is closed until Open supplies the state that was read from disk. Truncate closes the log again, so the state
-// must be reloaded after a truncation.
+// A range of offsets is "damaged" if its batches are corrupt or missing on disk.
+//
+// The log starts out "closed". Open loads the state that the caller has read from disk. Truncate closes the log, so the
+// caller must call Open again after a truncation.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_LOG_STATE_H_
@@ -25,14 +28,14 @@
 
 namespace quorate::partition {
 
-// WaitingWrites and WaitingReaders hold the operations that wait for a partition to reach an offset: writes wait for
-// their acknowledgement, and readers wait for data. The caller identifies each operation by a token of its choice.
-// Only one thread at a time may use each object.
+// WaitingWrites holds the writes that wait for their acknowledgement. WaitingReaders holds the readers that wait for
+// data. Each write or reader waits until the partition reaches some offset. The caller identifies each write or reader
+// by a "token", which is a number of the caller's choice. Only one thread at a time may use each object.
 
 class WaitingWrites {
  public:
-  // The write finishes when `needed` is reached, or with REQUEST_TIMED_OUT at `deadline`. Its result carries the offset
-  // `reported`.
+  // Adds a write that succeeds when the partition reaches the offset `needed`. If `deadline` comes first, the write
+  // fails with REQUEST_TIMED_OUT. In both cases, the result carries the offset `reported`.
   void Add(uint64_t token, Offset needed, Offset reported, Instant deadline);
   void Reach(Offset reached, std::vector<Finished>* out);
   void Expire(Instant now, std::vector<Finished>* out);
@@ -50,7 +53,7 @@ class WaitingWrites {
   };
   void ForgetSpent();
 
-  std::vector<Write> writes_;  // sorted by `needed`; those before `first_` are finished
+  std::vector<Write> writes_;  // sorted by `needed`; the entries before index `first_` are finished
   size_t first_ = 0;
   Instant next_deadline_ = Instant::Infinite();
 };
@@ -95,24 +98,25 @@ class LogState {
   // Returns the first undamaged offset at or after `offset`.
   [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
-  // The producer state is built from the log's batches. The state is partial if damaged batches had to be skipped. The
-  // state is outdated if some of the skipped batches have since been repaired.
+  // The producer state is built from the log's batches. The state is "partial" if it lacks some batches because they
+  // were damaged. A partial state becomes "outdated" when any of those batches is repaired.
   [[nodiscard]] bool producers_partial() const { return producers_partial_; }
   [[nodiscard]] bool producers_outdated() const { return producers_outdated_; }
   [[nodiscard]] bool IsStillDamaged(const Producers::Hole& hole) const {
     return SkipDamage(std::max(hole.begin, start_)) >= hole.end;
   }
 
-  // Checks a read at offset `from`, and returns nullopt if the read may go ahead. Returns the response to send if
-  // `from` is out of range, or if the reader's log diverges from this log before `from`. `last_epoch` is the leader
-  // epoch of the reader's previous record (K-R11).
+  // Returns nullopt if a reader may read at the offset `from`. `last_epoch` is the leader epoch of the reader's
+  // previous record (K-R11). In two cases, the function returns the response for the reader instead:
+  // * The offset `from` is out of range.
+  // * The reader's log diverges from this log before that offset.
   [[nodiscard]] std::optional<ReadPlan> CheckHistory(Offset from, int32_t last_epoch) const;
   void CheckInvariants() const;
 
   [[nodiscard]] bool open() const { return open_; }
   [[nodiscard]] Offset start() const { return start_; }
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
-  // Never below the log start offset, even if an open transaction's first records were deleted.
+  // The result is never below the log start offset, even if an open transaction's first records were deleted.
   [[nodiscard]] Offset last_stable() const { return std::max(start_, producers_.LastStable(high_watermark_)); }
   [[nodiscard]] Offset end() const { return end_; }
   [[nodiscard]] Offset durable() const { return durable_; }
@@ -125,8 +129,8 @@ class LogState {
  private:
   bool open_ = false;
   Offset start_;
-  // The log start offset as stored on disk. Other replicas get this value instead of start_, because a crash can lower
-  // start_.
+  // The log start offset that is stored on disk. This replica sends durable_start_ to other replicas, because start_
+  // can move back after a crash.
   Offset durable_start_;
   Offset high_watermark_;
   Offset durable_;

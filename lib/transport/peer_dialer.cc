@@ -1,3 +1,12 @@
+// The dialer keeps an outbound connection to each peer, and reports connects and disconnects to the PeerHandler.
+//
+// A "link" holds the dialer's state for one peer's configured endpoint. Each connection attempt of a link creates a new
+// "stream". The endpoint's host name may resolve to several addresses. In one "round", the link tries each address
+// once.
+//
+// Two links can lead to the same peer, for example when one of them dials a bootstrap server. If one link fails, it can
+// borrow the stream of the working link. This is called a "detour".
+
 #include "transport/peer_dialer.h"
 
 #include <pthread.h>
@@ -22,11 +31,11 @@ constexpr absl::Duration kRefusalBackoff = absl::Seconds(2);
 constexpr absl::Duration kOurselvesBackoff = absl::Seconds(30);
 // If a DNS lookup takes longer than this, the dialer uses the name's cached addresses, if there are any.
 constexpr absl::Duration kNameTimeout = absl::Milliseconds(250);
-// A stream that lasted this long was healthy, so its loss triggers an immediate reconnect.
+// A stream counts as healthy once it has lasted this long. The dialer redials at once when a healthy stream breaks.
 constexpr absl::Duration kProvenAfter = absl::Milliseconds(100);
 
-// Returns a factor from 0.8 to 1.2 for the backoff, so that nodes don't retry in step. It hashes its arguments, and so
-// needs no random source.
+// Returns a jitter factor between 0.8 and 1.2 for the backoff, so that nodes don't all retry at the same time. The
+// factor is a hash of the arguments, so the function needs no random source.
 double Spread(NodeId a, NodeId b, uint32_t attempt) {
   uint32_t mix =
       static_cast<uint32_t>(a.value()) * 2654435761u ^ static_cast<uint32_t>(b.value()) * 40503u ^ attempt * 97u;
@@ -65,8 +74,7 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.next_attempt = net::MonotonicNow();
     link.unreachable = false;
     link.loss_reported = false;
-    // A link is the outbound connection to one address. While the old address was unreachable, this link may have
-    // borrowed the stream of another link that reaches the same peer (a detour). End that detour.
+    // End any detour, because the link took it only to get around the old address.
     if (std::exchange(link.detour, false)) ReportLost(peer, &link);
     old = link.stream;  // cancelling this stream makes the link redial
     Wake();
@@ -110,7 +118,7 @@ void PeerDialer::BeginStop() {
     stopping_ = true;
     Wake();
   }
-  // After this, no new streams are opened.
+  // Join the dialer's thread first, so that it can't open new streams.
   if (thread_.joinable()) thread_.join();
   names_->Forget(this);
   std::vector<std::shared_ptr<OutboundStream>> outbound;
@@ -212,8 +220,8 @@ Instant PeerDialer::AdvanceWaiting(NodeId peer, Link* link, Instant now, Work* w
   return link->attempt_deadline;
 }
 
-// Starts a new round, in which each of the peer's addresses is tried once. The addresses come from a fresh DNS lookup,
-// because the peer may have moved. If the lookup is slow, the round uses the cached addresses.
+// Starts a new round. The round normally uses a fresh DNS lookup, because the peer may have moved. If the lookup is
+// slow or fails, the round uses the cached addresses.
 Instant PeerDialer::BeginRound(NodeId peer, Link* link, Instant now, Work* work) {
   using Lookup = Link::Lookup;
   link->refusal_backoff = absl::InfiniteDuration();
@@ -291,10 +299,8 @@ PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
   return nullptr;
 }
 
-// A link is the outbound connection to one configured address. Two links may lead to the same peer. If one of them is
-// down, it can borrow the stream of the working link. This is called a detour. A link takes a detour only after a new
-// connection to its own address has failed. A broken stream alone isn't enough, because the peer may have died, and
-// then the working link is about to break too.
+// Starts and ends detours. A link takes a detour only after a new connection to its own endpoint has failed. A broken
+// stream alone isn't enough, because the peer may have died. In that case the working link is about to break too.
 void PeerDialer::UpdateDetours() {
   for (auto& [id, link] : links_) {
     const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;
@@ -335,7 +341,7 @@ void PeerDialer::DeliverReports() {
 }
 
 void PeerDialer::LogFailure(NodeId peer, const Endpoint& endpoint, const absl::Status& why, bool was_up) {
-  // A peer that was never up may still be starting, so warn only if it refused this node.
+  // Warn only if the link was up or the peer refused this node. In all other cases the peer may still be starting.
   context_.LogThrottled(
       was_up || IsRefusal(why) ? LogLevel::kWarning : LogLevel::kInfo,
       absl::StrCat("out ", peer.value(), " ", was_up, IsRefusal(why)),

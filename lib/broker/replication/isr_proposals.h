@@ -1,31 +1,35 @@
 // File: broker/replication/isr_proposals.h
 //
-// Sends the ISR changes of this node's leaders to the controller (AlterPartition, KIP-497), and returns the results.
-// The replica decides which members to propose, and how a pending proposal affects the high watermark
-// (partition/replica.h, K-R20 to K-R24).
+// IsrProposals sends the ISR changes of this node's leaders to the controller (AlterPartition, KIP-497). It passes the
+// results back to the leaders.
+//
+// A "proposal" is the new ISR that a leader asks for. IsrProposals "polls" a leader to get its proposal. The leader
+// chooses the members, and decides how a pending proposal affects the high watermark (partition/replica.h, K-R20 to
+// K-R24). A "dormant" partition exists in the metadata, but hasn't been opened yet (partition_table.h).
 //
 //   auto proposals = IsrProposals::Make(context, controller);
 //   context->hooks.on_isr = …;   // a function that calls proposals->OnChange
 //   proposals->SetBrokerEpoch(epoch);
 //
-// One request is in flight at a time, with at most kChangesPerRequest partitions. The outcomes of a proposal:
+// One request is in flight at a time. It carries at most kChangesPerRequest proposals. Proposals for dormant partitions
+// fill any space that the open partitions leave. A proposal has one of these outcomes:
 //
-//   success, or an error about stale metadata     wait 1 to 15 seconds for new metadata; if none comes, propose again
-//   INELIGIBLE_REPLICA, OPERATION_NOT_ATTEMPTED   certainly not applied: the leader reconsiders after a backoff
-//   STALE_BROKER_EPOCH, for the whole request     wait until this broker has registered again
-//   lost, or no controller                        retry after a backoff, which a new controller cuts short
+// * The controller accepts the proposal, or reports that the leader's metadata is stale. IsrProposals waits 1 to 15
+//   seconds for new metadata. If none arrives, it sends the proposal again.
+// * The controller "refuses" the proposal with INELIGIBLE_REPLICA or OPERATION_NOT_ATTEMPTED. These errors guarantee
+//   that the request didn't change the ISR. IsrProposals polls the leader again after a backoff.
+// * The whole request fails with STALE_BROKER_EPOCH. IsrProposals waits until this broker has registered again.
+// * The request is lost, or there is no controller. IsrProposals retries after a backoff, or as soon as a new
+//   controller is known.
 //
-// A request that got no response may still reach the controller, which may then add a follower to the ISR. This can
-// happen even after the controller has refused a retry of the same proposal. This class doesn't report such a refusal
-// to the leader, because the leader's high watermark must keep waiting for that follower.
+// IsrProposals normally reports a refusal to the leader. It withholds the refusal while an earlier request without a
+// response may still be in flight. That request could still add a follower to the ISR, so the leader's high watermark
+// must keep waiting for the follower.
 //
-// If a request has space left, it also carries proposals for dormant (unopened) partitions (partition_table.h). The
-// outcomes above apply to those proposals too.
+// IsrProposals also polls every leader twice per replica.lag.time.max.ms. These polls detect followers that have
+// stopped fetching, because such followers trigger no call to OnChange.
 //
-// A follower that stops fetching triggers no call to this class. To detect such followers, this class also polls every
-// leader twice per replica.lag.time.max.ms.
-//
-// Thread-safe. Partitions and the channel are called without a lock held.
+// Thread-safe. IsrProposals holds no lock while it calls a partition or the controller channel.
 #ifndef QUORATE_BROKER_REPLICATION_ISR_PROPOSALS_H_
 #define QUORATE_BROKER_REPLICATION_ISR_PROPOSALS_H_
 
@@ -51,7 +55,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   using Proposal = partition::IsrProposal;
   static constexpr size_t kChangesPerRequest = 1000;
 
-  // `channel` must stay valid until the last response arrives. If `table` is null, no ISRs are proposed for dormant
+  // `channel` must stay valid until the last response arrives. A null `table` disables proposals for dormant
   // partitions.
   static std::shared_ptr<IsrProposals> Make(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
                                             std::shared_ptr<PartitionTable> table = nullptr);
@@ -76,7 +80,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
     int refusals = 0;         // consecutive refusals
     Instant uncertain_until;  // until this time, a request that got no response may still be in flight
   };
-  // The state of one request: the leaders that are polled for it, and their proposals.
+  // The state of one request: the polled leaders and their proposals.
   struct Round;
 
   IsrProposals(std::shared_ptr<BrokerContext> context, ControllerChannel* channel,
@@ -87,7 +91,7 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   void ArmTimer(Instant when) QUORATE_REQUIRES(mutex_);
   bool HasDormantDue(Instant now) QUORATE_REQUIRES(mutex_);
   void OnDormantOutcomes(const Round& round, const AlterPartitionResponse& reply, Instant now) QUORATE_REQUIRES(mutex_);
-  // Returns false if the controller has already responded to this proposal, and the time for a repeat hasn't come yet.
+  // Returns false if the controller has already responded to this proposal and it is too early to repeat the proposal.
   bool MayPropose(const PartitionId& id, const Proposal& proposal, Instant now) QUORATE_REQUIRES(mutex_);
 
   // ---- Without mutex_ ----
@@ -115,8 +119,9 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   int failures_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive failed requests
   Instant dormant_not_before_ QUORATE_GUARDED_BY(mutex_);
   int dormant_refusals_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive requests with refusals
-  // Like Leader::uncertain_until, but for the proposals of dormant partitions. This time also applies to every open
-  // leader, because a dormant partition keeps its pending proposal when it opens.
+  // Until this time, a request for dormant partitions may still be in flight, although it got no response. IsrProposals
+  // also withholds refusals from all open leaders until this time, because a dormant partition keeps its pending
+  // proposal when it opens.
   Instant dormant_uncertain_until_ QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };

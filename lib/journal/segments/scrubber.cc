@@ -1,3 +1,13 @@
+// The scrubber verifies the partitions' segments in the background. A "pass" scans every partition once, and is
+// followed by a pause (a "rest"). A pass runs in small "steps". The "cost" of a step is the number of bytes that count
+// against the rate limit.
+//
+// The "catalog" lists the segments of every partition. When the scrubber finds corrupt batches, it "marks" their
+// offsets as damaged in the catalog. It clears a mark when the batches are intact again.
+//
+// During the scan, an "audit" compares a segment's indexes with its batches, and builds new indexes in memory. The
+// scrubber writes the new indexes to disk if the stored indexes are wrong or mostly missing.
+
 #include "journal/segments/scrubber.h"
 
 #include <algorithm>
@@ -48,7 +58,7 @@ bool IndexAudit::NeedsRebuild() const {
 namespace {
 
 constexpr uint64_t kScrubStepBytes = 1u << 20;
-// For the rate limit, checking a partition or opening a segment counts as reading this many bytes.
+// The fixed costs, in bytes, of checking a partition and of opening a segment.
 constexpr uint64_t kPartitionCost = 4u << 10;
 constexpr uint64_t kSegmentCost = 64u << 10;
 constexpr absl::Duration kFirstPassDelay = absl::Seconds(10);
@@ -120,7 +130,7 @@ void Scrubber::Step() {
   const Instant now = options_.clock->Now();
   const absl::Duration paid =
       absl::Seconds(static_cast<double>(cost_) / static_cast<double>(options_.scrub_bytes_per_second));
-  next_step_ = now + std::max(paid, now - begun);  // uses at most half of the thread's time
+  next_step_ = now + std::max(paid, now - begun);  // the scrubber uses at most half of the thread's time
   if (pass_is_over) {
     next_step_ = next_step_ + std::clamp(kRestPerPassTime * (next_step_ - pass_begun_), kRestMin, kRestMax);
     pass_begun_ = next_step_;
@@ -155,8 +165,8 @@ void Scrubber::NextSegment() {
     PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr) return std::nullopt;
     if (log->segments.empty() || verified_to_ >= std::min(partition_end_, log->SegmentEnd(log->segments.size() - 1))) {
-      // The partition's catalog entry may describe damage (`damage`) without listing any offsets (`damaged`). By now,
-      // the scan has listed all offsets that are still damaged. If there are none, drop the description.
+      // The scan of this partition is complete, so `log->damaged` lists all offsets that are still damaged. If the list
+      // is empty, clear the description of the damage (`log->damage`) too.
       if (log->damaged.empty() && log->runs.empty()) log->damage.clear();
       return std::nullopt;
     }
@@ -221,16 +231,17 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
       intact.end = verified_to_;
       if (!is_over && segment.audit != nullptr) segment.audit->Add((*next)->position, (*next)->batch->header);
     } else {
-      segment.audit = nullptr;  // don't rebuild: the stored index helps to find the batches after the damage
+      segment.audit = nullptr;  // keep the stored index, because it helps to find the batches after the damage
       intact.end = std::min(intact.end, (*next)->offsets.begin);
       parts_.damage->Mark(*key_, segment.generation, (*next)->offsets,
                           CorruptionError(segment.path, (*next)->position, (*next)->problem).message());
       break;
     }
   }
-  // This scan has found no damage in the range `intact`, so clear the range's damage marks. The exception is a range
-  // that ends at or below the segment's base offset. That happens when the log begins with a gap, and the first batch
-  // after the gap is corrupt. The offsets in the gap then count as damaged too, and must stay marked.
+  // Clear the damage marks in the range `intact`, because the scan has found no damage in that range.
+  //
+  // Keep the marks if the range ends at or below the segment's base offset. In that case the log begins with a gap, and
+  // the first batch after the gap is corrupt. The offsets in the gap then count as damaged too.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
   if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;
@@ -240,8 +251,8 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
 
 void Scrubber::RebuildIndexes() {
   const LogSegment& scanned = segment_->scanner->bounds().segment;
-  // Rebuild only if the segment is unchanged. Otherwise the new indexes would lack the batches that were appended after
-  // the audit.
+  // Replace the indexes only if the segment hasn't changed since the scan began. The new indexes cover only the batches
+  // that the audit has seen.
   const bool is_unchanged = parts_.catalog->With([&](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(*key_);
     if (log == nullptr || log->generation != segment_->generation) return false;

@@ -1,3 +1,17 @@
+// The "journal" is the write-ahead log that all partitions of a data directory share. The settler copies batches from
+// the journal into the partitions' own segments. This is called "settling". It lets the journal reuse its space.
+//
+// The "catalog" is the in-memory list of all partitions and their segments. A "catalog file" is a checkpoint of the
+// catalog. After a restart, recovery reads a catalog file and replays the journal, starting at the file's "replay
+// position". A journal segment can't be freed while a catalog file refers to it.
+//
+// The settler runs in short "steps" on its executor. A "visit" settles batches of one partition. A "round" visits
+// several partitions and then syncs their files together. A round can span several steps. The settler may pause
+// ("rest") between rounds. It also deletes obsolete segment files, which is called a "sweep".
+//
+// A busy partition can ask for "direct writes". The DirectWriter then writes the partition's batches straight to its
+// segments, bypassing the journal.
+
 #include "journal/segments/settler.h"
 
 #include <algorithm>
@@ -31,8 +45,8 @@ void UnusableDirectories::OnFailure(const PartitionKey& key, const absl::Status&
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return std::nullopt;
     log->unusable = true;
-    // On a repeated failure, take the partition out of the settler's queue until its retry is due. Leave `log->queued`
-    // set anyway, so that a change to the partition doesn't queue it earlier.
+    // After a repeated failure, take the partition out of the settler's queue until its retry is due. Leave
+    // `log->queued` set, so that a change to the partition can't queue the partition early.
     if (leaves_queue) std::erase_if(catalog.unsettled, [&](const Catalog::Unsettled& one) { return one.key == key; });
     return PartitionDirectoryName(log->topic, key.partition);
   });
@@ -100,9 +114,9 @@ absl::Status UnusableDirectories::CheckAll() const {
 
 namespace {
 
-// WriteKafkaCheckpoints writes the files that Kafka expects beside its logs: each partition's log start offset, high
-// watermark, recovery point and leader epochs. They are written at a graceful shutdown, so that Kafka can use the
-// directory as it is. The journal itself never reads them.
+// WriteKafkaCheckpoints writes Kafka's checkpoint files. They hold each partition's log start offset, high watermark,
+// recovery point and leader epochs. The settler writes these files at a graceful shutdown, so that Kafka can use the
+// directory unchanged. The journal never reads them.
 
 struct Checkpoint {
   std::string path;
@@ -159,19 +173,17 @@ constexpr double kBytesPerSecondMin = 32e6;
 constexpr double kFasterThanInput = 1.5;
 // MeasureRate keeps a moving average. Each call multiplies the earlier measurements by this weight.
 constexpr double kRateMemory = 0.95;
-// The catalog file is a checkpoint of all partitions. A new file is due when the journal has grown by this multiple of
-// the last file's size.
+// A new catalog file is due when the journal has grown by this many times the size of the last catalog file.
 constexpr uint64_t kCatalogsPerGrowth = 8;
 constexpr int kCatalogsKept = 2;
-// The settler works in rounds. A round copies some partitions' batches from the journal into their segments. The
-// settler rests between rounds only if at least this many partitions are queued.
+// The settler rests between rounds only if at least this many partitions are queued.
 constexpr size_t kRestingQueueMin = 256;
-constexpr int kRestPerWork = 39;  // the largest ratio of a rest's duration to the preceding round's duration
-// In one cycle, the settler visits every partition once. The rests of a cycle add up to at most this time.
+constexpr int kRestPerWork = 39;  // a rest lasts at most this many times as long as the work before it
+// The settler rests for at most this long in total while it visits every partition once.
 constexpr absl::Duration kRestPerCycleMax = absl::Minutes(15);
-// Deleting a large file can delay the journal's syncs. Such deletions come in bursts, because the segments of evenly
-// loaded partitions expire together. So the settler pauses after a slow deletion. The pause is capped, so that
-// deletions keep up with any load.
+// The settler pauses after a slow sweep, because deleting large files can delay the journal's syncs. Such deletions
+// come in bursts, because the segments of evenly loaded partitions expire together. The pause has an upper limit, so
+// that the deletions keep up with any load.
 constexpr absl::Duration kSlowSweep = absl::Milliseconds(20);
 constexpr int kPausePerSweep = 3;
 constexpr absl::Duration kSweepPauseMax = absl::Milliseconds(400);
@@ -277,8 +289,8 @@ void Settler::Step() {
     catalog.expired_bytes = 0;
     due_below_ = catalog.applied;
   });
-  // If a partition's directory has become usable again, write new catalog files (checkpoints). The old catalog files
-  // still refer to the partition's batches in the journal, and so keep journal segments from being freed.
+  // Write new catalog files if a partition's directory has become usable again. The old catalog files still refer to
+  // the partition's batches in the journal, so the journal can't free that space yet.
   if (unusable_.ForgetSettled()) catalogs_wanted_ = kCatalogsKept;
   unusable_.RetryDue(begun);
   absl::Status status = Work();
@@ -290,15 +302,15 @@ void Settler::Step() {
     return Schedule(delay);
   }
   SetStalled(CheckPinned());
-  // Poll while any of this work is pending, instead of waiting for Wake(). Wake() is called after appends, and no
-  // append happens while the producers wait for journal space.
+  // Schedule the next step soon while any of this work is pending. The settler can't rely on Wake(), which follows
+  // appends: no append happens while the producers wait for journal space.
   if (hurry_until_.has_value() || catalogs_wanted_ > 0 || MustFree()) return Schedule(kShortTick);
   const bool idle =
       catalog_->With([](const Catalog& catalog) { return catalog.unsettled.empty() && catalog.removals.empty(); });
   if (!idle || !unusable_.empty()) {
     waits_for_tick_ = true;
-    // A partition may have asked for direct writes (appends that bypass the journal) during this step. Such a request
-    // doesn't wake a running settler, so check for one.
+    // Check whether a partition has asked for direct writes during this step. Such a request doesn't wake a running
+    // settler.
     const bool has_direct_requests =
         catalog_->With([](const Catalog& catalog) { return !catalog.direct_requests.empty(); });
     if (has_direct_requests) return Schedule(kShortTick);
@@ -311,8 +323,9 @@ void Settler::Step() {
   if (missed || save_catalogs_) Wake();
 }
 
-// On a full disk the settler waits and retries, since the batches are safe in the journal. The retry rewrites
-// everything since the last sync (the whole round), even if only the sync failed.
+// Handles the error of a step. The settler retries after a transient error such as a full disk, because the batches are
+// safe in the journal. The retry rewrites the whole round, even if only the sync failed. Any other error takes the
+// settler offline.
 void Settler::OnError(absl::Status error) {
   error = ExplainFull(options_.files, options_.path, kSpaceToWork, std::move(error));
   // A missing file affects only one partition, unless the whole data directory has gone.
@@ -354,11 +367,11 @@ absl::Status Settler::Work() {
       }
       const std::optional<PartitionKey> next = NextPartition();
       const bool leaves_runs = !next.has_value() && round_.HasPartialVisit();
-      // A round visits each partition only once, because a visit's result must be in the catalog before the partition's
-      // next visit begins.
+      // Finish the round before visiting a partition for the second time. The result of the first visit must be in the
+      // catalog before the second visit begins.
       if (!next.has_value() || round_.Has(*next) || round_.IsFull()) {
         absl::Status status = FinishRound();
-        // Under load the settler never runs out of work, so it writes catalogs between rounds to free journal space.
+        // Write catalog files between rounds too, to free journal space. Under load, the settler never becomes idle.
         const bool goes_on = next.has_value() || leaves_runs;
         if (status.ok() && goes_on && CatalogIsDue(/*is_wanted=*/false)) status = WriteNewCatalog();
         if (!status.ok()) {
@@ -402,7 +415,8 @@ std::optional<PartitionKey> Settler::NextPartition() {
       const Catalog::Unsettled first = *next;
       PartitionLog* log = catalog.Find(first.key);
       if (log != nullptr && !IsDue(catalog, first.position)) return std::nullopt;
-      // Skip a partition that the DirectWriter owns. It stays queued until the DirectWriter has caught up or stopped.
+      // Skip a partition that the DirectWriter owns. The partition stays queued until the DirectWriter has caught up or
+      // stopped.
       if (log != nullptr && log->direct && (!log->runs.empty() || !log->settled_before)) {
         ++next;
         continue;
@@ -457,7 +471,8 @@ bool Settler::HasMuchExpired(const Catalog& catalog) const {
   return catalog.expired_bytes > options_.journal_bytes / 4;
 }
 
-// Adds the previous step to the measured rate, if this step continues the same round. Pacing delays don't count.
+// Updates the measured throughput with the previous step, if that step left its round unfinished. The delay between the
+// steps doesn't count.
 void Settler::MeasureRate(Instant now) {
   const std::optional<Instant> since = std::exchange(busy_since_, std::nullopt);
   if (!since.has_value() || now <= *since) return;
@@ -466,9 +481,9 @@ void Settler::MeasureRate(Instant now) {
   bytes_per_second_ = measured_bytes_ / measured_seconds_;
 }
 
-// Returns the delay before the next step. The delay limits the settler's speed to a little more than the rate of
-// appends. The delay shrinks as the journal fills, and is zero once the journal is half full. The settler thus runs at
-// full speed before back pressure affects the producers.
+// Returns the delay before the next step. The delay keeps the settler only a little faster than the appends. The delay
+// shrinks as the journal fills, and is zero once the journal is half full. So the settler reaches full speed before the
+// producers have to wait for journal space.
 absl::Duration Settler::PacingDelay(Instant begun) const {
   if (hurry_until_.has_value()) return absl::ZeroDuration();
   double input = 0;
@@ -519,15 +534,16 @@ bool Settler::CatalogIsDue(bool is_wanted) {
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
-  // On a broker, recovery must notice if the newest journal segment is lost. Recovery notices only if a catalog file
-  // points into that segment. So write a catalog whenever the journal starts a new segment, unless the catalog is huge.
+  // On a broker, write a catalog file whenever the journal starts a new segment. Recovery must notice the loss of the
+  // newest journal segment, and can do so only if a catalog file points into that segment. Skip this extra file if the
+  // catalog is huge.
   const std::optional<JournalSegment> newest = segments_->Find(applied - 1);
   const bool lags = newest.has_value() && last.replay_from <= newest->position + kBlockBytes &&
                     kCatalogsPerGrowth * last.bytes <= options_.segment_bytes && grown > 0 &&
                     catalog_->With([](const Catalog& catalog) { return catalog.broker_epoch.has_value(); });
   if (!many && !lags && !MustFree() && !is_wanted) return false;
-  // A catalog file is named after its replay position, so a new file needs a new position. If the journal hasn't grown,
-  // `hooks_.touch` appends to the journal to advance the position.
+  // If the journal hasn't grown, append an empty entry with `hooks_.touch`. A new catalog file needs a new replay
+  // position, because the file is named after that position.
   if (grown == 0 && std::exchange(touched_at_, applied) != applied) hooks_.touch();
   return grown > 0;
 }
@@ -548,7 +564,8 @@ absl::Status Settler::WriteNewCatalog() {
     if (absl::Status status = UnlessMissing(options_.files->Remove(path)); !status.ok()) return status;
     catalogs_.erase(catalogs_.begin());
   }
-  // Make the old catalog's removal durable before recycling the journal segments that the old catalog refers to.
+  // Make the removal of the old catalog file durable first. Only then may the journal reuse the segments that the file
+  // refers to.
   if (removes) {
     if (absl::Status status = options_.files->SyncDirectory(options_.path); !status.ok()) return status;
   }
