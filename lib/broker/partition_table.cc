@@ -1,3 +1,13 @@
+// The table keeps this broker's partitions in line with the image, which is an immutable view of the cluster's
+// metadata. The partitions' logs are kept by the journal, this broker's storage layer.
+//
+// This file uses these terms for a partition:
+// * An open partition has a Partition object.
+// * A dormant partition has no Partition object yet. The first request for the partition opens it.
+// * A stored partition already had a log here when the broker started.
+// * A stray is a stored partition that the metadata don't assign to this broker. The broker sets a stray aside by
+//   renaming its directory.
+// * A removed replica was reassigned to another broker, but still has a log here.
 #include "broker/partition_table.h"
 
 #include <algorithm>
@@ -19,7 +29,8 @@ int64_t ToMs(absl::Duration duration) {
                                               : absl::ToInt64Milliseconds(duration);
 }
 
-// This partition's jitter, below segment.jitter.ms. It depends only on the partition's id, so restarts don't change it.
+// Returns the partition's jitter, which is below segment.jitter.ms. The result is derived from the partition's id, so
+// it stays the same after a restart.
 absl::Duration JitterOf(const PartitionId& id, absl::Duration jitter) {
   const int64_t ms = absl::ToInt64Milliseconds(jitter);
   if (ms <= 0) return absl::ZeroDuration();
@@ -56,8 +67,7 @@ std::vector<DormantIsrs::Entry> DormantIsrs::Take(const MetadataImage& image, si
 std::optional<DormantIsrs::Proposal> DormantIsrs::Propose(const MetadataImage& image, const PartitionId& id) {
   const std::optional<PartitionInfo> partition = image.FindPartition(id.topic, id.partition);
   if (!partition.has_value() || partition->leader != self_) return std::nullopt;
-  // This class proposes ISRs only for dormant (unopened) partitions. A recovering partition is always opened, and then
-  // proposes its own ISR.
+  // Skip a recovering partition. The table always opens such a partition, and an open partition proposes its own ISR.
   if (partition->recovery != LeaderRecoveryState::kRecovered) return std::nullopt;
   const auto known = pending_.find(id);
   if (known != pending_.end() && known->second.proposal.partition_epoch == partition->partition_epoch) {
@@ -263,8 +273,8 @@ bool PartitionTable::ClaimStray(const journal::PartitionKey& key) {
   return is_stray;
 }
 
-// A stray is a stored partition that is no longer assigned to this broker. Topics with the same name use the same
-// directory names, so a new topic waits until the strays with its name are set aside.
+// A new topic must wait until the broker has set aside all strays with the same topic name. The new partitions and the
+// strays would otherwise use the same directories.
 bool PartitionTable::MustWaitForStrays(const PartitionId& id, absl::string_view name) {
   const auto stored = stored_names_.find(name);
   const bool waits =
@@ -306,18 +316,19 @@ bool PartitionTable::IsUsed(const TopicId& topic) const {
          (removed != removed_.end() && removed->topic == topic);
 }
 
-// A dormant partition is one that isn't opened until a request needs it. A replicated partition that has a log here
-// can't stay dormant, because its log may be behind or ahead of the other replicas' logs.
+// A partition normally stays dormant until a request needs it. But a replicated partition can't stay dormant if it has
+// a log here. That log may be behind or ahead of the other replicas' logs.
 bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& info) const {
   if (!MayBeDormant(level_, info.replicas.size(), info.recovery) || removed_.contains(id)) return false;
   return info.replicas.size() == 1 || !stored_topics_.contains(id.topic) ||
          !context_->journal->Has({id.topic.value(), id.partition});
 }
 
-// A starting broker must not lead until the metadata image shows its new registration. Until then, the broker replays
-// old metadata, which may name it as the leader in an outdated epoch. The replica can't always tell from its own log
-// that the epoch is outdated, because an unopened partition writes no epochs to its log. Without the wait, the replica
-// would lead in the outdated epoch again (K-R6). It could then acknowledge writes based on an outdated, smaller ISR.
+// After a start, the broker must not lead until the image shows the broker's new registration (K-R6). Earlier images
+// may name this broker as the leader in an outdated epoch. If the broker led in that epoch again, it could acknowledge
+// writes based on an outdated, smaller ISR.
+//
+// The replica's own log doesn't always reveal that an epoch is outdated, because a dormant partition writes no epochs.
 //
 // A partition with only one replica is normally exempt. It waits only if it may have been reassigned while this broker
 // was down.
@@ -333,10 +344,10 @@ void PartitionTable::CheckRegistration() {
   const BrokerInfo* self = image_->FindBroker(context_->options.self);
   if (registered_ || self == nullptr || self->epoch != epoch_) return;
   registered_ = true;
-  check_all_settings_ = true;  // the segment limits may stem from an older image
+  check_all_settings_ = true;  // an older image may have supplied outdated segment limits
   if (!waited_to_lead_) return;
   UpdateAll();
-  check_all_partitions_ = true;  // UpdateAll skips unreplicated partitions, which may have been waiting, too
+  check_all_partitions_ = true;  // unreplicated partitions may also have waited, and UpdateAll skips them
 }
 
 void PartitionTable::UpdateAll() {
@@ -381,9 +392,8 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     std::vector<TopicId> deleted = delta.topics_transient;
     // Drop deleted topics from names_ at once: a new topic may have the name already.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
-      // Shortly after startup, this broker may still store strays: partitions that the metadata don't assign to it.
-      // Comparing the old and the new image wouldn't find a deleted topic's strays. So RemoveStoredOf searches the
-      // stored logs for the topic's partitions.
+      // While this broker may still have strays, let RemoveStoredOf search the logs for the topic's partitions. A
+      // comparison of the old and the new image would miss the topic's strays.
       if (!stored_names_.empty()) {
         deleted.push_back(gone.id);
       } else if (stored_topics_.contains(gone.id)) {
@@ -407,9 +417,10 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
   if (!former_names.empty()) context_->executor->Post([names = std::move(former_names)] {});
 }
 
-// Queues the stored partitions of the given deleted topics for removal. The function searches the stored logs, so it
-// also finds partitions that no metadata image lists. For example, one metadata update may both create and delete a
-// topic while a starting broker replays the metadata log. Such a "transient" topic appears in no image.
+// Takes a list of deleted topics, and queues their stored partitions for removal.
+//
+// The function searches the logs, because a topic may be "transient": it appears in no image. That happens when a
+// single metadata update both creates and deletes the topic, for example during the replay at startup.
 void PartitionTable::RemoveStoredOf(const std::vector<TopicId>& transient) {
   std::set<TopicId> stored;
   for (const TopicId& topic : transient) {
@@ -492,8 +503,8 @@ bool PartitionTable::UpdateSome() {
   return true;
 }
 
-// Finds partitions that metadata changes have affected, and queues them in to_update_. The function does so only while
-// that queue is short. Otherwise a partition with a new leader could end up behind a long list of less urgent updates.
+// Adds partitions to to_update_ if a metadata change has affected them. The function normally adds nothing while that
+// queue is long. Otherwise a partition with a new leader could end up behind many less urgent updates.
 void PartitionTable::TakeAffected() {
   bool check_all_partitions = false;
   {
@@ -543,9 +554,9 @@ void PartitionTable::Update(const PartitionId& id) {
       peers = PeersOf(*info);
     }
   }
-  // If min.insync.replicas was raised, apply the new value before the new assignment. The high watermark must not
-  // advance while the ISR is below that minimum. Otherwise the eligible leader replicas (ELR) could lack committed
-  // records, and electing one of them would lose data.
+  // Apply the topic's settings before the new assignment, because min.insync.replicas may have risen. The high
+  // watermark must not advance while the ISR is below that minimum. If it did, the eligible leader replicas (ELR) could
+  // lack committed records. Electing one of those replicas would then lose data.
   if (is_ours && !info->elr.empty()) UpdateSettings(id.topic);
   if (is_ours) return partition->Assign(*info, std::move(peers));
   if (partition != nullptr) {
@@ -556,7 +567,7 @@ void PartitionTable::Update(const PartitionId& id) {
   info = image_->FindPartition(id.topic, id.partition);
   const journal::PartitionKey key{id.topic.value(), id.partition};
   if (!context_->journal->Has(key)) return;
-  if (info.has_value()) {  // Reassigned, not deleted. If the replica is assigned back, another update follows.
+  if (info.has_value()) {  // The replica was reassigned. If it is assigned back, Update runs again.
     removed_.insert(id);
     if (context_->hooks.on_removed) context_->hooks.on_removed(id);
     return;
@@ -606,8 +617,8 @@ void PartitionTable::UpdateSettings(const TopicId& id) {
   }
 }
 
-// The journal writes and compacts the segments of a stored partition even if no request opens that partition. So the
-// journal needs the topic's segment limits from the start.
+// Gives the journal the segment limits of the topic's stored partitions. The journal needs these limits even for a
+// dormant partition, because it still writes and compacts that partition's segments.
 void PartitionTable::SetStoredSegmentLimits(const TopicId& id) {
   const auto stored = stored_topics_.find(id);
   if (stored == stored_topics_.end()) return;
@@ -619,9 +630,10 @@ void PartitionTable::SetStoredSegmentLimits(const TopicId& id) {
   }
 }
 
-// Tells the journal that all segment limits are set, so that it may begin to write segments. A metadata image from
-// before this broker's registration may lack a topic or its latest settings. So the report waits until the broker has
-// registered and has then read every topic's settings again.
+// Notifies the journal that all segment limits are set. The journal may then begin to write segments.
+//
+// The function does nothing until the broker has registered and has then read every topic's settings again. An image
+// from before the registration may lack a topic or its latest settings.
 void PartitionTable::ReportSegmentLimitsSet() {
   {
     const MutexLock lock(mutex_);

@@ -1,3 +1,11 @@
+// A request's Route names its destination, such as the controller or a partition's leader. The request's Effect says
+// whether it changes nothing (kNone), is safe to repeat (kIdempotent), or must not be applied twice (kOnce).
+//
+// An attempt is one try at a request. The client first probes a bootstrap server: it checks that the server responds.
+// The client then finds the destination through that server, and sends the request.
+//
+// Some requests cover many keys. A key is a partition, a group id or a transactional id. Scatter sends each key to its
+// leader or coordinator. A batch is a list of keys for one broker.
 #include "client/cluster_client.h"
 
 #include <algorithm>
@@ -19,15 +27,15 @@ namespace quorate::client {
 namespace {
 
 constexpr absl::Duration kConnectTimeoutMax = absl::Seconds(4);
-// If there are several bootstrap servers, the client at first waits only this long for each of them to respond. If none
-// responds, the client doubles the limit and tries them all again. The client keeps connecting to a slow server in the
-// background, so the next attempt doesn't start from scratch.
+// If there are several bootstrap servers, the first probe of each server takes at most this long. If no server responds
+// in time, the client doubles the limit and probes them all again. A slow connection continues to open in the
+// background, so the next probe doesn't start from scratch.
 constexpr absl::Duration kFirstProbeMax = absl::Seconds(1);
 constexpr absl::Duration kRetryBackoffMin = absl::Milliseconds(20);
 constexpr absl::Duration kRetryBackoffMax = absl::Milliseconds(100);  // Kafka's default retry.backoff.ms
 constexpr absl::Duration kSuggestedBackoffMax = absl::Seconds(2);     // caps the backoff that a server suggests
-// A retry that starts just before the deadline would only time out. So the client retries only if enough time is left.
-// The required time is this constant or a quarter of the call's timeout, whichever is shorter.
+// The client retries only if enough time is left, because a retry just before the deadline would time out. The required
+// time is this constant or a quarter of the call's timeout, whichever is shorter.
 constexpr absl::Duration kLastAttemptMin = absl::Seconds(1);
 // If a partition stays leaderless for this long, the client treats it as offline and returns the other partitions'
 // results. An ordinary leader election takes less time.
@@ -45,10 +53,10 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
     return condition == kOtherNode || condition == kPendingOperation || code == wire::kNotController;
   }
   if (MayTryAgain(error, effect != Effect::kOnce, {kOtherNode, kNeverThisNode, kQueueSpace})) return true;
-  // For a read or a validate-only request, all remaining errors go to the caller at once, even if they are temporary.
+  // If the request changes nothing, the caller gets any other error at once, even a temporary error.
   if (effect == Effect::kNone) return false;
   if (MayTryAgain(error, effect == Effect::kIdempotent, {kPendingOperation})) return true;
-  // An idempotent change is retried after a timeout, because it may need more time than a single attempt allows.
+  // Retry an idempotent change after a timeout. The change may need more time than a single attempt allows.
   return effect == Effect::kIdempotent && RetryConditionOf(error) == kLongerTimeout;
 }
 
@@ -124,8 +132,8 @@ std::map<int32_t, std::pair<int32_t, int32_t>> LeadersOf(const wire::MetadataRes
   return leaders;
 }
 
-// Whether `broker` may lead a partition of the topic in `metadata`, which must describe a single topic. If in doubt,
-// returns true: for example, if a partition has no leader.
+// Returns whether `broker` may lead one of the topic's partitions. `metadata` must describe a single topic. The result
+// is true in doubtful cases, for example if a partition has no leader.
 bool MayLead(const wire::MetadataResponse& metadata, NodeId broker) {
   if (metadata.topics.empty()) return true;
   const wire::MetadataResponse::Topic& topic = metadata.topics.front();
@@ -327,11 +335,10 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
     return KafkaStatus(wire::kNotCoordinator, "a coordinator moved during the listing");
   };
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
-    // Give each broker only a part of the timeout, so that a hung broker doesn't use up all of it. Metadata responses
-    // list a hung broker until it is fenced, which happens long after its partitions get new leaders.
+    // Query every broker, even if it seems to lead no partition. The bootstrap server's metadata may be out of date.
     //
-    // A broker that seems to lead no partition is queried too, because the bootstrap server's metadata may be out of
-    // date.
+    // Give each broker only a part of the timeout, so that a hung broker can't use up the whole timeout. A hung broker
+    // stays in the list until the controller fences it. That happens long after its partitions get new leaders.
     const bool may_lead = MayLead(*before, id);
     Server limited = broker;
     const absl::Duration share = may_lead ? timeout_ / 3 : std::min(timeout_ / 3, kFirstProbeMax);

@@ -1,9 +1,15 @@
 // File: journal/disk_journal.h
 //
-// The Journal (the shared write-ahead log) of one data directory. Each call is checked and queued (wal/write_queue.h).
-// The thread `quorate-journal` writes the queued calls to disk (wal/write_loop.h). The thread `quorate-settle` (the
-// settler) then copies the durable batches into the partitions' segments. The `quorate-read` threads read batches that
-// are no longer in memory. Each read thread serves one queue of reads, called a lane (segments/log_reader.h).
+// The journal of one data directory. The journal is the write-ahead log that all the directory's partitions share.
+//
+// A call is a request to the journal, such as Append or Truncate. DiskJournal checks each call and queues it
+// (wal/write_queue.h). The thread `quorate-journal` writes the queued calls to disk (wal/write_loop.h).
+//
+// The settler then copies ("settles") the durable batches into the partitions' segments. It runs on the thread
+// `quorate-settle`. The appends of a busy partition may instead go straight to its segment. These are direct writes.
+//
+// The newest batches stay in an in-memory cache, called the tail. The `quorate-read` threads read older batches from
+// disk. Each of these threads serves one queue of reads, called a lane (segments/log_reader.h).
 #ifndef QUORATE_JOURNAL_DISK_JOURNAL_H_
 #define QUORATE_JOURNAL_DISK_JOURNAL_H_
 
@@ -85,8 +91,10 @@ class DiskJournal final : public Journal {
   [[nodiscard]] bool is_offline() const { return loop_.is_offline(); }
   // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const { return queue_.Knows(key); }
-  // Stops the threads and completes all pending calls. Returns true if any call was pending. If you make further calls
-  // after Close, call Close again to complete them. The destructor calls Close only if it has never been called.
+  // Stops the threads and completes all pending calls. Returns true if any call was pending.
+  //
+  // If you use the journal after Close, run Close again to complete the new calls. The destructor won't complete them,
+  // because it skips Close once the journal is closed.
   bool Close();
 
  private:
@@ -96,21 +104,23 @@ class DiskJournal final : public Journal {
 
   DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments> segments, RecoveredJournal state);
 
-  // Returns an error if the disk is full, the settler is stuck with a full journal, or a partition's directory is
-  // unusable.
+  // Returns an error in three cases:
+  // * The disk is full.
+  // * The journal is full, and the settler is stuck.
+  // * The directory of one of the partitions is unusable.
   [[nodiscard]] absl::Status FindObstacle(const std::vector<PartitionAppend>& appends) const;
-  // Returns an error if the journal is offline, or if its writes are stuck. The error blocks appends to every
-  // partition, even to a partition that AllowReserve lets write to a full disk.
+  // Returns an error if the journal is offline or can't make progress. The error applies to every partition.
+  // AllowReserve lets a partition use the disk's reserved space, but doesn't exempt it from this error.
   [[nodiscard]] absl::Status CheckWriter() const;
   void WriteBrokerEpoch(int64_t broker_epoch, Done done);
-  // Some partitions write their batches directly to their segments, without the settler. This method stops those
-  // direct writes, and then calls Settler::SettleAll.
+  // Stops all direct writes, and then calls Settler::SettleAll.
   void SettleAll(absl::Duration limit, Done done, bool is_last);
 
-  // Calls `done` with the result of `work` on the lane's thread.
+  // Runs `work` on the lane's thread, and passes the result to `done`.
   template <typename Callback, typename Work>
   void RunOnReader(size_t lane, Callback done, Work work);
-  // Runs on the lane's thread. Reads from the disk, or from memory if the disk has no batch at or after `from`.
+  // Reads batches from the disk. If the disk has no batch at or after `from`, reads from memory instead. This method
+  // runs on the lane's thread.
   absl::StatusOr<std::vector<BufferSlice>> ReadAnywhere(size_t lane, const PartitionKey& key, Offset from,
                                                         size_t max_bytes);
 

@@ -1,7 +1,10 @@
 // File: node/monitor.h
 //
-// Watches a node for its operator. It takes status snapshots for the HTTP listener and for Node::CollectMetrics, and
-// logs the problems that persist (http/cluster_facts.h).
+// The monitor watches a node for its operator. It gathers facts, which are observations about the cluster's health
+// (http/cluster_facts.h). If the facts show a lasting problem, the monitor logs that problem.
+//
+// A snapshot is a report on the current state of the node and its cluster. It has nothing to do with a Raft snapshot.
+// The monitor takes snapshots for the HTTP listener and for Node::CollectMetrics.
 //
 // Some facts aren't available locally: other brokers' disks, the voters' progress and the consumer groups' lag. The
 // monitor gets them from a survey, which is a round of admin requests to the cluster. A survey runs on its own thread,
@@ -32,24 +35,26 @@ namespace quorate::node {
 
 // ---- Cluster survey -------------------------------------------------------------------------------------------------
 //
-// Queries a cluster through an AdminClient for facts that the metadata lacks: the brokers' disks and the groups' lag.
-// The public function CheckHealth (quorate/health.h) is also implemented in monitor.cc.
+// The functions in this section fetch facts through an AdminClient. They block, and any thread may call them.
 //
-// Calls block, and any thread may make them.
+// The public function CheckHealth (quorate/health.h) is also implemented in monitor.cc.
 
-// The key of a read-only broker config. The value names a partition, such as "orders-3", that has a long-running open
-// transaction. Each broker checks only the partitions that it leads. The broker inspects the partitions' own
-// state, so it also finds hanging transactions, which no coordinator knows about.
+// A broker uses this read-only config key to report a partition with a long-running open transaction. The value is the
+// partition's name, such as "orders-3".
+//
+// Each broker checks only the partitions that it leads. It inspects their own state, so it finds a transaction even if
+// no coordinator knows about that transaction.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 
-// Adds the disks of the unfenced brokers to `facts`, and marks the brokers that don't respond. Also checks each
-// partition whose ISR holds only the leader. If that leader has a damaged log or refuses to lead, the partition is
-// added to `facts`.
+// Queries the unfenced brokers. Records their disks in `facts`, and whether each broker responded.
+//
+// The function also checks each partition whose leader is the only ISR member. It adds the partition to `facts` if the
+// leader has a damaged log or refuses to lead.
 void SurveyBrokers(AdminClient& admin, http::ClusterFacts* facts);
 
 struct GroupSurvey {
   std::vector<http::GroupLag> groups = {};
-  int64_t omitted = 0;  // groups beyond the limit, or whose coordinator didn't respond
+  int64_t omitted = 0;  // number of groups left out, because there were too many or a coordinator didn't respond
 };
 // Returns nullopt if the groups can't be listed, or once `stop` is set.
 std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bool>& stop);
@@ -58,8 +63,8 @@ std::optional<GroupSurvey> SurveyGroups(AdminClient& admin, const std::atomic<bo
 
 class Monitor {
  public:
-  // The monitor uses these sources from any thread until Stop has returned. They must work even while the node is still
-  // starting.
+  // The monitor may use these sources from any thread until Stop has returned. The sources must work even while the
+  // node is still starting.
   struct Sources {
     const Node* node = nullptr;
     std::function<std::vector<http::DiskFacts>()> disks = {};
@@ -78,9 +83,10 @@ class Monitor {
   // A second call to Stop has no effect.
   void Stop();
 
-  // Returns the current state of the node and its cluster. Waits up to one second for a new survey. If there is still
-  // no recent survey, waits up to `wait_max` longer. This extra wait ends as soon as the survey has everything except
-  // the consumer groups.
+  // Returns the current state of the node and its cluster.
+  //
+  // If the call starts a survey, it waits up to one second for the result. If there is still no recent result, the call
+  // waits up to `wait_max` longer. During this extra time, it doesn't wait for the facts about consumer groups.
   http::Snapshot TakeSnapshot(absl::Duration wait_max = absl::ZeroDuration());
   [[nodiscard]] std::optional<Endpoint> http_endpoint() const;
 

@@ -1,3 +1,11 @@
+// The journal is the write-ahead log that all partitions share. The settler copies ("settles") batches from the journal
+// into the partitions' segments. It copies one run at a time. A run is a range of consecutive batches in the journal.
+//
+// The settler's work on one partition is called a visit. A round is a group of visits that are synced together. After
+// the sync, the round updates the catalog, which lists every partition's segments.
+//
+// The appends of a busy partition may bypass the journal. The DirectWriter then writes them straight to the active
+// segment. These writes are called direct writes. Direct I/O is a different thing: it bypasses the page cache.
 #include "journal/segments/settler_round.h"
 
 #include <algorithm>
@@ -15,15 +23,13 @@
 namespace quorate::journal {
 namespace {
 
-// The settler copies ("settles") batches from the journal, the shared write-ahead log, into the partitions' segments.
-// Its work on one partition is called a visit, and the visits that are synced together form a round. Once a visit has
-// copied segment_bytes / kVisitsPerSegmentMax bytes, it may end early to give other partitions a turn.
+// A visit may end early to give other partitions a turn, once it has copied segment_bytes / kVisitsPerSegmentMax bytes.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
-// If a partition's appends bypass the journal, a visit to it has no batches to copy. The visit still counts as this
-// many bytes of work. The settler pauses after every kStepBytes of work, and such visits must lead to a pause too.
+// A visit copies no batches if the partition uses direct writes. The visit still counts as this many bytes of work.
+// Otherwise a long series of these visits would never reach kStepBytes, and the settler would not pause.
 constexpr uint64_t kSharedVisitBytes = 256u << 10;
-// Limits the number of visits in a round, because Has() searches them linearly. The limit on bytes isn't enough,
-// because a visit that only deletes files writes nothing.
+// A round has at most this many visits, because Has() searches them linearly. The round's limit on bytes isn't enough,
+// because some visits only delete files and write nothing.
 constexpr size_t kVisitsMax = 1024;
 // Direct I/O syncs each write, which pays off only for large writes. A large write has at least
 // segment_bytes / kLargeWritesPerSegment bytes, which is 1 MiB by default.
@@ -79,9 +85,8 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
   };
   std::optional<PartitionLog> log = copy_log();
   if (!log.has_value()) return absl::OkStatus();
-  // `direct` means that the partition's appends bypass the journal: the DirectWriter writes them to the active segment.
-  // If `settled_before` is false, the settler must check the partition's directory and remove leftover bytes. Postpone
-  // such a visit until the direct writes have stopped.
+  // If `settled_before` is false, the visit must check the partition's directory and remove leftover bytes. Postpone
+  // that work until the partition's direct writes have stopped.
   if (log->direct && !log->settled_before) {
     Requeue(key);
     return absl::OkStatus();
@@ -97,9 +102,9 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
     log = copy_log();
     if (!log.has_value()) return absl::OkStatus();
     log->sweep = log->sweep || sweep;
-    // A deleted topic and a recreated topic of the same name use the same directory name. Both topics are in the
-    // catalog until the broker renames the deleted topic's directory to "*-stray". So fail this visit if the directory
-    // belongs to another topic of this name. Taking the directory over would destroy that topic's records.
+    // Fail the visit if the directory belongs to another topic of the same name. Reusing the directory would destroy
+    // that topic's records. This conflict can arise when a topic is deleted and created again. The catalog then holds
+    // both topics until the broker renames the old directory to "*-stray".
     const absl::StatusOr<Uuid> owner = directories_.ForeignTopic(key, log->topic);
     if (!owner.ok()) return owner.status();
     const bool is_taken = catalog_->With([&](const Catalog& catalog) {
@@ -146,7 +151,7 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
 DirectIoQueue* SettlerRound::ChooseDirectIo(uint64_t bytes) {
   if (!may_use_direct_io_ || bytes < options_.segment_bytes / kLargeWritesPerSegment) return nullptr;
   if (reader_->WasSegmentReadWithin(kPageCacheTime)) return nullptr;
-  // A queue that has failed stays failed. The visit that used it was dropped, so a new queue can take its place.
+  // Replace a failed queue, because it never recovers. This is safe: the settler has dropped the queue's last visit.
   if (direct_io_ == nullptr || direct_io_->has_failed()) {
     absl::StatusOr<std::unique_ptr<DirectIo>> io = options_.files->NewDirectIo();
     may_use_direct_io_ = io.ok();
@@ -178,8 +183,8 @@ absl::Status SettlerRound::ContinueVisit(uint64_t* step_bytes) {
       const bool current = log != nullptr && log->generation == visit.generation;
       if (!current || visit.runs >= log->runs.size()) return std::nullopt;
       if (visit.is_shared || log->wants_direct) return std::nullopt;  // the DirectWriter copies the batches
-      // Leave this partition's newer batches for a later round, so that other partitions get their turn. A journal
-      // segment can be freed only when the batches of all partitions in it have settled.
+      // Leave this partition's newer batches for a later round, so that other partitions get their turn. The journal
+      // can free one of its own segments only after every batch in that segment has settled.
       const bool is_ahead = log->runs[visit.runs].position >= log->runs.front().position + options_.segment_bytes &&
                             visit.run_bytes >= options_.segment_bytes / kVisitsPerSegmentMax;
       visit.is_partial = enough || is_ahead;  // the remaining batches settle in the next round
@@ -318,8 +323,8 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
   PartitionLog* log = catalog->Find(visit->key);
   if (log == nullptr) return;
   if (log->generation != visit->generation || log->truncating) {
-    // During the visit, the log was truncated or its start offset advanced. Discard the visit's result. The bytes that
-    // it wrote are removed from the segment file before the next write.
+    // Discard the visit's result, because the log was truncated or got a new start offset during the visit. The settler
+    // removes the discarded bytes from the segment before the next write.
     if (visit->is_shared) {
       log->sweep = true;
     } else {
@@ -328,8 +333,7 @@ void SettlerRound::Apply(Catalog* catalog, Visit* visit, uint64_t catalogs_writt
     catalog->Requeue(visit->key, log);
     return;
   }
-  // A run is a range of consecutive batches in the journal. Check the counts first, because erasing a run that hasn't
-  // settled would lose its records.
+  // Check the visit's counts before erasing any runs. Erasing an unsettled run would lose its records.
   const bool fits = visit->runs <= log->runs.size() && visit->run_bytes <= catalog->unsettled_bytes;
   if (!QUORATE_INVARIANT(fits, "settled=", visit->runs, " of=", log->runs.size(), " bytes=", visit->run_bytes,
                          " unsettled_bytes=", catalog->unsettled_bytes)) {

@@ -1,7 +1,16 @@
 // File: journal/wal/write_loop.h
 //
-// The thread `quorate-journal`: it takes the queued calls, makes them durable as one group, and completes them in
-// order. The first disk error takes the directory offline.
+// The write loop writes the journal, which is the write-ahead log that all partitions of a data directory share. The
+// loop runs on the thread `quorate-journal`.
+//
+// A call is a queued request to the journal, such as an append. The loop takes a group of calls from the queue and
+// stages each call: it hands the call to the GroupWriter. The loop then makes the whole group durable, and completes
+// the calls in order. The first disk error takes the directory offline.
+//
+// The settler is a background writer. It frees space in the journal by copying batches into the partitions' segments.
+// The appends of a busy partition may instead go straight to its segment. These are direct writes.
+//
+// A waiter is a callback that runs when the journal can take appends again.
 #ifndef QUORATE_JOURNAL_WAL_WRITE_LOOP_H_
 #define QUORATE_JOURNAL_WAL_WRITE_LOOP_H_
 
@@ -21,15 +30,17 @@
 
 namespace quorate::journal {
 
-// Slows appends down while the journal is between half and three quarters full. A background writer, the settler,
-// empties the journal into the partitions' segments. As the journal fills, the allowed append rate falls from twice the
-// settler's rate to an eighth of the settler's rate. Appends therefore slow down to the settler's rate instead of
-// stopping. Thread-safe.
+// The pacer slows appends down as the journal fills, so that they match the settler's speed instead of stopping.
+//
+// The pacer sets no limit until the journal is half full. At that point, appends may be twice as fast as the settler.
+// The limit then falls steadily. When the journal is three quarters full, the limit is an eighth of the settler's rate.
+//
+// Thread-safe.
 class AppendPacer {
  public:
   AppendPacer(Clock* clock, uint64_t journal_bytes) : clock_(clock), journal_bytes_(journal_bytes) {}
 
-  // Counts appended bytes. `settler_rate` is in bytes per second; 0 if unknown.
+  // Counts `bytes` against the rate limit. `settler_rate` is in bytes per second, or 0 if the rate is unknown.
   void Charge(uint64_t bytes, uint64_t used_bytes, double settler_rate);
   // Returns the time at which appends may continue, or nullopt if they needn't wait.
   [[nodiscard]] std::optional<Instant> ResumeAt() const;
@@ -53,25 +64,24 @@ class WriteLoop {
   };
   WriteLoop(const JournalOptions& options, const Parts& parts, const RecoveredJournal& state);
 
-  // Construct the Settler with these hooks, and pass it to Attach before the journal's first call is queued.
+  // Construct the Settler with these hooks. Then pass the Settler to Attach, before any call is queued.
   Settler::Hooks SettlerHooks();
   void Attach(Settler* settler) {
     settler_ = settler;
     direct_.Attach(settler);
   }
 
-  // Any thread may call the methods from here to is_offline.
+  // The methods in this block are thread-safe.
   void OnAppended(uint64_t bytes);
   void SetQuorateVersion(int16_t level) { direct_.SetQuorateVersion(level); }
-  // Stops all direct writes (appends that bypass the journal), and then runs `next`. The journal must
-  // not be stopping.
+  // Stops all direct writes, and then runs `next`. Don't use this method once the journal has begun to shut down.
   void StopDirectWrites(Task next);
   [[nodiscard]] bool may_write_directly() const { return direct_.is_enabled(); }
   [[nodiscard]] bool HasQueueSpace() const;
   [[nodiscard]] bool IsJournalFull() const;
   [[nodiscard]] bool is_offline() const { return is_offline_; }
 
-  // Completes the remaining calls, and returns whether there were any. The threads must have ended.
+  // Completes the remaining calls, and returns whether there were any. The journal's threads must have ended.
   bool Close(const absl::Status& closing);
 
  private:
@@ -115,12 +125,12 @@ class WriteLoop {
   GroupWriter writer_;
   std::vector<Call> calls_;      // the current group's calls
   size_t staged_ = 0;            // how many of calls_ have been handed to writer_
-  bool waits_for_disk_ = false;  // the disk is full; the calls are resumed later
+  bool waits_for_disk_ = false;  // the disk is full, so the loop will resume calls_ later
   bool must_flush_ = false;
   absl::Status failure_;  // the disk's first error
   bool timer_armed_ = false;
   bool review_armed_ = false;
-  bool waits_for_pacer_ = false;  // a timer will wake the waiters
+  bool waits_for_pacer_ = false;  // a timer will wake the waiters when the pacer allows appends again
   bool mark_is_old_ = false;      // OnTimer must write a journal entry that marks the earlier entries as durable
 };
 
