@@ -1,3 +1,10 @@
+// The *journal* is the write-ahead log that all partitions of a data directory share. The *writer* appends entries,
+// called *frames*, to the journal's files. The *settler* then *settles* the batches: it copies them to the partitions'
+// segments. The *catalog* lists the segments of every partition. A *purge* deletes the journal's old files instead of
+// reusing them. A *stray* is a partition directory that the broker has set aside instead of deleting it.
+//
+// The journal also stores the broker epoch. The stored epoch proves to the controller that this directory has lost no
+// acknowledged write.
 #include "journal/disk_journal.h"
 
 #include <algorithm>
@@ -19,8 +26,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr absl::Duration kPurgeCheckInterval = absl::Seconds(5);
-// A purge deletes the journal's old files (see Purger). An idle journal is purged only if it has more files than this,
-// because each purge costs two writes of the catalog (the manifest of all partitions).
+// The purger leaves an idle journal alone unless it has more files than this. Each purge costs two catalog writes.
 constexpr size_t kIdleFilesMax = 2;
 
 absl::Status ClosingError() {
@@ -37,9 +43,8 @@ absl::Status StalledError(const std::string& path) {
                    absl::StrCat("the journal of ", path, " is full, and its records can't be written to segments"));
 }
 
-// The stored broker epoch proves to the controller that this directory still has its records. Returns that epoch, or
-// nullopt if the directory may have lost records at unknown offsets. Damage at known offsets doesn't invalidate the
-// epoch, because the replica can repair that damage.
+// Returns the stored broker epoch. Returns nullopt instead if the directory may have lost records at unknown offsets.
+// Damage at known offsets leaves the epoch valid, because the replica can repair that damage.
 std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
   // Release 0.2.0 doesn't store the offsets of a damaged range, so the replica can't tell which records are lost.
   const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(), [](const auto& entry) {
@@ -59,13 +64,13 @@ std::vector<absl::string_view> Views(const std::vector<BufferSlice>& slices) {
 
 // ---- Purging ----
 
-// Periodically makes the journal delete its files instead of recycling them. Otherwise deleted records could stay on
-// disk indefinitely. A batch remains in the journal's file even after it is copied to its partition's segment, and a
-// file that is kept for reuse might never be overwritten. A purge also frees the space of an idle journal.
+// Purges the journal periodically, so that deleted records don't stay on disk indefinitely. A settled batch remains in
+// the journal's file until the writer overwrites it, and the writer might never reuse that file. A purge also frees the
+// space of an idle journal.
 //
-// A purge marks the present files as retired. The writer then begins a new file. The Settler copies the retired files'
-// batches to the partitions' segments, and then deletes those files. The purger works on `executor`, which it shares
-// with the Settler.
+// A purge first *retires* the present files, which marks them for deletion. The writer then begins a new file. The
+// settler settles the batches of the retired files, and then deletes those files. The purger runs on the settler's
+// executor.
 class DiskJournal::Purger {
  public:
   // The journal owns these objects, and they outlive the purger's last task.
@@ -124,8 +129,8 @@ void DiskJournal::Purger::Check(Instant previous) {
     parts_.segments->Retire();
     parts_.segments->RemoveSurplus();
   }
-  // A retired file is marked for deletion, but the writer switches to a new file only on its next write. Queue an empty
-  // frame, so that an idle writer switches too.
+  // Queue an empty frame, so that an idle writer leaves its retired file. The writer switches to a new file only when
+  // it writes.
   if (parts_.segments->IsLastRetired() && parts_.queue->bytes() == 0) parts_.queue->Push(WatermarksCall{});
   Schedule(now);
 }
@@ -185,8 +190,8 @@ DiskJournal::DiskJournal(JournalOptions options, std::unique_ptr<JournalSegments
   purger_ = std::make_unique<Purger>(options_, purger);
   purger_->Start();
   settler_->Wake();
-  // With FlushMode::kNone, a crash may lose acknowledged writes. A stored broker epoch promises that no write was lost,
-  // so erase the epoch before the first write.
+  // Erase the stored broker epoch before the first write. The epoch promises that no acknowledged write is lost, but
+  // with FlushMode::kNone a crash may lose such writes.
   if (state.must_revoke_epoch || (options_.flush == FlushMode::kNone && last_broker_epoch_.has_value())) {
     DiskJournal::SetBrokerEpoch(kNoEpoch, [](const absl::Status&) {});
   }
@@ -199,8 +204,8 @@ DiskJournal::~DiskJournal() {
 bool DiskJournal::Close() {
   is_closed_ = true;
   queue_.Stop();
-  // Other threads hold the catalog's lock while they check the stop flags and post to settle_executor_. Setting the
-  // flags under that lock ensures that no thread posts afterwards.
+  // Set the stop flags under the catalog's lock, so that no thread posts to settle_executor_ afterwards. Other threads
+  // hold that lock while they check the flags and post.
   catalog_.With([this](const Catalog& /*catalog*/) {
     settler_->Stop();
     compactor_->Stop();
@@ -280,8 +285,8 @@ void DiskJournal::SaveProducerSnapshot(PartitionKey key, Offset offset, std::str
 
 void DiskJournal::SetBrokerEpoch(int64_t broker_epoch, Done done) {
   broker_epoch_ = broker_epoch;
-  // A stored broker epoch promises that no acknowledged write is lost. With FlushMode::kNone, a crash may lose such
-  // writes, so store no epoch in that mode.
+  // Store no epoch with FlushMode::kNone. A stored epoch promises that no acknowledged write is lost, but in that mode
+  // a crash may lose such writes.
   WriteBrokerEpoch(options_.flush == FlushMode::kNone ? kNoEpoch : broker_epoch, std::move(done));
 }
 
@@ -370,8 +375,8 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
 void DiskJournal::Settle(absl::Duration limit, Done done) {
   queue_.PushWatermarks(/*even_if_empty=*/false);  // the high watermark timer may not fire before shutdown
   if (options_.flush == FlushMode::kNone) {
-    // Settle is the last call before shutdown, and flushes all acknowledged writes. It is therefore safe to store the
-    // broker epoch again.
+    // Store the broker epoch again. This is safe, because Settle is the last call before shutdown and flushes all
+    // acknowledged writes.
     WriteBrokerEpoch(broker_epoch_, [](const absl::Status& /*status*/) {});
   }
   SettleAll(limit, std::move(done), /*is_last=*/true);
@@ -390,8 +395,8 @@ void DiskJournal::SettleAll(absl::Duration limit, Done done, bool is_last) {
 
 // ---- Strays ----
 
-// Adds the suffix "-stray" to the partitions' directories. The partitions' batches are first copied from the journal to
-// the segments. Each directory is then complete, and recovery after a crash has nothing to write into it.
+// Settles the partitions, and then adds the suffix "-stray" to their directories. Settling makes each directory
+// complete, so recovery after a crash has nothing to write into it.
 void DiskJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
   constexpr absl::Duration kSettleMax = absl::Seconds(5);
   Done settled = [this, keys = std::move(keys), done = std::move(done)](absl::Status status) mutable {
@@ -463,9 +468,8 @@ std::vector<OffsetRange> DiskJournal::DamagedRanges(PartitionKey key) const {
   });
 }
 
-// Persists the partition's damaged ranges in the catalog (the manifest of all partitions). The next catalog file may be
-// written much later, or never if no inode is free. So the ranges also go into a journal frame, which becomes durable
-// with the next group commit.
+// Saves the partition's damaged ranges in the catalog file and in a frame. The frame becomes durable with the journal's
+// next write. The catalog file alone isn't enough: the settler may write it much later, or never if no inode is free.
 void DiskJournal::SaveDamage(const PartitionKey& key) {
   settler_->SaveCatalogs();
   if (quorate_version_ < kQuorateVersionJournal) return;
@@ -508,8 +512,8 @@ void DiskJournal::Import(PartitionKey key, const CopiedLog& log, Done done) {
   if (absl::Status refusal = queue_.BeginImport(key); !refusal.ok()) {
     return queue_.Push(ChangeCall{key, std::nullopt, std::move(done), std::move(refusal)});
   }
-  // The settler's thread deletes partition files that the catalog doesn't list. Move the imported
-  // segments on that same thread, so that the move can't race with such a deletion.
+  // Move the imported segments on the settler's thread. That thread deletes any partition file that the catalog doesn't
+  // list, so a move on another thread could race with the deletion.
   settle_executor_->Post([this, key, log, done = std::move(done)]() mutable {
     absl::StatusOr<Change> change = PlaceCopy(options_.files, options_.path, &catalog_, key, log);
     ChangeCall call{key, std::nullopt, std::move(done), change.status(), /*imports=*/true};

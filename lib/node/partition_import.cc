@@ -1,3 +1,11 @@
+// An *import* copies a partition's log from a Kafka broker to this node. An *export* copies a log in the other
+// direction. This node must be stopped in both cases.
+//
+// The *journal* is the write-ahead log that all partitions of a data directory share. To *settle* batches means to copy
+// them from the journal to the partitions' segments.
+//
+// Kafka keeps a log's transaction state in *transaction files*. Each segment with an abort marker has a .txnindex file.
+// A producer snapshot lists the open transactions.
 #include "quorate/partition_import.h"
 
 #include <fcntl.h>
@@ -48,9 +56,9 @@ absl::Status Wait(Call call) {
   return response->get_future().get();
 }
 
-// `directory` is a partition's directory inside one of Kafka's log.dirs. Returns true if a Kafka broker is running on
-// that log directory. Kafka locks the log directory's file `.lock` with fcntl(2). File::TryLock doesn't see an fcntl
-// lock, so this function calls fcntl itself.
+// Returns true if a running Kafka broker uses `directory`, a partition's directory inside Kafka's log.dirs. Kafka locks
+// the file `.lock` in the parent directory with fcntl(2). This function calls fcntl itself, because File::TryLock
+// doesn't see such a lock.
 bool IsKafkaRunning(FileSystem* files, const std::string& directory) {
   const absl::StatusOr<std::unique_ptr<File>> file =
       files->Open(journal::JoinPath(directory, "../.lock"), OpenMode::kRead);
@@ -99,8 +107,8 @@ class KafkaTransactionFiles {
   }
 
  private:
-  // The snapshot lists only producers with an open transaction, and omits their sequence numbers. That is enough,
-  // because no client of the Kafka cluster will write with the copied log's producer ids.
+  // The snapshot lists only producers with an open transaction. It omits their sequence numbers, because no Kafka
+  // client will write with these producer ids.
   std::string EncodeSnapshot(ExportedPartition* result) const {
     wire::Writer body;
     body.Int(int32_t{0});  // the number of producers, patched below
@@ -198,15 +206,16 @@ absl::Status SetKafkaLogStart(FileSystem* files, const std::string& directory, O
   return status.ok() ? files->SyncDirectory(parent) : status;
 }
 
-// Syncs the transaction files before it renames any segment into place, so that Kafka never finds records without their
-// transaction state.
+// Moves the copied log into Kafka's directory. Syncs the transaction files before it moves any segment, so that Kafka
+// never finds records without their transaction state.
 absl::Status PlaceKafkaFiles(FileSystem* files, const std::string& directory, const journal::CopiedLog& log,
                              std::map<std::string, std::string> small_files) {
   const auto suffixes = {journal::kIndexSuffix, journal::kTimeIndexSuffix, journal::kLogSuffix};
   // Add an empty segment, whose name tells Kafka the log end offset. Kafka can't derive that offset from the records,
   // because compaction or deletion may have removed the last records.
   for (const absl::string_view suffix : suffixes) small_files[journal::OffsetFileName(log.end, suffix)] = "";
-  // Kafka's old epoch file describes an empty log. With that file, Kafka's followers would truncate the new records.
+  // Replace Kafka's epoch file. The old file describes an empty log, and would make Kafka's followers truncate the
+  // exported records.
   small_files["leader-epoch-checkpoint"] =
       absl::StrCat("0\n1\n", journal::kImportEpoch.value(), " ", log.start.value(), "\n");
   absl::Status status = SetKafkaLogStart(files, directory, log.start);
@@ -225,14 +234,11 @@ absl::Status PlaceKafkaFiles(FileSystem* files, const std::string& directory, co
   return status.ok() ? files->SyncDirectory(directory) : status;
 }
 
-// Copies a partition's log into the log directory of a stopped Kafka broker. The copy includes Kafka's
-// transaction state: a .txnindex file for each segment that holds an abort marker, and a producer snapshot that lists
-// the open transactions. Without these files, Kafka would serve the records of aborted and open transactions as
-// committed.
+// Copies a partition's log into the log directory of a stopped Kafka broker. Also writes the transaction files. Without
+// those files, Kafka would serve the records of aborted and open transactions as committed.
 //
-// `from` is the source directory of `partition`. All of the partition's batches must already have been moved from the
-// journal (the write-ahead log) into the segments in `from`. `job.files` must be set, and `job.directory` must be the
-// destination's absolute path.
+// `from` is the partition's directory on this node. The caller must have settled all of the partition's batches.
+// `job.files` must be set, and `job.directory` must be the destination's absolute path.
 absl::StatusOr<ExportedPartition> WriteKafkaPartition(const std::string& from, const journal::KnownPartition& partition,
                                                       const PartitionExport& job) {
   if (absl::Status stopped = CheckKafkaStopped(job); !stopped.ok()) return stopped;
@@ -309,7 +315,7 @@ class Transfer {
   ImportedPartition result_;
 };
 
-// Opening takes the directory's lock, so it fails while the node is running.
+// Opens and locks the node's data directory. Fails if the node is running.
 absl::Status Transfer::OpenDirectory() {
   if (!options_.is_broker) return Bad("a node without the role broker holds no records: see process.roles");
   const absl::StatusOr<std::string> found = FindMetadataDirectory(options_, import_.files);
@@ -385,9 +391,9 @@ absl::Status Transfer::CheckOutside() const {
 
 absl::Status Transfer::CheckPlaces() {
   for (const journal::DirectoryState& directory : records_.journal->Directories()) {
-    // Use the directory that already holds the partition, or else the first directory. The journal (the node's
-    // write-ahead log) will make the same choice. During an import, the journal runs at quorate.version 0, and at that
-    // version it doesn't spread new partitions over the directories.
+    // Choose the same directory as the journal will: the one that already holds the partition, or else the first one.
+    // The journal doesn't spread new partitions over the directories here, because an import runs it at quorate.version
+    // 0.
     const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
                                     [&](const journal::KnownPartition& known) { return known.key == key_; });
     if (target_.empty() || has_it) target_ = directory.path;
@@ -442,8 +448,8 @@ absl::Status Transfer::CopyAndImport() {
     journal::RemoveCopy(import_.files, target_).IgnoreError();
     return status;
   }
-  // Drop the idle producers. No client of this cluster uses the imported producer ids. The producer snapshot therefore
-  // needs to list only the open and aborted transactions.
+  // Drop the idle producers, because no client of this cluster uses the imported producer ids. The producer snapshot
+  // needs only the open and aborted transactions.
   producers.Expire(/*now_ms=*/INT64_MAX, /*after_ms=*/0);
   const std::string snapshot = producers.Encode(journal::kProducerSnapshotBytesMax);
   if (snapshot.size() <= journal::kProducerSnapshotBytesMax) {  // without a snapshot, the broker replays the log
@@ -490,8 +496,8 @@ absl::Status Transfer::CloseRecords() {
   return status;
 }
 
-// After a crash, some batches may exist only in the journal, the write-ahead log that the partitions share. The export
-// therefore first opens the journal and writes those batches to the partitions' segments.
+// Opens the journal and settles its batches before copying the segments. After a crash, some batches may exist only in
+// the journal.
 absl::StatusOr<ExportedPartition> Transfer::Export() {
   is_export_ = true;
   absl::StatusOr<std::string> destination = import_.files->AbsolutePath(import_.directory);

@@ -1,3 +1,10 @@
+// This file uses these terms:
+// * A *proposal* asks the controller to change the ISR. A leader *resigns* by proposing an ISR without itself.
+// * A *joining* follower has caught up, but isn't in the ISR yet.
+// * The *ELR* is the controller's list of eligible leader replicas outside the ISR.
+// * A *round* measures how long the replicas take to store an append. The round ends when the append has reached every
+//   replica that counts for the high watermark.
+// * A replica *stalls* if it holds up a round for too long.
 #include "partition/leading.h"
 
 #include <algorithm>
@@ -11,8 +18,8 @@
 namespace quorate::partition {
 namespace {
 
-// After the leader has refused a batch with a retriable error, out-of-order batches get the same error for this long.
-// The time is long enough for the producer's other in-flight batches to arrive.
+// The leader repeats a retriable error for this long, in response to out-of-order batches. The time lets the producer's
+// other in-flight batches arrive.
 constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
 
 constexpr int kStallsCountedMax = 8;
@@ -27,9 +34,9 @@ wire::ErrorCode LastRefusal::Remember(Instant now, wire::ErrorCode refused_with)
 }
 
 bool Leading::MayBegin(const LogState& log, const PartitionInfo& assignment) {
-  // A starting broker replays old metadata, and may briefly see itself as the leader of an epoch that ended long ago.
-  // Its log then has a later epoch. Appending records of the old epoch would break the epoch history that replicas use
-  // to find their common prefix.
+  // Don't lead if the log already has a later epoch. A starting broker replays old metadata, and may briefly see itself
+  // as the leader of an old epoch. Records of that epoch would break the epoch history. Replicas need that history to
+  // find their common prefix.
   if (log.epochs().last_epoch() > assignment.leader_epoch) return false;
   const bool led_before = log.epochs().StartOf(assignment.leader_epoch).has_value();
   // A sole replica may resume its epoch after a crash, because it has no follower whose log could diverge.
@@ -51,8 +58,8 @@ void Leading::Begin(Instant now, std::optional<IsrProposal> inherited, Effects* 
     epoch_durable_ = false;
     out->log.push_back(
         {.kind = LogChange::Kind::kStartEpoch, .epoch = assignment_.leader_epoch, .offset = epoch_start_});
-    // This broker or the previous leader may have refused a producer's batch just before this epoch began. Assume that
-    // this happened, so that the producer's following batches get a retriable error too.
+    // Give out-of-order batches a retriable error at first. This broker or the previous leader may have refused a
+    // producer's earlier batch just before this epoch began.
     if (assignment_.leader_epoch > 0) refusal_.Remember(now, wire::kNotLeaderOrFollower);
   }
   AdvanceWatermark(now, out);
@@ -111,10 +118,9 @@ void Leading::CheckInvariants() const {
 // ---- Writing ----
 
 bool HasMinIsr(const PartitionInfo& partition, int32_t min_insync_replicas) {
-  // min.insync.replicas is capped at the number of replicas (K-P11). Normally that number excludes the replicas that a
-  // reassignment is still adding. However, a controller of an older release includes the added replicas when it
-  // maintains the list of eligible leader replicas (ELR). To agree with such a controller, this function includes the
-  // added replicas if the ELR list has entries.
+  // Cap min.insync.replicas at the number of replicas (K-P11). Normally, don't count the replicas that a reassignment
+  // is still adding. But count them if the ELR has entries, to agree with controllers of older releases. Those
+  // controllers count the added replicas when they maintain the ELR.
   const size_t adding = partition.elr.empty() ? partition.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(min_insync_replicas, 1)),
                               std::max<size_t>(partition.replicas.size() - adding, 1));
@@ -134,8 +140,8 @@ Producers::Verdict Leading::CheckProducer(const BatchInfo& batch, const Write& w
   return verdict;
 }
 
-// Returns whether the transaction that the coordinator has verified is still open. A batch appended after its
-// transaction's marker would open a new transaction that no coordinator ever ends (K-T10).
+// Returns whether the verified transaction is still open. The leader must not append a batch after the transaction's
+// marker. That batch would open a new transaction, and no coordinator would ever end it (K-T10).
 bool Leading::StillHolds(const Verification& verification, int64_t producer_id) const {
   return verification.leader_epoch == assignment_.leader_epoch && verification.log_end >= first_end_ &&
          !log_.producers().MayHaveEnded(producer_id, verification.log_end, verification.coordinator_epoch);
@@ -154,12 +160,11 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   if (write.refused != wire::kNone) return {.error = write.refused};
   QUORATE_INVARIANT(batch.last_delta >= 0, "last_delta=", batch.last_delta, " producer=", batch.producer_id);
   const Producers::Verdict verdict = CheckProducer(batch, write);
-  // The producer's previous batch may just have been refused with a retriable error. In that case, refuse this batch
-  // with a retriable error too. OUT_OF_ORDER_SEQUENCE_NUMBER might make the client assume that records are lost, and
-  // give up.
+  // Give an out-of-order batch a retriable error if the producer's previous batch may just have received one.
+  // OUT_OF_ORDER_SEQUENCE_NUMBER might make the client assume that records are lost, and give up.
   //
-  // The same applies to a producer that this partition doesn't know yet. If the leader accepted that producer's second
-  // batch, it would later reject the retry of the first batch as out of order (K-I5).
+  // Treat an unknown producer in the same way if its batch doesn't begin at sequence 0. If the leader accepted that
+  // producer's second batch, it would later reject the retry of the first batch as out of order (K-I5).
   const bool is_early = verdict.error == wire::kOutOfOrderSequenceNumber || verdict.begins_late;
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
   if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
@@ -178,10 +183,10 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
     QUORATE_INVARIANT(end <= log_.end(), "duplicate=", admission.base.value(), " ends_at=", end.value(),
                       " log_end=", log_.end().value());
     if (!round_.has_value() && end > log_.high_watermark()) {
-      // The original batch isn't committed yet. Measure how long the replicas take to store it (see TrackRound).
+      // Start a round, because the original batch isn't committed yet.
       last_round_end_ = log_.high_watermark();
       TrackRound(now);
-      // The first call started the measurement. The second call counts the replicas that already have the batch.
+      // Call TrackRound again, to count the replicas that already have the batch.
       TrackRound(now);
     }
   } else {
@@ -230,9 +235,9 @@ bool Leading::CountsForWatermark(const Follower& follower, Instant now) const {
       if (member.id == follower.id) return true;
     }
   }
-  // The high watermark also waits for a follower that is about to join the ISR. Otherwise, under steady load, the
-  // follower would never reach the high watermark. A follower that has just left the ISR is an exception. In an idle
-  // partition that follower still looks caught up, although its broker may be down.
+  // The high watermark also waits for a joining follower. Under steady load, the follower would otherwise never reach
+  // the high watermark. But the high watermark doesn't wait for a follower that has just left the ISR. In an idle
+  // partition, that follower still looks caught up, although its broker may be down.
   return !follower.just_left && IsJoining(follower, now);
 }
 
@@ -280,8 +285,7 @@ void Leading::OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* 
   if (shares_damage && DamageEndOf(fetch.replica, fetch.from) < fetch.high_watermark) {
     shared_damage_.push_back({fetch.replica, {fetch.from, fetch.high_watermark}});
   }
-  // A lagging follower is removed from the ISR after a timeout. If no producer is waiting, restart that timeout
-  // whenever the follower makes progress.
+  // Restart the round's timeout when a lagging ISR member makes progress, unless a producer is waiting.
   const bool gains = round_.has_value() && !HasRound(*follower) && fetch.from > follower->end;
   if (gains && committed_writes_.size() == 0 && Contains(assignment_.isr, fetch.replica)) {
     round_->waited = absl::ZeroDuration();
@@ -339,8 +343,8 @@ std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
       successors.push_back({follower.id, follower.epoch});
     }
   }
-  // Prefer successors that don't share this log's damage. Otherwise two damaged replicas would pass the leadership back
-  // and forth, and a third replica that has the records would never lead.
+  // Prefer successors that aren't missing the same damaged records as this leader. Otherwise two damaged replicas would
+  // pass the leadership back and forth, and an intact third replica would never lead.
   const auto shares_damage = [this](const IsrMember& member) {
     return std::ranges::find(shared_damage_, member.id, &FollowerDamage::follower) != shared_damage_.end();
   };
@@ -353,8 +357,8 @@ std::vector<IsrMember> Leading::Successors(Instant now, bool resigns) const {
 }
 
 std::vector<IsrMember> Leading::WantedIsr(Instant now) const {
-  // The controller refuses the whole proposal if one new member is ineligible. So remove lagging members first, in a
-  // proposal that adds none.
+  // Remove lagging members first, and add no member in the same proposal. The controller refuses the whole proposal if
+  // one new member is ineligible.
   const bool shrinks = std::any_of(followers_.all().begin(), followers_.all().end(), [&](const Follower& follower) {
     return Contains(assignment_.isr, follower.id) && !follower.IsCaughtUp(log_.end(), now, options_.lag_time_max);
   });
@@ -387,8 +391,8 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
     return proposal_;
   }
   std::vector<IsrMember> wanted = WantedIsr(now);
-  // If this leader's own disk hangs, the followers lag because they get no records. Resign instead of dropping them,
-  // because a sole ISR member could never be replaced.
+  // Resign instead of removing all followers if this leader's own disk hangs. The followers lag only because they get
+  // no records. As the sole ISR member, this leader could never be replaced.
   if (wanted.size() == 1 && assignment_.isr.size() > 1 && IsOwnDiskLate(now)) {
     wanted.clear();
     for (const Follower& follower : followers_.all()) {
@@ -414,8 +418,8 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
 void Leading::OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out) {
   const bool current = proposal_.has_value() && proposal_->leader_epoch == proposal.leader_epoch &&
                        proposal_->partition_epoch == proposal.partition_epoch;
-  // These two errors guarantee that nothing changed. After any other result, even success, keep the proposal until the
-  // metadata shows the outcome (K-R23).
+  // Normally the leader keeps the proposal until the metadata shows the outcome, even after a success (K-R23). The
+  // leader drops the proposal early only if the error guarantees that nothing changed.
   const bool is_refused = error == wire::kIneligibleReplica || error == wire::kOperationNotAttempted;
   // A controller of release 0.2 refuses a resignation with INVALID_REQUEST, which also means that nothing changed.
   const bool is_too_new = error == wire::kInvalidRequest &&
@@ -440,10 +444,9 @@ ReplicaList Leading::FollowersToWake() const {
 
 // ---- Replicas that hold up the high watermark ----
 //
-// The leader detects a stalled replica by timing rounds. A round begins with an append, and ends when every replica
-// that counts for the high watermark has that append. The timeout for the remaining replicas starts only when enough
-// ISR members have the append. So if all disks are equally slow, no replica is removed from the ISR. An idle partition
-// has no round and no timer.
+// The leader detects a stalled replica by timing rounds. A round's timeout starts only when enough ISR members have the
+// round's records. So if all disks are equally slow, the leader removes no replica from the ISR. An idle partition has
+// no round and no timer.
 
 size_t Leading::EarlyIsrFloor() const { return static_cast<size_t>(std::max(options_.min_insync_replicas, 2)); }
 
@@ -471,8 +474,8 @@ Leading::RoundProgress Leading::ProgressOfRound(Instant now) const {
   return progress;
 }
 
-// An isolated leader can commit nothing, and can't learn of its successor. Its producers should look for a new leader
-// instead of waiting.
+// Returns whether this leader seems isolated from the cluster. An isolated leader can neither commit records nor learn
+// of its successor. Producers should therefore look for a new leader instead of waiting.
 bool Leading::IsCutOff(Instant now) const {
   if (!options_.isolated || !round_.has_value() || assignment_.isr.size() < 2) return false;
   if (now - round_->began < options_.silence.check_interval()) return false;
@@ -481,11 +484,12 @@ bool Leading::IsCutOff(Instant now) const {
   });
 }
 
-// A leader whose disk hangs refuses writes, so that its producers look for a new leader. There are two signs of a hang:
+// Returns whether this leader's disk hangs. The leader then refuses writes, so that producers look for a new leader.
+// There are two signs of a hang:
 // * `disk_stalled_` is set when a follower has acknowledged records that this leader still hasn't stored.
 // * `options_.disk_hangs` is set when a write to one of this broker's disks takes too long.
-// The second sign is for a leader that has been replaced, and so gets no more acknowledgements. That leader may never
-// learn of its successor, because its metadata log may hang too.
+// A replaced leader needs the second sign, because it gets no more acknowledgements. It may never learn that it was
+// replaced, because its metadata log may hang too.
 bool Leading::DoesOwnDiskHang(Instant now) const {
   return disk_stalled_ || (options_.disk_hangs && assignment_.isr.size() > 1 && IsOwnDiskLate(now));
 }
@@ -528,8 +532,8 @@ void Leading::TrackRound(Instant now) {
       timeout_.Observe(now, now - round_->began);
     }
     if (progress.leader_lags || progress.follower_lags) return;
-    // The timeout grows when rounds take longer, so cap the duration that is reported. Without the cap, a replica that
-    // keeps slowing down would keep raising the timeout, and would never be removed from the ISR.
+    // Cap the duration that `timeout_` observes, because longer rounds raise the timeout. Without the cap, a replica
+    // could keep slowing down and still stay in the ISR.
     if (!round_->found_stall) timeout_.Observe(now, std::min(now - round_->began, options_.silence.min / 2));
     const bool has_more = log_.end() > round_->end;
     round_.reset();
@@ -550,8 +554,9 @@ void Leading::CheckRound(Instant now, Effects* out) {
   const RoundProgress progress = ProgressOfRound(now);
   const bool is_early_allowed = progress.members_done >= EarlyIsrFloor();
   if (progress.leader_lags && !disk_stalled_ && progress.members_done > 0) {
-    // A leader with a stalled disk resigns. If the ISR would then have fewer members than min.insync.replicas, or fewer
-    // than two, the leader first waits for replica.lag.time.max.ms.
+    // Mark the disk as stalled, which makes this leader resign. Normally the leader does so after the round's timeout.
+    // The leader waits for replica.lag.time.max.ms instead if too few followers have the round's records. It needs at
+    // least min.insync.replicas such followers in the ISR, and at least two.
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
   }
@@ -560,7 +565,8 @@ void Leading::CheckRound(Instant now, Effects* out) {
     committed_writes_.FailAll(error, &out->finished);
     durable_writes_.FailAll(error, &out->finished);
   }
-  // If no producer waits, a lagging follower is only working through a backlog, and gets the longest timeout.
+  // Give a lagging follower the longest timeout if no producer is waiting. The follower is then only working through a
+  // backlog.
   const absl::Duration allowed = committed_writes_.size() > 0 ? timeout : options_.silence.max;
   for (const Follower& follower : followers_.all()) {
     if (!MayStall(follower, now, progress)) continue;

@@ -1,3 +1,6 @@
+// A *call* is a request from the application: a proposal, a read barrier, a voter change or a leadership transfer. The
+// *core* is the Raft state machine. The core returns *effects*, such as writes and messages, and the *engine* performs
+// them. A *client session* numbers its proposals, so that the quorum can detect a duplicate.
 #include "quorum/calls.h"
 
 #include <algorithm>
@@ -50,8 +53,7 @@ Instant PendingCalls::NextDeadline() const {
 namespace {
 
 constexpr size_t kRecordFramingBytes = sizeof(uint32_t);
-// At most this many calls of each kind are completed in a row. The engine then handles other events before it
-// continues.
+// EndCalls and OnTime complete calls in portions of this size, so that the engine can handle other events in between.
 constexpr size_t kEndsPerTurn = 256;
 
 absl::Status CheckTimeout(absl::Duration timeout) {
@@ -143,10 +145,11 @@ absl::Status Calls::Refusal() const {
                                         leader.id.value(), " does, in epoch ", context_.core->epoch().value()));
 }
 
-// Checks that all members run a release that can read the records of client sessions. A voter that hasn't connected yet
-// fails the check. Only the quorum's first session needs the check: once a session exists, the quorum refuses
-// connections from older releases. A follower checks only its leader's release, to avoid forwarding a session's
-// proposal to a leader that is too old.
+// Checks that all members can read the records of client sessions. Only the quorum's first session needs this check.
+// Once a session exists, the quorum refuses connections from older releases.
+//
+// The leader checks every member's release. A voter fails the check if it hasn't connected yet. A follower checks only
+// its leader's release, so that it never forwards a session's proposal to a leader that is too old.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;
@@ -243,8 +246,9 @@ void Calls::TransferLeadership(std::optional<NodeId> to, absl::Duration timeout,
 
 // ---- Passing calls to the core ----
 
-// During a leadership transfer nothing is appended, and queued proposals wait. If the transfer fails, this node appends
-// them. Otherwise LeadershipLost fails them, so that their callers resend them to the new leader.
+// The leader appends nothing during a leadership transfer, so queued proposals wait. If the transfer fails, this node
+// appends the proposals. If the transfer succeeds, LeadershipLost fails the proposals, and their callers resend them to
+// the new leader.
 bool Calls::MayAppend() const {
   return context_.fault.ok() && context_.core->role() == ReplicaRole::kLeader && !context_.core->transferring();
 }
@@ -252,10 +256,9 @@ bool Calls::MayAppend() const {
 // Appends the queued proposals as one batch. Returns true if there are effects to perform now.
 bool Calls::AppendProposals() {
   if (!proposals_.has_queued() || !MayAppend()) return false;
-  // Normally, proposals wait until the previous append is synced, or until they fill a batch. But a new leader appends
-  // its first proposals without waiting for the sync of its LeaderChange record. The proposals are then in the log
-  // before the followers begin to fetch. So each follower receives the LeaderChange record and the proposals in one
-  // message, and syncs only once.
+  // Normally, proposals wait until the previous append is synced, or until they fill a batch. But a new leader doesn't
+  // wait for the sync of its LeaderChange record. Its first proposals thus reach the log before the followers begin to
+  // fetch. Each follower then receives that record and the proposals in one message, and syncs only once.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
   const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
   if (must_wait && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;
@@ -323,8 +326,8 @@ void Calls::FinishRead(raft::ReadOutcome outcome) {
   }
 }
 
-// Call this after the core's effects are performed. The core may have failed the same overdue calls, and its errors are
-// more precise.
+// Fails the overdue voter changes and leadership transfers. Perform the core's effects first, because the core may have
+// failed the same calls with more precise errors.
 void Calls::ExpireCalls() {
   if (voter_changes_.empty() && transfers_.empty()) return;
   const absl::Status late =
@@ -356,7 +359,7 @@ absl::Status Calls::UnknownFate(Reason reason, absl::string_view why) const {
 }
 
 void Calls::LeadershipLost() {
-  // M-31: proposals in the log have an unknown outcome; queued ones were certainly not applied.
+  // M-31: A proposal in the log has an unknown outcome. A queued proposal was certainly not applied.
   absl::Status refusal = Refusal();
   if (refusal.ok()) {
     refusal =

@@ -1,11 +1,14 @@
 // File: broker/serve/fetch_partition.h
 //
-// One partition of a fetch session (fetch_session.h). The object holds the position that the client requested, and the
-// result of the read. It also registers callbacks, called waits, that wake the session when new records arrive.
+// A FetchPartition is one partition's entry in a fetch session (fetch_session.h). The entry holds the client's fetch
+// position and the *result* of reading at that position. The entry reads from a Partition, the object that holds this
+// broker's replica.
 //
-// The partition and the session each have their own strand (a serial executor). Between a call to Read and the callback
-// Owner::OnEntryRead, only the partition's strand may access this object. At all other times, only the session's strand
-// may access it.
+// A *budget* limits the bytes that one read may return. A *wait* is a callback that wakes the session when new records
+// arrive. A *damaged range* is a range of offsets whose records are corrupt or lost on this broker.
+//
+// The Partition and the session each have their own *strand* (a serial executor). Normally only the session's strand
+// may access the entry. A call to Read hands the entry to the Partition's strand, and Owner::OnEntryRead hands it back.
 #ifndef QUORATE_BROKER_SERVE_FETCH_PARTITION_H_
 #define QUORATE_BROKER_SERVE_FETCH_PARTITION_H_
 
@@ -35,8 +38,7 @@ struct FetchParams {
 
 class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
  public:
-  // The fetch session that owns this object. In the method names, "entry" means a FetchPartition. The methods are
-  // called from any thread.
+  // The fetch session that owns the entry. Any thread may call these methods.
   class Owner {
    public:
     virtual ~Owner() = default;
@@ -55,13 +57,13 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   FetchPartition(std::string topic, TopicId topic_id, bool by_id)
       : topic_(std::move(topic)), topic_id_(topic_id), by_id_(by_id) {}
 
-  // Call it when a request lists this partition. Stores the new fetch position.
+  // Stores the new fetch position. Call this method when a request lists the partition.
   void Update(const wire::FetchRequest::FetchPartition& requested, bool from_follower);
   // Looks up the Partition. If this node has none, sets the result's error and returns false.
   bool Resolve(PartitionTable& table);
-  // Call it after Resolve. Fills the result, and registers a wake-up for further records if FetchParams::waits is set.
+  // Fills the result. If FetchParams::waits is set, Read may also register waits. Call Resolve first.
   void Read(OwnerPtr owner, Budget budget);
-  // Sets the result to `error`. Call it instead of Resolve and Read.
+  // Sets the result to `error`. Call this method instead of Resolve and Read.
   void Refuse(wire::ErrorCode error);
   void StopWaiting();
   // Drops the reference to the Partition, because the Partition may have been closed. The next read looks the Partition
@@ -78,7 +80,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   [[nodiscard]] const wire::FetchResponse::PartitionData& result() const { return result_; }
   // The size of the result's records.
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
-  // The bytes that count toward min_bytes. This is the records' size, or the whole budget if some records didn't fit.
+  // Returns the bytes that count toward min_bytes. Normally these are the records' bytes. If some records didn't fit,
+  // the whole budget counts.
   [[nodiscard]] uint64_t available() const { return available_; }
   // Whether the read left records behind for lack of space. If so, waiting can't make the result larger. The value is
   // reliable only if FetchParams::accumulates is set.
@@ -89,13 +92,13 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   [[nodiscard]] bool HasHigherOffsets() const;
   // Whether an incremental response must include this partition.
   [[nodiscard]] bool HasChanges() const;
-  // Moves the result into a response. From now on, the client is assumed to know the result's offsets.
+  // Moves the result into a response. The entry then assumes that the client knows the result's offsets.
   wire::FetchResponse::PartitionData TakeResult();
   void ClearResult();
 
  private:
-  // The Partition, and the tokens of the waits that are registered with it. A token is 0 if there is no such wait. Only
-  // the partition's strand accesses the tokens.
+  // Holds the Partition and one token for each registered wait. A token is 0 while its wait isn't registered. Only the
+  // Partition's strand accesses the tokens.
   struct Place {
     std::shared_ptr<Partition> partition;
     uint64_t data_wait = 0;
@@ -104,20 +107,20 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
 
   // ---- On the partition's strand ----
   void ReadHere(const OwnerPtr& owner, Budget budget, partition::Replica& replica, partition::Effects* out);
-  // Returns false if the throttle makes the follower wait; a timer then triggers another read. Otherwise returns true,
-  // and may reduce `budget`.
+  // Applies the replication throttle. Returns true if the read may proceed, and may reduce `budget` in that case.
+  // Returns false if the follower must wait. If the request may wait, a timer triggers another read.
   bool PassThrottle(const OwnerPtr& owner, const partition::Replica& replica, Budget& budget);
   void ChargeThrottle(const BrokerContext& context) const;
   void WaitHere(const OwnerPtr& owner, const partition::ReadPlan& plan);
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   // `has_aborted` is set for a read_committed consumer if aborted records may lie at or after the fetch offset.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
-  // Like TakeSlices, but also lists the aborted transactions. It is needed in two cases: the slices were read from
-  // disk, or the replica may have dropped some aborted transactions from memory. Any thread may call it.
+  // Puts the slices into the result, and lists their aborted transactions. Use this method if the slices come from
+  // disk, or if the replica may have dropped some aborted transactions from memory. Any thread may call it.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
-  // Returns true if the read hit a damaged range. The replica then learns of the damage, and the caller should plan the
-  // read again.
+  // Reports a failed read to the Partition. Returns true if the read hit a damaged range. The caller should then plan
+  // the read again.
   bool ReportReadError(const absl::Status& error);
 
   const std::string topic_;
@@ -138,10 +141,11 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   Instant throttle_wake_at_;
 
   Offset nothing_below_ = kNoOffset;  // no batch lies between the fetch offset and this offset
-  // Where the read starts: at the fetch offset, or after the damaged range if the fetch offset lies in one.
+  // The offset at which the read starts. Normally this is the fetch offset. If the fetch offset lies in a damaged
+  // range, the read starts after that range.
   Offset read_from_;
-  // Set if the last read found no batch between its start and a damaged range. The value is the first damaged offset.
-  // The next read resets this field.
+  // The first offset of a damaged range, if the last read reached that range without finding a batch. The next read
+  // resets this field.
   Offset gap_end_ = kNoOffset;
   std::shared_ptr<Place> place_;  // null if the partition is still to be looked up
 };

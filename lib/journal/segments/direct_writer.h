@@ -1,30 +1,39 @@
 // File: journal/segments/direct_writer.h
 //
-// Writes the batches of busy partitions straight to their segments. The journal then needs only an *extent*, a small
-// frame that says where the batches are. A busy partition has a *stream*, which goes through four states: requested,
-// catching up, writing directly, and stopped. The rules:
+// Writes the batches of busy partitions straight to their segments. This file uses these terms:
+// * The *journal* is the write-ahead log that all partitions of a data directory share. Its entries are *frames*.
+// * A *group commit* writes several appends to the journal together.
+// * The *catalog* lists the segments of every partition.
+// * The *settler* copies batches from the journal to the segments. Batches normally take this path.
+// * A *run* is a range of one partition's batches in the journal.
+// * An *extent* is a small frame that says where batches lie in the segments. It takes their place in the journal.
+// * A *stream* tracks the direct writes of one partition. It has four states: requested, catching up, writing directly,
+//   and stopped.
 //
-// 1. A partition's active segment has one writer. Normally that is the settler, which copies batches from the journal.
-//    The settler prepares and syncs the directory, and then grants the segment to the stream (PartitionLog::direct).
-//    The settler gets the segment back only when all of the stream's extents have been applied to the catalog.
-// 2. Batches reach a segment in offset order. So a new stream must first catch up. The partition's older batches are
-//    still in the journal, in ranges called *runs*. Each group commit copies a few runs to the segment, while new
-//    batches keep going to the journal. The stream's first extent covers all runs, and lets the journal free them.
+// The rules:
+// 1. A partition's active segment has one writer, normally the settler. The settler prepares and syncs the partition's
+//    directory, and then grants the segment to the stream (PartitionLog::direct). The settler gets the segment back
+//    only after the catalog has applied all of the stream's extents.
+// 2. Batches reach a segment in offset order, so a new stream must first catch up. In each group commit, the stream
+//    copies a few runs to the segment. Meanwhile, new batches still go to the journal. The stream's first extent covers
+//    all runs, so the journal can then free their space.
 // 3. Written bytes belong to the log only once a durable extent covers them. The settler later removes uncovered bytes.
-// 4. The batches, and a new segment's directory entry, are synced before their extent is written. FlushMode::kNone is
-//    an exception: it syncs the batches later, just before the journal's next sync. Recovery therefore checks that the
-//    batches of the newest extents exist.
-// 5. Some changes, such as a truncation, may remove the active segment or the runs. The stream stops before such a
-//    change is written.
-// 6. If a write fails for lack of space, descriptors or permissions, its batches go to the journal instead. The settler
-//    later deals with the cause. Any other failed write, and every failed sync, takes the directory offline.
+// 4. A stream syncs its batches, and a new segment's directory entry, before the journal writes the extent.
+//    FlushMode::kNone is an exception: the stream syncs the batches just before the journal's next sync. Recovery
+//    therefore checks that the batches of the newest extents exist.
+// 5. A stream stops before the journal writes a change that may remove the active segment or the runs. A truncation is
+//    such a change.
+// 6. A failed write or sync takes the data directory offline. The exception is a write that fails for lack of space,
+//    descriptors or permissions. Its batches go to the journal instead, and the settler later deals with the cause.
 //
-// With JournalOptions::direct_io and FlushMode::kJournal, a stream that writes directly also bypasses the page cache
-// (direct_io_appender.h). But if a lagging consumer is reading a partition's segment files, that partition's stream
-// writes through the page cache, so that the consumer doesn't have to wait for the disk.
+// A stream bypasses the page cache if JournalOptions::direct_io and FlushMode::kJournal are set (direct_io_appender.h).
+// This applies only after the stream has caught up. The stream returns to the page cache while a lagging consumer reads
+// the partition's segments, so that the consumer doesn't have to wait for the disk.
 //
-// Only the thread `quorate-journal` may call this class. It uses the `quorate-sync` threads to sync several segments in
-// parallel.
+// Only the thread `quorate-journal` may call this class, unless a method's comment says otherwise. The class uses the
+// `quorate-sync` threads to sync several segments in parallel.
+//
+// If a public method returns an error, the data directory goes offline.
 #ifndef QUORATE_JOURNAL_SEGMENTS_DIRECT_WRITER_H_
 #define QUORATE_JOURNAL_SEGMENTS_DIRECT_WRITER_H_
 
@@ -53,7 +62,7 @@ namespace quorate::journal {
 
 class DirectWriter {
  public:
-  // The load of each partition is evaluated once per window.
+  // The writer evaluates the load of each partition once per window.
   static constexpr absl::Duration kWindow = absl::Milliseconds(200);
 
   struct Append {
@@ -74,13 +83,12 @@ class DirectWriter {
   [[nodiscard]] bool has_streams() const { return !streams_.empty(); }
   [[nodiscard]] bool Has(const PartitionKey& key) const { return streams_.contains(key); }
 
-  // Takes all appends of one group commit, and sets `extent` in those that it writes directly. `flush` must apply all
-  // earlier group commits to the catalog. An error from this method, or from the methods below, takes the directory
-  // offline.
+  // Takes all appends of one group commit. Sets Append::extent in each append that it writes directly. The callback
+  // `flush` must apply all earlier group commits to the catalog.
   absl::Status Write(absl::Span<Append> appends, absl::FunctionRef<absl::Status()> flush);
   // Makes the batches of all extents durable.
   absl::Status Sync();
-  // Call it when one of the partition's extents has taken effect in the catalog.
+  // Call this method when the catalog has applied one of the partition's extents.
   void OnApplied(const PartitionKey& key);
 
   // Whether the partition has a stream that must stop before this change is written.
@@ -101,12 +109,12 @@ class DirectWriter {
     std::optional<Instant> cached_until;  // if set, the stream writes through the page cache
     std::string directory;
     std::unique_ptr<LogWriter> writer;  // set while the stream catches up or writes directly
-    size_t copied_runs = 0;             // runs copied to the segment; 0 after the first extent
+    size_t copied_runs = 0;             // the number of runs already copied; 0 after the first extent
     size_t named_segments = 0;          // how many of the writer's segments have a durable directory entry
     Offset end;                         // end offset of the last extent
-    uint64_t written_out = 0;           // write-out of the active segment has been started up to this position
+    uint64_t written_out = 0;           // the kernel was told to write the active segment up to this position
     uint64_t unindexed_bytes = 0;       // bytes of batches whose index entries are only in memory
-    bool needs_sync = false;            // the batches of an extent aren't durable
+    bool needs_sync = false;            // true while the batches of some extent aren't durable
     bool has_failed = false;            // if set, the segments may have bytes that no extent covers
     size_t pending_extents = 0;         // extents that haven't taken effect in the catalog yet
     std::vector<Append*> appends;       // this partition's appends in the current group
@@ -127,8 +135,9 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // An error from the next three methods affects only the new batches, so FallBack can send those to the journal
-  // (rule 6). The methods never sync the batches of earlier extents, because a failed sync could discard them.
+  // An error from WriteBatches, CopyRuns or AddBatches affects only the new batches. FallBack can therefore send the
+  // new batches to the journal (rule 6). These three methods never sync the batches of earlier extents, because a
+  // failed sync could discard those batches.
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);

@@ -1,18 +1,24 @@
 // File: journal/segments/settler.h
 //
-// The settler copies batches from the journal into the partitions' segments ("settles" them), so that the journal's own
-// segments can be recycled. It also keeps the catalog file (a checkpoint of all partitions) up to date, so that a
+// The *journal* is the write-ahead log that all partitions of a data directory share. The *settler* copies batches from
+// the journal into the partitions' segments, so that the journal can reuse its own segments. To *settle* a batch means
+// to copy it in this way. A batch is *due* when it is time to settle it.
+//
+// The *catalog* lists the segments of every partition. The settler regularly saves the catalog to a file, so that a
 // restart has little to replay.
 //
-// The settler takes the partition whose oldest batch has waited longest. For a quiet partition, it copies all waiting
-// batches at once, which keeps the number of writes low. For a busy partition, it copies only the batches of one
-// journal segment at a time, so that journal space is freed in small steps. This class decides when to write.
-// SettlerRound does the writing: a round visits several partitions and then syncs them together.
+// The settler works in *steps* of a few MiB. It works no faster than necessary, because its writes slow down every
+// flush of the journal. A *visit* settles batches of one partition. A *round* visits several partitions and then syncs
+// them together. This class decides when to write, and SettlerRound does the writing.
 //
-// The settler works in steps of a few MiB and no faster than necessary, because its writes slow down every flush of the
-// journal. Visiting a partition also has a fixed cost. The settler therefore rests between rounds if many partitions
-// are queued and none of them is urgent. All methods may be called from any thread unless their comment says otherwise.
-// The work runs on `executor`.
+// The settler first visits the partition whose oldest batch has waited longest. For a quiet partition, a visit copies
+// all waiting batches, to keep the number of writes low. For a busy partition, a visit copies only the batches of one
+// journal segment, to free the journal's space gradually.
+//
+// Each visit has a fixed cost. The settler therefore *rests* between rounds if many partitions are queued and none of
+// them is urgent.
+//
+// The work runs on `executor`. Any thread may call a public method, unless the method's comment says otherwise.
 #ifndef QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
 #define QUORATE_JOURNAL_SEGMENTS_SETTLER_H_
 
@@ -41,10 +47,10 @@ namespace quorate::journal {
 // an error, because the batches are safe in the journal.
 bool IsWorthRetrying(const absl::Status& error);
 
-// Tracks the partitions that can't settle because of a problem with their own directory, such as wrong permissions.
-// Such a partition leaves the settler's queue and is retried with backoff. The partition's batches stay in the journal.
-// New appends to the partition are refused. Otherwise the new batches would be stuck in the journal too, and could
-// eventually fill it.
+// Tracks the partitions that can't settle because of a problem with their own directory, such as wrong permissions. The
+// settler takes such a partition out of its queue, and retries after a backoff. Meanwhile, the partition's batches stay
+// in the journal. The journal refuses new appends to the partition, because stuck batches could eventually fill the
+// journal.
 //
 // Any thread may call Check. Only the settler's thread may call the other methods.
 class UnusableDirectories {
@@ -52,10 +58,10 @@ class UnusableDirectories {
   // `options` and `catalog` must outlive this object.
   UnusableDirectories(const JournalOptions& options, SharedCatalog* catalog) : options_(options), catalog_(catalog) {}
 
-  // Records a failure of a partition that the caller has already requeued. The first failure leaves the partition
-  // queued, because the cause may be a missing directory, which the next attempt recreates.
+  // Records that the partition failed to settle. The caller must have requeued the partition. After its first failure,
+  // the partition stays queued: its directory may just be missing, and the next attempt recreates a missing directory.
   void OnFailure(const PartitionKey& key, const absl::Status& cause);
-  // Forgets the partitions that have settled or are gone. Returns true if appends to any of them were being refused.
+  // Forgets the partitions that have settled or are gone. Returns true if this call ends a refusal of appends.
   bool ForgetSettled();
   // Queues the partitions whose backoff ends at or before `until`.
   void RetryDue(Instant until);
@@ -96,7 +102,7 @@ class Settler {
   Settler(const JournalOptions& options, JournalSegments* segments, SharedCatalog* catalog, LogReader* reader,
           DamageTracker* damage, Executor* executor, Hooks hooks, std::vector<WrittenCatalog> catalogs);
 
-  // Signals that the journal has new data. Cheap; the settler sleeps while there is none.
+  // Signals that the journal has new data. The call is cheap. Without new data, the settler sleeps.
   void Wake();
   void WakeNow();  // runs a step at once, because a partition has asked to bypass the journal
   void Stop();     // no further step begins
@@ -107,30 +113,34 @@ class Settler {
     Wake();
   }
   // Signals that a caller appends, or waits to append. The settler normally copies no batches until OnSegmentLimitsSet
-  // is called. But if an append is wanted and the journal is full, the settler starts copying without the limits.
+  // is called. After this signal, a full journal makes the settler start without the segment limits.
   void OnAppendWanted() {
     if (waits_for_limits_) is_append_wanted_ = true;
   }
-  // Executor's thread only. catalogs_written counts the catalog files written since startup. The disk keeps the two
-  // newest catalog files, and WantCatalogs asks the settler to replace both.
+  // Returns the number of catalog files written since startup. Only the executor's thread may call this method.
   [[nodiscard]] uint64_t catalogs_written() const { return catalogs_written_; }
+  // Asks the settler to replace both catalog files; the disk keeps the two newest. Only the executor's thread may call
+  // this method.
   void WantCatalogs();
   [[nodiscard]] bool IsSettling(const PartitionKey& key) const { return round_.Has(key); }  // executor's thread only
   void SettleSoon();    // executor's thread only; settles the journal's current batches, whatever their age
   void SaveCatalogs();  // like WantCatalogs, but callable from any thread
-  // Deletes a partition's directory ahead of time, when the disk is too full for the journal to record the removal.
+  // Deletes a partition's directory before the journal records the removal. Use this method when the disk is too full
+  // for the journal to write.
   void RemoveEarly(const PartitionKey& key);
   // Whether the last step failed for a transient reason, such as a full disk. The settler retries by itself.
   [[nodiscard]] bool stalled() const { return stalled_; }
-  // The settler's recent throughput, not counting its pacing delays, or 0 if it is unknown.
+  // Returns the settler's recent throughput, or 0 if it is unknown. The settler's deliberate delays don't count.
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_; }
-  // OK unless the partition's own directory keeps it from settling.
+  // Returns an error if a problem with the partition's own directory prevents settling.
   [[nodiscard]] absl::Status CheckDirectory(const PartitionKey& key) const { return unusable_.Check(key); }
-  // Settles as much as it can within `limit`, so that the next start has little to read. Set `is_last` if the journal
-  // stops next. In that case no reader is left, so the settler can remove truncated batches from the segment files.
+  // Settles as many batches as possible within `limit`, so that the next start has little to read. Set `is_last` if the
+  // journal stops after this call. The settler can then remove truncated batches from the segment files, because no
+  // reader is left.
   void SettleAll(absl::Duration limit, Journal::Done done, bool is_last = true);
 
  private:
+  // A sample of the journal's position. The samples tell the settler how old a batch is.
   struct Tick {
     Instant when;
     uint64_t position = 0;  // the journal's position at that time
@@ -140,14 +150,14 @@ class Settler {
   void Step();
   absl::Status Work();
   void OnError(absl::Status error);
-  // A journal segment can't be freed while it holds batches of a partition that can't settle. Returns an error if such
-  // segments take up more than half of the journal.
+  // Returns an error if more than half of the journal is pinned. A journal segment is pinned if a partition can't
+  // settle and has batches in that segment. The settler can't free a pinned segment.
   [[nodiscard]] absl::Status CheckPinned() const;
   void SetStalled(const absl::Status& cause);  // an OK status ends the stall
   [[nodiscard]] bool NeedsSpace() const;       // whether a full disk or a full journal is blocking appends
   void TakeTick();
   void MeasureRate(Instant now);
-  // Whether the journal is so full that batches settle whatever their age.
+  // Whether the journal is so full that even new batches are due.
   [[nodiscard]] bool IsFilling(const Catalog& catalog) const;
   [[nodiscard]] bool IsUrgent() const;  // whether IsFilling or HasMuchExpired holds
   // Whether expired segments take so much disk space that their files must be deleted without the usual wait.
@@ -162,8 +172,8 @@ class Settler {
   std::optional<PartitionKey> NextPartition();
   absl::Status FinishRound();
 
-  // Whether it is time to free the journal segments whose batches have all settled. A journal segment can be freed only
-  // when neither of the two catalog files on disk refers to it. So the settler must first replace both files.
+  // Whether it is time to free the fully settled journal segments. The settler must first replace both catalog files on
+  // disk, because it can't free a segment while either file refers to that segment.
   [[nodiscard]] bool MustFree() const;
   [[nodiscard]] bool CatalogIsDue(bool is_wanted);
   absl::Status WriteNewCatalog();
@@ -194,14 +204,14 @@ class Settler {
   std::deque<Tick> ticks_;
   SettlerRound round_;
   uint64_t step_bytes_ = 0;
-  size_t rests_after_ = 0;             // number of visits in the last round, if a rest is due; otherwise 0
+  size_t rests_after_ = 0;             // the last round's number of visits, or 0 if no rest is needed
   std::optional<Instant> busy_since_;  // start of the busy period that MeasureRate measures next
   double measured_bytes_ = 0;
   double measured_seconds_ = 0;
   bool offline_ = false;
   std::optional<Instant> hurry_until_;  // set by SettleAll; while set, all batches are due
   uint64_t due_below_ = 0;              // set by SettleSoon: batches below this journal position are due
-  int catalogs_wanted_ = 0;             // catalogs to write even if little has changed
+  int catalogs_wanted_ = 0;             // how many catalog files to write even if little has changed
   uint64_t catalogs_written_ = 0;
   uint64_t touched_at_ = 0;  // the journal's end at the last call of hooks_.touch
   Journal::Done all_done_;
