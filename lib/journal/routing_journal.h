@@ -1,12 +1,16 @@
 // File: journal/routing_journal.h
 //
-// A broker's journal over several data directories. Each directory has a DiskJournal of its own, and each partition
-// lives in one of them. When a directory goes offline, only the calls for its partitions fail.
+// Spreads a broker's partitions over several data directories. Each directory has its own journal (a DiskJournal),
+// which stores the logs of that directory's partitions. A partition's route says which directory holds the partition.
+// When a directory goes offline, only the calls for its partitions fail.
 //
-// At startup, the journals themselves show which directory holds each partition. The partitions of an unavailable
-// directory are looked up in the placement file (placement_file.h), and stay offline. A new partition goes to the
-// directory with the fewest partitions, among the directories that accept records. Create(key) and Open(key) complete
-// only when the placement file lists the partition, so their callbacks may run out of call order.
+// At startup, this class learns the routes from the journals. A directory is unavailable if it can't be used at
+// startup. Its partitions stay offline, and are called absent. This class finds the absent partitions in the placement
+// file, which lists the directory of every partition (placement_file.h).
+//
+// A new partition goes to the directory with the fewest partitions. Only directories that accept records are
+// candidates. Create(key) and Open(key) complete only when the placement file lists the partition. So their callbacks
+// may run in a different order than the calls.
 #ifndef QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 #define QUORATE_JOURNAL_ROUTING_JOURNAL_H_
 
@@ -39,16 +43,16 @@ struct UnavailableDirectory {
 
 struct RoutingOptions {
   std::string placement_path = {};  // the placement file's directory; empty if the node keeps no placement file
-  // By default, Open fails if any directory is unavailable. If this id is set, Open tolerates unavailable directories,
-  // except the directory with this id.
+  // The id of the one directory that must be available. Open then tolerates other unavailable directories. If no id is
+  // set, Open fails when any directory is unavailable.
   std::optional<DirectoryId> required = {};
   std::vector<UnavailableDirectory> unavailable = {};  // directories that the caller already found unusable
 };
 
 class RoutingJournal final : public Journal {
  public:
-  // Fails if no directory is usable. Also fails if a directory is unavailable and the placement file can't tell which
-  // partitions that directory holds. The returned error is the unavailable directory's error.
+  // Opens the journal of each directory. Fails if no directory is usable. Also fails if the placement file can't
+  // identify the partitions of an unavailable directory. Open then returns the unavailable directory's error.
   static absl::StatusOr<std::unique_ptr<RoutingJournal>> Open(std::vector<JournalOptions> directories,
                                                               RoutingOptions options);
   ~RoutingJournal() override;
@@ -139,13 +143,15 @@ class RoutingJournal final : public Journal {
   absl::Status FindRoutes();
   absl::Status FindAbsent(const std::optional<Placement>& stored);
   [[nodiscard]] Placement CurrentPlacement() const;
-  // OK unless the partition's directory was unavailable at the start.
+  // Returns an error if the partition's directory was unavailable at startup.
   [[nodiscard]] absl::Status CheckPresent(const PartitionKey& key) const;
   void Refuse(absl::Status error, Done done);
   [[nodiscard]] std::optional<size_t> RouteOf(const PartitionKey& key) const;
-  // The partition's journal. For an unknown partition, returns any online journal, which then refuses the call.
+  // Returns the partition's journal. For an unknown partition, returns any journal, preferably an online one. That
+  // journal then refuses the call.
   [[nodiscard]] DiskJournal* Of(const PartitionKey& key) const;
-  [[nodiscard]] size_t CountPlaces() const;  // only the first CountPlaces() journals take new partitions
+  // Returns how many journals may take new partitions. These journals come first in journals_.
+  [[nodiscard]] size_t CountPlaces() const;
   void ForgetIfRemoved(const PartitionKey& key);
   // Calls SweepStrays on one directory at a time, so that `is_due` never runs concurrently.
   void SweepFrom(size_t index, const StrayVisitor& is_due, absl::Status status, Done done);
@@ -154,12 +160,12 @@ class RoutingJournal final : public Journal {
   std::vector<std::unique_ptr<DiskJournal>> journals_;
   std::map<std::string, DirectoryId> ids_;  // the directory id of each journal, by path
   std::vector<UnavailableDirectory> unavailable_;
-  std::map<PartitionKey, AbsentPartition> absent_;  // the partitions of unavailable_
+  std::map<PartitionKey, AbsentPartition> absent_;  // the partitions in the unavailable directories
   std::unique_ptr<PlacementFile> placement_;        // may be null
 
   std::atomic<int16_t> quorate_version_;
 
-  // Lock order: this mutex first, then those of the journals and the placement file.
+  // Lock this mutex before the mutex of a journal or of the placement file.
   mutable Mutex mutex_;
   absl::flat_hash_map<PartitionKey, size_t> routes_ QUORATE_GUARDED_BY(mutex_);
   std::vector<size_t> counts_ QUORATE_GUARDED_BY(mutex_);  // number of partitions in each journal

@@ -1,3 +1,9 @@
+// Tracks a partition's producers and their transactions. This file uses these terms:
+//
+// - A marker is the control batch that commits or aborts a transaction.
+// - A hole is a damaged range of the log. Any markers in a hole are unreadable.
+// - A producer snapshot is the tracked state, encoded as bytes (docs/internals/formats/producer-note.md).
+
 #include "partition/producers.h"
 
 #include <algorithm>
@@ -17,9 +23,9 @@
 namespace quorate::partition {
 namespace {
 
-// Writes and reads the integer fields of a producer snapshot (docs/internals/formats/producer-note.md). A field is
-// either little endian or a zigzag varint. If `previous` is given, the varint holds the field's value minus
-// `*previous`. Put and Take then store the field's value in `*previous`.
+// The next two classes write and read the integer fields of a producer snapshot. A field is either little endian or a
+// zigzag varint. If the caller passes `previous`, a varint is delta-encoded: it holds the field's value minus
+// `*previous`. After a delta-encoded field, Put and Take set `*previous` to that field's value.
 //
 // Calls must come from one thread at a time.
 
@@ -68,11 +74,11 @@ class SnapshotFieldReader {
 
 constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
-constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": adds damaged log ranges and forgotten aborted transactions
+constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": adds holes and a summary of the forgotten aborts
 
-// A producer snapshot must record whether a producer's next batch may skip sequence numbers, but has no field for that.
-// If skipping is allowed, the snapshot therefore stores the coordinator epoch as a value below -1. For example, epoch 0
-// becomes -3. This function converts in both directions.
+// Maps a coordinator epoch to a value below -1, or maps that value back. For example, epoch 0 becomes -3. In a producer
+// snapshot, a value below -1 means that the producer's next batch may skip sequence numbers. The format has no separate
+// field for this flag.
 int32_t MirrorEpoch(int32_t epoch) { return static_cast<int32_t>(std::max<int64_t>(-3 - int64_t{epoch}, INT32_MIN)); }
 
 absl::Status Damaged(absl::string_view what) {
@@ -94,7 +100,8 @@ Producers::Verdict Producers::Check(const BatchInfo& batch, size_t producers_max
   const auto found = producers_.find(batch.producer_id);
   if (found == producers_.end()) {
     if (producers_.size() >= producers_max) return {.error = wire::kPolicyViolation};
-    // Any sequence is accepted: the producer has expired here, or its topic was created anew (K-I5).
+    // Accept any sequence number from an unknown producer. The producer may have expired on this partition, or the
+    // topic may have been recreated (K-I5).
     return {.begins_late = batch.first_sequence != 0};
   }
   const Producer& known = found->second;
@@ -180,8 +187,8 @@ void Producers::Observe(const BatchInfo& batch, int64_t now_ms) {
 
 void Producers::ObserveMarker(const BatchInfo& batch, Producer& producer) {
   producer.coordinator_epoch = std::max(producer.coordinator_epoch, batch.coordinator_epoch);
-  // The leader uses `last_marker` to refuse late batches of the ended transaction. If the marker bumps the epoch,
-  // `last_marker` isn't needed, because the late batches fail the epoch check.
+  // Remember the marker's offset, so that the leader can refuse late batches of the ended transaction. Skip this step
+  // if the marker bumps the epoch, because late batches then fail the epoch check.
   if (!batch.bumps_epoch) producer.last_marker = batch.base;
   if (producer.transaction == kNoOffset || batch.marker == Marker::kEmptied) return;
   EndTransaction(batch.producer_id, producer, batch.base, batch.marker == Marker::kAbort);
@@ -193,13 +200,13 @@ void Producers::EndTransaction(int64_t producer_id, Producer& producer, Offset l
     aborted_.push_back({producer_id, producer.transaction, last});
     longest_aborted_ = std::max(longest_aborted_, last - producer.transaction);
   }
-  // A transaction that stayed open for ever would hide all later records from read_committed consumers.
+  // The transaction must leave `open_`. Otherwise read_committed consumers would never see any later record.
   const size_t closed = open_.erase({producer.transaction, producer_id});
   QUORATE_INVARIANT(closed == 1, "producer=", producer_id, " began_at=", producer.transaction.value());
   producer.transaction = kNoOffset;
   if (aborted_.size() <= aborted_max_) return;
-  // Too many aborted transactions are remembered. Keep the newest transactions, because readers near the log end need
-  // them. Of the older transactions, forget at least half, starting with the transactions that span the fewest offsets.
+  // The list of aborted transactions is too long. Keep the newest entries, because readers near the log end need them.
+  // Forget at least half of the older entries. Choose the transactions that span the fewest offsets.
   std::vector<int64_t> lengths(aborted_.size() - aborted_max_ / 4);
   for (size_t i = 0; i < lengths.size(); ++i) lengths[i] = aborted_[i].last - aborted_[i].first;
   const auto median = lengths.begin() + static_cast<std::ptrdiff_t>(lengths.size() / 2);
@@ -207,7 +214,7 @@ void Producers::EndTransaction(int64_t producer_id, Producer& producer, Offset l
   ForgetAborted(lengths.size(), *median);
 }
 
-// Among the oldest `among` aborted transactions, forgets those that span at most `length_max` offsets.
+// Forgets each aborted transaction that spans at most `length_max` offsets. Checks only the oldest `among` entries.
 void Producers::ForgetAborted(size_t among, int64_t length_max) {
   const auto end = aborted_.begin() + static_cast<std::ptrdiff_t>(among);
   const auto forget = [&](const Aborted& entry) {
@@ -220,9 +227,8 @@ void Producers::ForgetAborted(size_t among, int64_t length_max) {
 
 void Producers::OnHole(Offset begin, Offset end) {
   holes_.push_back({open_.empty() ? begin : open_.begin()->first, begin, end});
-  // A hole is a damaged range of the log. Abort every open transaction. A follower will later store an abort marker in
-  // the hole for each of them, and each marker needs its own offset. So end each transaction at a different offset, if
-  // the hole is large enough.
+  // Abort every open transaction. End each transaction at a different offset, if the hole is large enough. A follower
+  // will later store one abort marker per transaction in the hole, and each marker needs its own offset.
   for (Offset last = begin; !open_.empty(); last = std::min(last + 1, end - 1)) {
     const int64_t id = open_.begin()->second;
     EndTransaction(id, producers_[id], last, /*aborts=*/true);
@@ -238,8 +244,9 @@ void Producers::Expire(int64_t now_ms, int64_t after_ms, size_t producers_max) {
   });
 }
 
-// `producers_` exceeds kProducersMax only while a replica copies or replays a log. Dropping the oldest producers is
-// safe, because a leader remembers at most the newest kProducersMax producers.
+// Drops the oldest producers, down to kProducersMax. Producers with an open transaction stay. The drop is safe, because
+// a leader remembers at most the newest kProducersMax producers. A replica exceeds that limit only while it copies or
+// replays a log.
 void Producers::ForgetOldest() {
   std::vector<std::pair<Offset, int64_t>> by_age;
   by_age.reserve(producers_.size());
@@ -308,13 +315,13 @@ void Producers::AdvanceLogStart(Offset start) {
   if (forgotten_.below <= start) forgotten_ = {};
 }
 
-// ---- As bytes (docs/internals/formats/producer-note.md) ----
+// ---- The producer snapshot ----
 
 std::string Producers::Encode(size_t bytes_max) const {
   std::string bytes = EncodeAs(false, kBatchesKept);
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, kBatchesKept);
-  // If the snapshot is still too large, keep only each producer's last batch. A retry of an earlier batch is then
-  // refused as out of order, as in Kafka, so it can't create a duplicate.
+  // If the snapshot is still too large, keep only each producer's last batch. A retry of an earlier batch still can't
+  // create a duplicate: the leader refuses the retry as out of order, as Kafka does.
   if (bytes.size() > bytes_max) bytes = EncodeAs(true, 1);
   if (bytes.size() <= bytes_max || aborted_.empty()) return bytes;
   Producers smaller = *this;

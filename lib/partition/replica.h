@@ -1,16 +1,22 @@
 // File: partition/replica.h
 //
-// One replica of a partition, as a pure state machine: events and the time go in, effects come out. The replica assigns
-// offsets, and decides when a write is acknowledged and which records readers may see. It also decides which replicas
-// are in sync, and which batches a follower appends or truncates. The replica uses no files, sockets or clock, and
-// never sees the records' bytes. Its owner carries out the effects in order, and reports the results.
+// One replica of a partition, as a pure state machine. The replica assigns offsets. It decides when a write is
+// acknowledged, and which records readers may see. It also decides which replicas are in sync, and which batches a
+// follower appends or truncates.
+//
+// The replica uses no files, sockets or clock, and never sees the records' bytes. Its owner passes in events and the
+// time, and gets back effects. An effect is an action, such as a truncation. The owner carries out the effects in
+// order, and reports the results.
 //
 //   Effects effects;
 //   Admission admission = replica.Append(now, batch, …, &effects);
 //   if (admission.append) → write the batch at admission.base, then replica.OnDurable(now, end, &effects)
 //
-// This class takes the role that the metadata assigns to the replica, and passes each event on to that role's object
-// (leading.h, following.h). A role's state lasts for one leader epoch; the log's state outlives it (log_state.h).
+// The metadata assigns the replica a role: leader or follower. This class passes each event to the role's object
+// (leading.h, following.h). That object lasts for one leader epoch. The log's state lasts across epochs (log_state.h).
+//
+// The store keeps the log on disk. A damaged range is a range of offsets that the store can't read. A leader resigns by
+// proposing an ISR without itself. A partition is dormant while it exists in the metadata but hasn't been opened yet.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_PARTITION_REPLICA_H_
@@ -40,30 +46,32 @@ class Replica {
 
   // ---- Lifecycle ----
   void OnOpened(Instant now, StoredLog log, Effects* out);
-  // `peers` are the registered brokers of the other replicas. An update with an older partition epoch is ignored
-  // (K-R1).
+  // Applies the partition's metadata, unless its partition epoch is outdated (K-R1). `peers` are the registered brokers
+  // of the other replicas.
   void OnAssignment(Instant now, const PartitionInfo& partition, std::vector<Peer> peers, Effects* out);
   void SetMinInsyncReplicas(Instant now, int32_t min, Effects* out);
   void SetCompacted(bool compacted) { options_.compacted = compacted; }
   void SetIsolated(bool isolated) { options_.isolated = isolated; }
   void SetDiskHangs(bool hangs) { options_.disk_hangs = hangs; }
   void SetKnowsLossyElections(bool knows) { options_.knows_lossy_elections = knows; }
-  // Reports that the log has failed. Pending and later requests fail with KAFKA_STORAGE_ERROR until OnOpened, and a
-  // leader resigns. If no other replica takes over, the leader resumes its epoch at OnOpened. The reopened log must
-  // therefore still contain every batch that the store accepted before the failure.
+  // Reports that the log has failed. A leader resigns. Pending and later requests fail with KAFKA_STORAGE_ERROR until
+  // the owner calls OnOpened.
+  //
+  // The reopened log must contain every batch that the store accepted before the failure. The reason is that a leader
+  // resumes its epoch if no other replica has taken over.
   void OnFailed(Instant now, Effects* out);
-  // `damaged` lists all ranges that the store knows to be damaged. A leader resigns, and a follower fetches those
-  // ranges (following.h).
+  // Reports all damaged ranges that the store knows of. A leader with damage resigns. A follower fetches the damaged
+  // ranges again (following.h).
   void OnDamage(Instant now, std::vector<OffsetRange> damaged, Effects* out);
-  // Resigns from the leadership if the ISR has another member. After a resignation, further calls do nothing until a
-  // backoff has passed. Without that backoff, replicas with the same fault, such as a full disk, would pass the
-  // leadership around for ever.
+  // Resigns if the ISR has another member. After a resignation, further calls do nothing until a backoff has passed.
+  // The backoff matters when all replicas have the same fault, such as a full disk. Without it, the replicas would pass
+  // the leadership around for ever.
   void HandOver(Instant now, Effects* out);
   // Ends the replica for good, for example after its topic was deleted. Pending and later requests fail with `error`.
   void Close(wire::ErrorCode error, Effects* out);
   // Resets all state, without effects, as if the replica had just been constructed with these options.
   void Forget(ReplicaOptions options);
-  // Ends the waits whose deadline has passed.
+  // Handles every deadline that has passed.
   void OnTime(Instant now, Effects* out);
   [[nodiscard]] Instant next_deadline() const;
 
@@ -72,8 +80,8 @@ class Replica {
   // Whether appending `batch` would open a transaction here. If so, the transaction coordinator must confirm the
   // transaction before the append (K-T10).
   [[nodiscard]] bool NeedsVerification(const BatchInfo& batch, size_t producers_max) const;
-  // Checks in advance whether Append would accept the group coordinator's batch with this producer's offset commits.
-  // `verification` is the transaction coordinator's confirmation. Returns the error that the batch would get, or NONE.
+  // The group coordinator writes a producer's transactional offset commits as a batch. This function returns the error
+  // that Append would give that batch, or NONE. `verification` is the transaction coordinator's confirmation.
   [[nodiscard]] wire::ErrorCode CheckVerified(const Verification& verification, int64_t producer_id,
                                               int16_t epoch) const;
   void OnDurable(Instant now, Offset end, Effects* out);
@@ -87,35 +95,37 @@ class Replica {
   void OnStartDurable(Instant now, Offset start, Effects* out);
 
   // ---- The ISR ----
-  // Returns the ISR change to request from the controller. After this call, the high watermark also waits for the
-  // proposed members (K-R22). Further calls return the same proposal until the controller responds or the proposal is
-  // superseded. The caller must send only one request to the controller at a time.
+  // Returns a proposal: an ISR change that the caller must request from the controller. The caller must send only one
+  // request at a time. Further calls return the same proposal until the controller responds or the proposal is
+  // superseded. After this call, the high watermark also waits for the proposed members to replicate each record
+  // (K-R22).
   std::optional<IsrProposal> ProposeIsr(Instant now, Effects* out);
   // `error` is the Kafka error code for this partition.
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
   // Gives up the leadership, because this replica can't serve. For the rest of this leader epoch, the replica proposes
-  // an ISR without itself whenever another ISR member can take over. A replica that has already stopped acting as
-  // leader, for example after OnFailed, may even propose an empty ISR. The controller then elects an eligible leader
-  // replica (ELR).
+  // an ISR without itself whenever another ISR member can take over.
+  //
+  // The replica may already have stopped acting as leader, for example after OnFailed. In that case it may even propose
+  // an empty ISR. The controller then elects an eligible leader replica (ELR).
   //
   // The call needs no open log, and does nothing unless the metadata names this replica as the leader. Calling Forget
   // cancels the resignation.
   void Resign(Instant now, Effects* out);
-  // Takes over an ISR proposal that was made while the partition was dormant (not yet opened), and treats it as the
-  // replica's own. Call it before the log is open.
+  // Takes over an ISR proposal from the time when the partition was dormant. The replica treats the proposal as its
+  // own. Call this function before the log is open.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
   // Returns the unfenced followers that might not have opened the partition yet. These followers haven't fetched from
-  // this leader since their broker started. Effects::isr is set when the list grows.
+  // this leader since their broker started. The replica sets Effects::isr when the list grows.
   [[nodiscard]] ReplicaList FollowersToWake() const;
 
   // ---- Reading ----
   [[nodiscard]] ReadPlan PlanRead(const ClientRead& read) const;
-  // Returns the offset at which a read_committed read must stop if it starts at `from`. Later records belong to
-  // transactions whose outcome is unknown, because their markers may lie in a damaged range.
+  // Returns the offset where a read_committed consumer must stop if it starts at `from`. Beyond that offset, the
+  // outcome of transactions is unknown, because their commit or abort markers may lie in a damaged range.
   [[nodiscard]] Offset UndecidedFrom(Offset from) const;
 
   [[nodiscard]] ReadPlan PlanFollowerRead(const FollowerFetch& fetch) const;
-  // The fetch offset says how far the follower's log is durable. Call once per fetch, before building the response.
+  // Notes that the follower's log is durable up to the fetch offset. Call once per fetch, before building the response.
   void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
 
   // The leader's view of a follower; null if this replica doesn't lead.
@@ -126,10 +136,11 @@ class Replica {
   void WaitForData(uint64_t token, ReadLimit limit, Offset after) { log_.readers().Add(token, limit, after); }
   void StopWaiting(uint64_t token) { log_.readers().Remove(token); }
 
-  // The error code for a request that only the leader serves. `leader_epoch` is the client's; -1 if it sent none.
+  // Returns the error code for a request that only the leader serves, or NONE. `leader_epoch` is the epoch that the
+  // client sent, or -1 if the client sent none.
   [[nodiscard]] wire::ErrorCode CheckLeader(int32_t leader_epoch) const;
-  // Whether the high watermark has reached this leader epoch's start. Until then, this leader can't report the latest
-  // offset, because the previous leader may have reported a higher one.
+  // Whether the high watermark has reached the first offset of this leader epoch. Until then, this leader can't report
+  // the latest offset, because the previous leader may have reported a higher offset.
   [[nodiscard]] bool KnowsLatest() const;
 
   // ---- Following ----
@@ -138,13 +149,13 @@ class Replica {
   [[nodiscard]] Instant backoff_until() const;
   [[nodiscard]] bool stands_still() const;
 
-  // Handles the leader's response to the fetch at `requested`, which NextFetch has returned. The result is the number
-  // of the response's batches that the owner must append. The owner must carry out the effects first.
+  // Handles the leader's response to a fetch. `requested` is the position that NextFetch returned. Returns how many of
+  // the response's batches the owner must append. The owner must carry out the effects before it appends the batches.
   size_t OnFetched(Instant now, const FetchPosition& requested, const Fetched& response, int64_t wall_ms, Effects* out);
   void OnLeaderOffsets(Instant now, const FetchPosition& requested, Offset leader_start, Offset leader_end,
                        Effects* out);
-  // Reports that the batches of Effects::repair are stored up to `reached`. nullopt means that the store refused them.
-  // Before this call, pass the ranges that are still damaged to OnDamage.
+  // Reports the result of Effects::repair. The store has written the fetched batches up to `reached`. If the store
+  // refused the batches, `reached` is nullopt. Call OnDamage first, with the remaining damaged ranges.
   void OnRepaired(Instant now, const FetchPosition& requested, std::optional<Offset> reached, Effects* out);
   // A follower fetches nothing before `until`.
   void BackOff(Instant until);
@@ -161,11 +172,11 @@ class Replica {
   [[nodiscard]] Offset durable() const { return log_.durable(); }
   [[nodiscard]] const EpochList& epochs() const { return log_.epochs(); }
   [[nodiscard]] const std::vector<OffsetRange>& damaged() const { return log_.damaged(); }
-  // Whether the producer state is incomplete because of damaged batches that another replica may still restore. If so,
-  // the caller must not save the producer state as a snapshot.
+  // Whether damage has left the producer state incomplete, and another replica may still restore the missing batches.
+  // If so, the caller must not save the producer state as a snapshot.
   [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
-  // Whether this leader's producer state lacks batches that were damaged and are now readable again. If so, the owner
-  // must reopen the log to rebuild that state.
+  // Whether this leader built its producer state without a damaged range, and that range is readable again. If so, the
+  // owner must reopen the log to rebuild the state.
   [[nodiscard]] bool LeadsWithOutdatedProducers() const;
   [[nodiscard]] const Producers& producers() const { return log_.producers(); }
   [[nodiscard]] Producers& producers() { return log_.producers(); }
@@ -179,7 +190,7 @@ class Replica {
 
   void BeginRole(Instant now, Effects* out);
   void EndRole(wire::ErrorCode error, Effects* out);
-  // The error with which all requests fail; NONE if they are served.
+  // Returns the error for all requests to a closed or failed replica. Otherwise returns NONE.
   [[nodiscard]] wire::ErrorCode CheckAvailable() const;
   [[nodiscard]] bool HasFailedForLong(Instant now) const;
   [[nodiscard]] Instant NextHandOver() const;
@@ -202,7 +213,7 @@ class Replica {
   wire::ErrorCode closed_with_ = wire::kNone;
   LastRefusal refusal_;
   std::optional<int32_t> resigns_from_;   // the leader epoch in which this replica is resigning
-  std::optional<IsrProposal> inherited_;  // handed to the next leader role
+  std::optional<IsrProposal> inherited_;  // set by InheritProposal, for the next leader role
   EpochEnd unstored_ = {};                // the leader epoch and log end at which a follower's append last failed
   std::variant<std::monostate, Leading, Following> role_;  // in the order of Role
 };

@@ -1,3 +1,10 @@
+// Takes, serves and receives snapshots of the state machine. Taking a snapshot has two steps. First the state machine
+// (`context_.sink`) captures its state: it hands over a view of the state at one log position. Then the snapshot worker
+// (`context_.snapshots`) writes the captured state to a file.
+//
+// A follower downloads a snapshot from the leader in chunks. A download is overtaken if the leader
+// removes the snapshot before the download finishes.
+
 #include "quorum/snapshot_driver.h"
 
 #include <algorithm>
@@ -12,14 +19,14 @@
 namespace quorate::quorum {
 namespace {
 
-constexpr int kServingFetches = 5;  // a download counts as active for this many fetch timeouts after a request
+constexpr int kServingFetches = 5;  // after each request, a download stays active for this many fetch timeouts
 
 }  // namespace
 
 // ---- Taking a snapshot -------------------------------------------------------------------------------
 
 bool SnapshotDriver::MayTakeSnapshot() const {
-  // While a newer snapshot is being loaded into the state machine, the old state isn't worth writing.
+  // Take no snapshot while the state machine loads a newer one, because the old state is about to be replaced.
   return !feed_.loading() && !context_.stopping && context_.fault.ok();
 }
 
@@ -46,22 +53,23 @@ void SnapshotDriver::OnCaptured(absl::StatusOr<CapturedState> captured) {
         MakeError(Reason::kRefused, Outcome::kNotApplied, "the state machine of this node takes no snapshots"));
     return;
   }
-  // Skip the write if the newest snapshot already covers the captured state. That happens if nothing was applied since
-  // the snapshot was taken, or if a newer snapshot was installed during the capture.
+  // Skip the write if the newest snapshot already covers the captured state. Either the state machine has applied
+  // nothing since that snapshot, or this node installed that snapshot during the capture.
   if (captured->position.end <= context_.core->snapshot().end)
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
   const absl::Status sane = CheckCaptured(*captured);
   if (!sane.ok()) return OnSnapshotWritten(sane);
   capture_end_ = captured->position.end;
   SnapshotHead head{captured->position, captured->append_time_ms, {}, captured->session_records};
-  // M-40: store the voter set that applied at the snapshot's end offset. The current voter set may be newer.
+  // M-40: store the voters as of the snapshot's end offset. The voters may have changed since that offset.
   head.voters = context_.core->VotersAsOf(head.position.end);
   context_.snapshots->Write(std::move(head), std::move(captured->source), [this](absl::StatusOr<SnapshotInfo> written) {
     context_.RunUnlessStopped([this, written = std::move(written)] { OnSnapshotWritten(written); });
   });
 }
 
-// M-21: a snapshot must end at or below the high watermark. Its epoch must match the log's epoch at that offset.
+// M-21: a snapshot must end at or below the high watermark. The snapshot's epoch must match the epoch of the last log
+// record that it covers.
 absl::Status SnapshotDriver::CheckCaptured(const CapturedState& captured) const {
   const LogPosition position = captured.position;
   if (position.end <= context_.core->high_watermark() && context_.core->EpochAt(position.end - 1) == position.epoch) {
@@ -77,7 +85,7 @@ absl::Status SnapshotDriver::CheckCaptured(const CapturedState& captured) const 
 void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   if (!context_.fault.ok()) return;
   if (context_.core->snapshot().end >= capture_end_) {
-    // A newer snapshot arrived from the leader during the write. Discard the snapshot that was just written.
+    // Discard the snapshot that this node just wrote, because a newer snapshot arrived from the leader meanwhile.
     if (written.ok() && written->id != context_.core->snapshot()) context_.snapshots->Remove(written->id);
     return snapshot_schedule_.Succeed(context_.Now(), context_.core->snapshot());
   }
@@ -94,8 +102,8 @@ void SnapshotDriver::OnSnapshotWritten(absl::StatusOr<SnapshotInfo> written) {
   context_.Log(LogLevel::kInfo, "snapshot",
                absl::StrCat("event=snapshot_taken end=", written->id.end.value(), " epoch=", written->id.epoch.value(),
                             " bytes=", written->bytes));
-  // Trim the log only up to the previous snapshot. If the new snapshot turns out corrupt, the state can be rebuilt from
-  // the previous snapshot and the log (F-D03).
+  // Trim the log only up to the previous snapshot. If the new snapshot turns out corrupt, this node can rebuild the
+  // state from the previous snapshot and the log (F-D03).
   const LogPosition previous = context_.core->snapshot();
   context_.core->SnapshotTaken(context_.Now(), *written, previous);
   if (previous.end > Offset()) log_.TrimLog(previous);
@@ -158,9 +166,9 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   }
 }
 
-// Verifies this node's snapshot file. This function runs when a follower has downloaded the whole snapshot and then
-// requests the first chunk again. The repeated download suggests that the follower's copy was corrupt. The corruption
-// may come from the follower's disk or from this node's disk (F-D03).
+// Verifies this node's snapshot file when a follower finishes a download and then starts it again. The restart suggests
+// that the follower's copy was corrupt. The cause may be the follower's disk, but it may also be this node's file
+// (F-D03).
 void SnapshotDriver::CheckSnapshot(LogPosition id) {
   context_.snapshots->Check(id, [this, id](absl::Status found) {
     context_.RunUnlessStopped([this, id, found = std::move(found)] {

@@ -1,3 +1,9 @@
+// Writes a partition's segments. As in Kafka, a segment has a log file, an offset index and a time index. To roll means
+// to close the last segment and begin a new one.
+//
+// The journal is the write-ahead log that all partitions of a data directory share. Writeback is the kernel's transfer
+// of data from the page cache to the disk. File::StartWriteOut starts writeback.
+
 #include "journal/segments/log_writer.h"
 
 #include <algorithm>
@@ -16,7 +22,7 @@ namespace quorate::journal {
 namespace {
 
 constexpr uint64_t kWriteBytes = 1u << 20;
-// If this many written files are open when a segment rolls, the writer syncs and closes them.
+// Before it begins a segment, the writer syncs and closes its open files if there are at least this many.
 constexpr size_t kWrittenFilesMax = 16;
 
 }  // namespace
@@ -94,7 +100,7 @@ absl::Status LogWriter::Add(const wire::Batch& batch) {
   if (segment.bytes == 0) segment.first_timestamp = header.max_timestamp;
   const bool has_times = segment.max_timestamp_offset != kNoOffset;
   if (header.max_timestamp < 0) {
-    if (!has_times) segment.max_timestamp = options_.now_ms;  // like Kafka, which uses the file's mtime
+    if (!has_times) segment.max_timestamp = options_.now_ms;  // Kafka uses the file's mtime in this case
   } else if (!has_times || header.max_timestamp > segment.max_timestamp) {
     segment.max_timestamp = header.max_timestamp;
     segment.max_timestamp_offset = Offset(header.last_offset());
@@ -138,15 +144,14 @@ absl::Status LogWriter::BeginSegment(Offset base) {
     if (absl::Status status = StopDirectIo(); !status.ok()) return status;
     if (absl::Status status = FlushIndexes(); !status.ok()) return status;
   } else if (!log_.empty() && !lost_last_segment_ && log_.back().max_timestamp_offset < base) {
-    // The segment that is being closed was written by an earlier LogWriter, and still lacks its last time index entry.
-    // Add that entry here. Ignore a failure, because damage to the old segment must not keep appends from continuing
-    // in the new segment.
+    // Add the final entry to the old segment's time index. An earlier LogWriter wrote that segment and didn't add the
+    // entry. Ignore a failure, because damage to the old segment must not block appends to the new segment.
     const size_t open_files = written_.size();
     AddTimeEntry();
     if (!FlushIndexes().ok()) written_.resize(open_files);
     time_index_.clear();
   }
-  // Limit the open files, because with a short segment.ms each batch may roll a segment.
+  // Limit the number of open files. With a short segment.ms, every batch may roll a new segment.
   if (written_.size() >= kWrittenFilesMax) {
     if (absl::Status status = SyncFiles(); !status.ok()) return status;
     file_ = nullptr;
@@ -154,8 +159,8 @@ absl::Status LogWriter::BeginSegment(Offset base) {
   }
   log_.push_back(LogSegment{base});
   log_.back().unindexed = 0;
-  // Remove any file that a crash or a truncation left under this name. A reader that has the old file open can still
-  // read it.
+  // Remove any old files with the new segment's names. A crash or a truncation may have left them behind. A reader can
+  // keep using an old file that is already open.
   for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
     const absl::Status removed = options_.files->Remove(PathOf(suffix));
     if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
@@ -192,16 +197,16 @@ absl::Status LogWriter::ContinueSegment() {
 absl::Status LogWriter::WriteParts(uint64_t position) {
   if (!uses_direct_io() && options_.choose_direct_io != nullptr) {
     if (DirectIoQueue* queue = options_.choose_direct_io(buffered_)) {
-      // A file that can't switch to direct I/O is written through the page cache.
+      // If the file can't switch to direct I/O, keep writing through the page cache.
       direct_io_ = DirectIoAppender::Attach(queue, file_, position, /*allocates_ahead=*/false).value_or(nullptr);
     }
   }
   if (uses_direct_io()) return direct_io_->Append(parts_);
   if (absl::Status status = file_->WriteAt(position, parts_); !status.ok()) return status;
   if (!options_.starts_write_out) return absl::OkStatus();
-  // Keep at most two chunks on their way from the page cache to the disk. More would slow down the syncs of the journal
-  // (the shared write-ahead log). StartWriteOut first waits for any write-out in progress in its range. So the first
-  // call below waits for the previous chunk, and the second call starts writing out the new chunk.
+  // Keep at most two chunks of data in writeback, because more would slow down the journal's syncs. StartWriteOut waits
+  // for any writeback that is already running in the given range. So the first call below waits for the previous chunk.
+  // The second call starts the writeback of the new chunk.
   if (position > written_out_) {
     if (absl::Status status = file_->StartWriteOut(written_out_, position - written_out_); !status.ok()) return status;
   }
@@ -217,7 +222,7 @@ absl::Status LogWriter::FlushLog() {
   }
   parts_.clear();
   buffered_ = 0;
-  // Keep the last buffer, because it may have batches that aren't added yet.
+  // Keep the last buffer, because Append may still be adding batches from it.
   while (buffers_.size() > 1) buffers_.pop_front();
   return absl::OkStatus();
 }
@@ -237,9 +242,11 @@ absl::Status LogWriter::FlushIndexes() {
   return FlushIndex(kTimeIndexSuffix, kTimeIndexEntryBytes, &time_index_);
 }
 
-// A crash may have left index entries that point beyond the segment's valid end. This function drops them before it
-// appends, to keep the index sorted. It compares entries by their last field, which is a position in the offset index
-// and a relative offset in the time index.
+// Appends `entries` to an index file. To keep the index sorted, this function first drops stale entries. A stale entry
+// is left over from a crash, and points beyond the segment's valid end.
+//
+// The function compares entries by their last field. In the offset index, that field is a file position. In the time
+// index, it is a relative offset.
 absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes, std::string* entries) {
   if (entries->empty()) return absl::OkStatus();
   QUORATE_INVARIANT(entries->size() % entry_bytes == 0, "bytes=", entries->size(), " entry=", entry_bytes);
@@ -260,8 +267,9 @@ absl::Status LogWriter::FlushIndex(absl::string_view suffix, size_t entry_bytes,
 }
 
 absl::Status LogWriter::Finish() {
-  // A compaction or repair writes whole segments, so add the last time index entry. Kafka reads a closed segment's
-  // largest timestamp from that entry, and uses the timestamp for retention (K-L23).
+  // Add the final entry to the time index if a compaction or repair wrote the segment, because that segment is
+  // complete. Kafka reads a closed segment's largest timestamp from the final entry, and uses the timestamp for
+  // retention (K-L23).
   if (options_.pass != 0 && file_ != nullptr) AddTimeEntry();
   if (absl::Status status = FlushLog(); !status.ok()) return status;
   return FlushIndexes();
@@ -277,7 +285,7 @@ absl::Status LogWriter::MakeIndexes() {
 void LogWriter::RemoveAll() {
   written_.clear();
   file_ = nullptr;
-  // If a removal fails, the file is deleted later, when the directory is cleared of files that belong to no segment.
+  // Ignore a failed removal. A later cleanup of the directory deletes the files that belong to no segment.
   for (; !log_.empty(); log_.pop_back()) {
     for (absl::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix}) {
       options_.files->Remove(PathOf(suffix)).IgnoreError();

@@ -1,3 +1,11 @@
+// Repairs a damaged segment with batches from another replica. This file uses these terms:
+//
+// - The journal is the write-ahead log that all partitions of a data directory share.
+// - The settler copies batches from the journal into each partition's segments.
+// - The catalog lists the segments of every partition. The settler saves the catalog to a file from time to time.
+// - The old segment is the damaged segment. The repairer writes a new segment beside it.
+// - The swap is the journal entry that replaces the old segment with the new segment.
+
 #include "journal/segments/repairer.h"
 
 #include <algorithm>
@@ -31,7 +39,7 @@ absl::Status RepairLater(absl::string_view why) { return MakeError(Reason::kOver
 
 }  // namespace
 
-// Writes the segment that replaces the damaged one. Its methods block on disk I/O.
+// Writes the new segment. The methods of this class block on disk I/O.
 class Repairer::Rewrite {
  public:
   Rewrite(SegmentBounds bounds, Offset from, LogWriter::Options options)
@@ -64,9 +72,8 @@ class Repairer::Rewrite {
     return writer_.BeginSegment(bounds_.segment.base);
   }
 
-  // Copies about kRepairStepBytes of the old segment's batches. If `is_before` is true, it copies from the part before
-  // the repaired range. Otherwise it copies from the part after that range. Returns true when the part is completely
-  // copied.
+  // Copies about kRepairStepBytes from one part of the old segment. That part lies before the repaired range if
+  // `is_before` is true, and after the range otherwise. Returns true when the whole part is copied.
   absl::StatusOr<bool> Copy(bool is_before) {
     const OffsetRange wanted = is_before ? OffsetRange{bounds_.segment.base, repaired_.begin}
                                          : OffsetRange{std::max(repaired_.end, written_end_), bounds_.end};
@@ -99,9 +106,9 @@ class Repairer::Rewrite {
         const Offset behind(batch->header.next_offset());
         if (behind <= repaired_.end || Offset(batch->header.base_offset) >= end) continue;
         if (behind > bounds_.end) return InvalidError("a batch extends beyond the segment under repair");
-        // Skip a batch whose leader epoch doesn't match this log's epochs. This log may never have had that batch:
-        // an earlier leader may have compacted the batch away before this replica fetched the range. The current
-        // leader, which supplies the repair, can still have the batch.
+        // Skip a batch if its leader epoch doesn't match this log's epochs. The current leader can send a batch that
+        // this log never had. An earlier leader may have compacted the batch away before this replica first fetched
+        // the range.
         if (!HasRightEpoch(bounds_, batch->header)) continue;
         if (absl::Status status = Add(*batch); !status.ok()) return status;
       }
@@ -110,7 +117,7 @@ class Repairer::Rewrite {
     return absl::OkStatus();
   }
 
-  // Makes the segment durable, and returns the change that swaps it in.
+  // Makes the new segment durable. Returns the swap, which the caller must write to the journal.
   absl::StatusOr<Change> Finish() {
     absl::Status status = AddPlaceholderBelow(bounds_.end);
     if (status.ok()) status = writer_.Finish();
@@ -144,8 +151,9 @@ class Repairer::Rewrite {
     if (!placeholder_.has_value()) placeholder_ = range.begin;
   }
 
-  // Writes a placeholder for offsets that are still damaged, so that they don't look like a gap left by compaction. The
-  // placeholder is an empty batch with a wrong checksum. Its length is valid, so a scanner still finds the next batch.
+  // Writes a placeholder for offsets that are still damaged. Without it, those offsets would look like a gap left by
+  // compaction. The placeholder is an empty batch with a wrong checksum. The batch's length is valid, so a scanner
+  // still finds the next batch.
   absl::Status AddPlaceholderBelow(Offset limit) {
     const std::optional<Offset> wanted = std::exchange(placeholder_, std::nullopt);
     if (!wanted.has_value()) return absl::OkStatus();
@@ -172,7 +180,7 @@ class Repairer::Rewrite {
   std::unique_ptr<File> file_;
   std::unique_ptr<File> index_;
   std::optional<SegmentScanner> scanner_;     // empty if the old segment's file is missing
-  std::optional<SegmentScanner::Item> item_;  // scanned, and not yet copied
+  std::optional<SegmentScanner::Item> item_;  // the batch or damaged range that Copy handles next
   OffsetRange repaired_;
   Offset written_end_;
   std::optional<Offset> placeholder_;  // offset of the placeholder to write before the next batch
@@ -252,10 +260,8 @@ absl::Status Repairer::Begin(const Call& call) {
   if (is_in_journal) parts_.settler->SettleSoon();
   if (!status.ok()) return status;
 
-  // The catalog (the manifest of all segments) is saved to a file from time to time, and the two newest files are kept.
-  // Recovery may start from either file. If the chosen file didn't list the old segment, recovery would replay the old
-  // segment's batches from the write-ahead log. So the repaired segment may replace the old segment only after both
-  // files list the old segment.
+  // Delay the swap until the two newest catalog files both list the old segment. Recovery may start from either file.
+  // If the chosen file lacked the old segment, recovery would replay that segment's batches from the journal.
   const uint64_t catalogs = parts_.settler->catalogs_written();
   catalogs_needed_ = (is_last ? catalogs : std::min(catalogs, bounds.segment.complete_at)) + 2;
 
@@ -277,12 +283,12 @@ absl::Status Repairer::Begin(const Call& call) {
     status = MakeError(Reason::kDiskFull, Outcome::kNotApplied,
                        absl::StrCat("no space to repair a segment: the repair temporarily needs ", bytes, " bytes"));
   }
-  // The partition's directory may be missing, or may belong to another topic.
+  // Prepare the partition's directory, because it may be missing or may belong to another topic.
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
-  // Step() reports this failure to the caller. In phase kBefore, Finish() would report the failure too, so switch to
-  // another phase first.
+  // Leave phase kBefore before calling Finish(). In that phase, Finish() would report the failure to the caller. Step()
+  // already does so, and the caller must get only one report.
   phase_ = Phase::kPatch;
   Finish(status);
   return status;
@@ -358,8 +364,8 @@ absl::Status Repairer::Commit() {
   return absl::OkStatus();
 }
 
-// Returns false if the repair was cancelled. That happens when the log is truncated, or when the log start offset moves
-// past a segment or a damaged range.
+// Returns false if the repair was cancelled. A truncation of the log cancels the repair. The repair is also cancelled
+// when the log start offset moves past a segment or a damaged range.
 bool Repairer::IsCurrent() const {
   return parts_.catalog->With([this](const Catalog& catalog) {
     const PartitionLog* log = catalog.Find(key_);
@@ -372,8 +378,8 @@ bool Repairer::IsCurrent() const {
 
 void Repairer::Finish(const absl::Status& status) {
   const Offset end = rewrite_->repaired().end;
-  // Keep the new segment once the swap has been submitted to the journal. Even if the write failed, the journal may
-  // refer to that segment.
+  // Discard the new segment, unless Commit() has submitted the swap. After that point, the journal may refer to the new
+  // segment, even if the journal reported a failed write.
   if (phase_ != Phase::kCommitting) rewrite_->Discard();
   rewrite_ = nullptr;
   parts_.catalog->With([this](Catalog& catalog) {
@@ -381,7 +387,7 @@ void Repairer::Finish(const absl::Status& status) {
     if (log != nullptr && log->pass == number_) log->pass = 0;
   });
   if (status.ok() && options_.on_damage != nullptr) options_.on_damage(key_);
-  if (phase_ == Phase::kBefore) {  // fail the first call, or it would restart the rewrite
+  if (phase_ == Phase::kBefore) {  // fail the first queued call; otherwise Step() would start its repair again
     last_done_ = std::move(calls_.front().done);
     calls_.pop_front();
   }
