@@ -1,8 +1,12 @@
 // File: broker/producer_snapshots.h
 //
-// Saves a partition's producer state beside its log (docs/internals/formats/producer-note.md), and restores it when the
-// log is opened. To restore the state, the broker replays all batches that follow the newest snapshot. To keep that
-// replay short, snapshots are saved periodically as the log grows, even if the partition has no producers.
+// A partition's producer state tracks its idempotent and transactional producers. A producer snapshot is a copy of that
+// state at one offset (docs/internals/formats/producer-note.md). The journal is the storage layer with the shared
+// write-ahead log. It stores the snapshots beside the partition's log.
+//
+// When the broker opens a log, ReadStoredLog loads the newest snapshot and replays all later batches. ProducerSnapshots
+// saves snapshots periodically as the log grows, so that this replay stays short. It does so even if the partition has
+// no producers.
 //
 // Use a ProducerSnapshots only on its partition's serial executor. ReadStoredLog is thread-safe.
 #ifndef QUORATE_BROKER_PRODUCER_SNAPSHOTS_H_
@@ -18,17 +22,17 @@
 
 namespace quorate::broker {
 
-// Before calling any method, the caller must have passed all of the replica's batches to the journal (the write-ahead
-// log).
+// Saves one partition's snapshots. Pass all of the replica's batches to the journal before calling any method.
 class ProducerSnapshots {
  public:
   ProducerSnapshots(journal::Journal* journal, journal::PartitionKey key) : journal_(journal), key_(key) {}
 
   void OnOpened(const partition::Replica& replica, uint64_t replayed_bytes);
   void OnAppended(const partition::Replica& replica, uint64_t bytes);
-  // Saves an extra snapshot, but only if there are producers and the log has grown since the newest snapshot. Call
-  // Flush before the log start offset advances, because the state can't be rebuilt from deleted batches. Also call it
-  // before the replica closes, because retention still runs on a closed log.
+  // Saves an extra snapshot if the partition has producers and the log has grown since the newest snapshot.
+  //
+  // Call Flush before the log start offset advances, because the broker can't replay deleted batches. Also call Flush
+  // before the replica closes, because retention deletes batches from closed logs too.
   void Flush(const partition::Replica& replica);
 
  private:
@@ -40,8 +44,8 @@ class ProducerSnapshots {
   size_t snapshot_bytes_ = 0;   // the size of the newest snapshot
 };
 
-// Reads a log's offsets and leader epochs from the journal. Rebuilds its producer state from the newest snapshot and
-// the batches that follow it. `done` runs once.
+// ReadStoredLog reads a log's offsets and leader epochs from the journal, and rebuilds the producer state. It calls
+// `done` once, with the result.
 using StoredLogDone = absl::AnyInvocable<void(absl::StatusOr<partition::StoredLog>) &&>;
 void ReadStoredLog(journal::Journal* journal, journal::PartitionKey key, int64_t now_ms, StoredLogDone done);
 

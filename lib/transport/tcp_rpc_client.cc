@@ -1,3 +1,6 @@
+// A channel is one TCP connection to a server, together with the calls on that connection. A frame is one message on
+// the connection. A server may accept or decline quorate's TCP protocol. If the server declines, its calls go through
+// the fallback. The fallback is an optional second client that uses another protocol, such as gRPC.
 #include "transport/tcp_rpc_client.h"
 
 #include <algorithm>
@@ -19,7 +22,7 @@ namespace {
 constexpr size_t kClientCallsMax = 65536;
 constexpr size_t kClientBytesMax = 16 * limits::kRpcMessageBytesMax;
 constexpr absl::Duration kFallbackPeriod = absl::Minutes(1);
-// A request frame holds its timeout as 32 bits of milliseconds, or about 49 days. This limit stays below that.
+// Timeouts must stay below about 49 days, because a request frame stores the milliseconds in 32 bits.
 constexpr absl::Duration kWireTimeoutMax = absl::Hours(24 * 48);
 
 absl::Status ClientGone(Outcome outcome) {
@@ -53,12 +56,12 @@ class TcpRpcClient final : public RpcClient {
   };
   class Channel;
 
-  // Counts the request against the client's limits on calls and bytes, until Finish is called. Fails if the request
-  // would exceed a limit.
+  // Counts the request against the client's limits on calls and bytes. Fails if the request would exceed a limit. The
+  // request stays counted until Finish runs.
   absl::Status Admit(Request* request);
   void Finish(Request request, absl::StatusOr<std::string> result);
 
-  // The next five run on the I/O thread.
+  // These five methods run on the I/O thread.
   void Dispatch(Request request);
   void CallFallback(Request request);
   void CloseIdlestChannel();
@@ -70,12 +73,12 @@ class TcpRpcClient final : public RpcClient {
   const size_t channels_max_;
   const DialSecurity security_;
 
-  // Only the I/O thread uses these.
-  std::unique_ptr<RpcClient> fallback_;  // calls the servers that decline the TCP protocol, for example over gRPC
+  // Only the I/O thread uses these five members.
+  std::unique_ptr<RpcClient> fallback_;  // may be null
   bool stopping_ = false;
   std::map<std::string, Channel*> by_address_;                   // the channels that take new calls
   std::map<const Channel*, std::unique_ptr<Channel>> channels_;  // all channels, until their connections end
-  std::map<std::string, Instant> declined_until_;                // addresses that use the fallback, and until when
+  std::map<std::string, Instant> declined_until_;                // when each address stops using the fallback
 
   Mutex mutex_;
   CondVar changed_;
@@ -86,8 +89,8 @@ class TcpRpcClient final : public RpcClient {
   const std::unique_ptr<net::IoThread> thread_;  // declared last, so the thread is joined first
 };
 
-// One connection and its calls. Calls are sent only after the server's kAccept frame has arrived. So if the connection
-// fails before that, the server has received none of the calls.
+// A channel holds its calls back until the server's kAccept frame arrives. So if the connection fails earlier, the
+// server has received none of the calls.
 class TcpRpcClient::Channel final : private TcpClient::User {
  public:
   Channel(TcpRpcClient* owner, const Endpoint& to)
@@ -100,8 +103,8 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
 
   void Add(Request request) {
-    // Admit limits the bytes of the calls in flight, but that isn't enough. After a call has timed out, its request may
-    // still be queued in the stream. So limit the stream's unsent bytes too.
+    // Refuse the call if the connection has too many unsent bytes. The limit in Admit isn't enough, because it counts
+    // only calls in flight. A request can still wait to be sent after its call has timed out.
     if (ready_ && client_->stream().unsent_bytes() > kClientBytesMax) {
       return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                                          absl::StrCat(address_, " doesn't read its requests")));
@@ -197,7 +200,7 @@ TcpRpcClient::~TcpRpcClient() {
   RelockableLock lock(mutex_);
   while (!stopped_) changed_.Wait(mutex_);
   lock.Unlock();
-  fallback_ = nullptr;  // destroying the fallback ends the calls that it still has
+  fallback_ = nullptr;  // the fallback's destructor ends its remaining calls
   lock.Lock();
   while (calls_ > 0) changed_.Wait(mutex_);
 }
@@ -263,7 +266,7 @@ void TcpRpcClient::CallFallback(Request request) {
   const absl::Duration left = std::max(request.deadline - net::MonotonicNow(), absl::Milliseconds(1));
   fallback_->Call(to, method, std::move(payload), left,
                   [this, request = std::move(request)](absl::StatusOr<std::string> result) mutable {
-                    // The fallback can't reach the server, so try TCP again on the next call. The server may be
+                    // Try TCP again on the next call if the fallback can't reach the server. The server may be
                     // restarting with a newer release that speaks the TCP protocol.
                     if (ReasonOf(result.status()) == Reason::kUnreachable) {
                       thread_->Post([this, address = request.to.Address()] { declined_until_.erase(address); });
@@ -299,7 +302,7 @@ absl::StatusOr<std::unique_ptr<RpcClient>> NewTcpRpcClient(const TcpRpcClientOpt
                                                            std::unique_ptr<RpcClient> fallback) {
   absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start("quorate-rpc");
   if (!thread.ok()) return thread.status();
-  if (security.login != nullptr) fallback = nullptr;  // gRPC has no SASL
+  if (security.login != nullptr) fallback = nullptr;  // gRPC can't perform a SASL login
   return std::make_unique<TcpRpcClient>(options, std::move(security), std::move(fallback), *std::move(thread));
 }
 

@@ -1,8 +1,11 @@
 // File: journal/catalog/extent.h
 //
-// Large appends can bypass the journal (the shared write-ahead log) and go straight to their partition's segments
-// (segments/direct_writer.h). The journal then gets only an `extent` frame, which describes the batches. This file
-// defines that frame's body, and the check that recovery runs on it.
+// The journal is the write-ahead log that all partitions share. Its entries are called frames. An append normally puts
+// its batches into a frame. A large append can instead put them straight into the partition's segment files. This is
+// called a direct write (segments/direct_writer.h). After a direct write, the journal gets a frame with only an extent.
+// An extent describes the batches and says where they are.
+//
+// This file defines the extent, and the check that recovery runs on extents.
 #ifndef QUORATE_JOURNAL_CATALOG_EXTENT_H_
 #define QUORATE_JOURNAL_CATALOG_EXTENT_H_
 
@@ -23,37 +26,41 @@
 namespace quorate::journal {
 
 struct Extent {
-  // True if the batches were durable before the frame was written. This is always true if the write started a new
-  // segment. So if the flag is false, the batches are all in one segment, the last of `segments`.
+  // True if the batches were durable before the frame was written. A direct write always syncs its batches when it
+  // starts a new segment. So if this flag is false, all batches are in the last of `segments`.
   bool is_synced = false;
-  // True for the first extent after a partition switches from the journal to direct writes. During the switch, the
-  // partition's older batches were copied from the journal to the segments. No other frame records that copy, so in
-  // this extent `segments` lists all of the partition's segments.
+  // True for the first extent after a partition switches to direct writes. In that extent, `segments` lists all of the
+  // partition's segments. The full list is needed because the switch copies older batches from the journal into the
+  // segments, and no other frame records the result.
   bool is_first = false;
   uint32_t checksum = 0;  // see ExtendExtentChecksum
   BatchesSummary batches;
-  // The segments' state after the write: the previously active segment, and any new segments that the write started.
+  // Describes segments as they are after the direct write. The list normally begins with the segment that was active
+  // before the write. Any new segments follow.
   absl::InlinedVector<LogSegment, 1> segments;
 
   [[nodiscard]] bool IsInOneSegment() const { return segments.back().base <= batches.first; }
 };
 
-// Extends `checksum` with the batch's header, up to and including the CRC field. That CRC covers the rest of the batch.
+// Adds the batch's first bytes to `checksum`, up to and including the CRC field. The remaining bytes aren't needed,
+// because the batch's own CRC covers them.
 uint32_t ExtendExtentChecksum(uint32_t checksum, const wire::Batch& batch);
 
 std::string EncodeExtent(const Extent& extent);
 std::optional<Extent> DecodeExtent(absl::string_view bytes);  // returns nullopt if the bytes are malformed
 
-// Compares extents with their segments during recovery. Calls block, and only one thread at a time may make them.
+// Compares extents with their segments during recovery. The methods block. Only one thread at a time may call them.
 class ExtentVerifier {
  public:
   explicit ExtentVerifier(FileSystem* files) : files_(files) {}
 
-  // Checks that the segment in `directory` holds the extent's batches, and fails with kCorruption if not. Requires
-  // extent.IsInOneSegment(). If `rewrites` is set, Verify also writes the intact batches to the file again. That is
-  // needed after a failed sync, when the batches may be in the page cache but not on the disk (F-D09).
+  // Checks that the extent's segment in `directory` holds the batches, and fails with kCorruption if not.
+  // extent.IsInOneSegment() must be true.
+  //
+  // If `rewrites` is true, Verify also writes the intact batches to the file again. The reason is that a failed sync
+  // can leave batches in the page cache but not on the disk (F-D09).
   absl::Status Verify(const std::string& directory, const Extent& extent, bool rewrites);
-  // Makes the rewritten batches durable.
+  // Syncs the batches that Verify has rewritten.
   absl::Status Sync();
 
  private:

@@ -1,3 +1,14 @@
+// The journal is the write-ahead log that all partitions share. Its files are called segments, and its entries are
+// called frames. A position is a byte offset in the whole journal. The writer writes and syncs several frames at a
+// time, as a group. After the sync, it adds a sync marker, which proves that the group is durable.
+//
+// Most batches are stored in frames. Large batches can go straight to their partition's own segment files instead. The
+// journal then holds only an extent, which is a frame that points to those batches. A change frame records an
+// operation such as a truncation. A catalog is a checkpoint of all partitions.
+//
+// Recovery loads a catalog and replays the later frames. The mark is the position below which the journal is known to
+// be durable. A frame is pending, or uncertain, until the mark passes it. A frame is torn if a crash interrupted its
+// write. A frame is damaged if it became corrupt after it was durable.
 #include "journal/wal/recovery.h"
 
 #include <algorithm>
@@ -37,22 +48,22 @@ struct OldSegment {
   std::optional<SegmentHeader> header;
 };
 
-// A frame that recovery has read, but that may not be durable yet. The frame is applied to the catalog once it lies
-// below `Recovery::mark_`, the position up to which the journal is known to be durable.
+// Recovery has read this frame, but doesn't know yet whether it is durable. Recovery applies the frame to the catalog
+// once the mark passes the frame.
 struct PendingFrame {
   FrameHeader header;
   std::optional<BatchesSummary> batches;
   std::string body;    // the frame's body, unless it holds batches
-  std::string damage;  // set if a batch in the frame has a wrong checksum
+  std::string damage;  // the error message if a batch in the frame has a wrong checksum
   std::vector<OffsetRange> damaged;
   std::string corrected;         // the repaired frame; set if correcting one byte made the frame intact
   bool has_wrong_heads = false;  // a batch is damaged in its first bytes, which its own CRC doesn't cover
-  bool is_torn_extent = false;   // the frame points to batches that are missing and may never have been durable
-  std::string extent_damage;     // set if the frame points to batches that were durable but are missing
+  bool is_torn_extent = false;   // the extent's batches are missing, and may never have been durable
+  std::string extent_damage;     // the error message if the extent's batches were durable but are missing
 };
 
-// Returns the most likely last offset of a batch that fails its CRC check. The batch's header can't simply be trusted,
-// because the damage may be in the header. `rest` holds the frame's bytes after that batch.
+// Estimates the last offset of a batch with a wrong CRC. An estimate is needed because the damage may be in the batch's
+// header. `rest` holds the frame's bytes after the batch.
 int64_t LastOffsetOfDamaged(const wire::Batch& batch, absl::string_view rest) {
   if (rest.size() >= wire::kBatchHeaderBytes) return wire::ReadBatchHeader(rest.data()).base_offset - 1;
   wire::BatchHeader repaired = batch.header;
@@ -116,10 +127,10 @@ class Recovery {
   RecoveredJournal out_;
   uint64_t replay_from_ = 0;
   uint64_t mark_ = 0;                    // the journal is known to have been durable below this position
-  uint64_t mark_behind_ = 0;             // like mark_, but taken from frames beyond the point where replay stopped
-  uint64_t synced_end_ = 0;              // like mark_, but taken from the sync markers
-  bool has_remains_ = false;             // traces of possibly acknowledged frames follow the last valid frame
-  std::set<PartitionKey> unknown_ends_;  // partitions whose last batch is damaged and may understate its offsets
+  uint64_t mark_behind_ = 0;             // the highest mark found in frames beyond the end of the replay
+  uint64_t synced_end_ = 0;              // the sync markers prove durability below this position
+  bool has_remains_ = false;             // bytes after the last valid frame may be from acknowledged frames
+  std::set<PartitionKey> unknown_ends_;  // partitions whose end offset is in doubt: the last batch is damaged
   std::deque<PendingFrame> pending_;
   const OldSegment* last_ = nullptr;  // the segment in which the journal ends
 };
@@ -149,8 +160,8 @@ absl::StatusOr<RecoveredJournal> Recovery::BeginAnew() {
                      absl::StrCat(options_.path, " has lost its journal and its catalogs", kRemedy));
   }
   FitToVolume(0);
-  // Write an empty catalog (the manifest of all partitions). It records that the journal exists even if nothing is ever
-  // written to it. The journal starts at kBlockBytes, because position 0 is reserved to mean "not in the journal".
+  // Write an empty catalog, so that even a journal without frames leaves proof that it exists. The journal starts at
+  // kBlockBytes, because position 0 means "not in the journal".
   SharedCatalog empty;
   empty.With([](Catalog& catalog) { catalog.applied = kBlockBytes; });
   const absl::StatusOr<WrittenCatalog> written =
@@ -191,8 +202,8 @@ absl::Status Recovery::LoadCatalog() {
     if (damage.ok()) damage = CorruptionError(options_.path, 0, "it has lost its catalogs");
     return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(damage.message(), kRemedy));
   }
-  // Keep the previous catalog, and the journal segments that it needs. Any older catalogs are left over from an
-  // interrupted removal.
+  // Keep the previous catalog too, which also preserves its journal segments. Remove any older catalogs. They are left
+  // over from an interrupted removal.
   catalog_positions_.pop_back();
   for (bool previous = true; !catalog_positions_.empty(); catalog_positions_.pop_back()) {
     const std::string path = JoinPath(options_.path, CatalogName(catalog_positions_.back()));
@@ -206,16 +217,16 @@ absl::Status Recovery::LoadCatalog() {
   return absl::OkStatus();
 }
 
-// Shrinks the journal's size limit on a small volume. The volume's size is taken to be the space available to this
-// directory: the free space, plus the size of the partitions and of the journal files.
+// Lowers the journal's size limit on a small volume. Only the space available to this directory counts as the volume's
+// size. That space is the sum of the free space, the partitions' files and the journal's files.
 void Recovery::FitToVolume(uint64_t file_bytes) {
   const absl::StatusOr<uint64_t> free =
       options_.journal_bytes > options_.journal_bytes_min ? files_->FreeBytes(options_.path) : UINT64_MAX;
   if (free.ok() && *free / kVolumePerJournal < options_.journal_bytes) {
     uint64_t volume = *free + file_bytes;
     for (const auto& [key, log] : out_.catalog.partitions) volume += log.TotalBytes() - log.RunBytes();
-    // Round the limit down to a multiple of `step`, so that a small change in free space doesn't change the segment
-    // size at the next start. The existing segment files can then be reused.
+    // Round the limit down to a multiple of `step`. Rounding keeps the segment size stable when the free space changes
+    // a little. The journal can then reuse its segment files after a restart.
     const uint64_t step = std::max<uint64_t>(options_.journal_bytes_min / 4, 1);
     const uint64_t fitted = std::max(volume / kVolumePerJournal / step * step, options_.journal_bytes_min);
     if (fitted < options_.journal_bytes) {
@@ -243,7 +254,8 @@ absl::Status Recovery::OpenSegments() {
   FitToVolume(file_bytes);
   for (size_t i = 0; i < old_.size(); ++i) {
     OldSegment& segment = old_[i];
-    // A segment's capacity isn't stored. Derive it from the file's size, but don't let it overlap the next segment.
+    // Derive the segment's capacity from the file's size, because the capacity isn't stored. The segment must not
+    // overlap the next segment.
     segment.file.capacity = RoundUp(std::max(segment.file.filled, options_.segment_bytes), kBlockBytes);
     if (i + 1 < old_.size()) {
       const uint64_t space = old_[i + 1].file.position - segment.file.position;
@@ -261,9 +273,11 @@ absl::Status Recovery::OpenSegments() {
 
 absl::Status Recovery::ReplayAll() {
   out_.durable_end = replay_from_;
-  // Replay starts at `replay_from_`, right after the last frame that the catalog includes. The segment with that frame
-  // may hold later frames too, so fail if that segment is missing. Skip this check if `replay_from_` is on a block
-  // boundary, because the frame may then have filled its segment, or the journal may be new.
+  // The replay starts at `replay_from_`, right after the catalog's last frame. Fail if that frame's segment is missing,
+  // because the segment may hold later frames too.
+  //
+  // Skip the check if `replay_from_` is on a block boundary. In that case, the frame may have filled its segment, or
+  // the journal may be new.
   const bool has_last_frame = std::any_of(old_.begin(), old_.end(), [this](const OldSegment& segment) {
     return segment.header.has_value() && segment.file.position < replay_from_ && replay_from_ < segment.file.end();
   });
@@ -272,8 +286,8 @@ absl::Status Recovery::ReplayAll() {
         Reason::kCorruption, Outcome::kNotApplied,
         absl::StrCat(options_.path, " has lost the quorate-journal file with position ", replay_from_, kRemedy));
   }
-  // Each segment's header has a position `cancels_from`. In all earlier segments, the frames at or after that position
-  // are invalid. So replay each segment only up to the lowest `cancels_from` of the later segments.
+  // Find the position at which each segment's replay must stop. A segment's header cancels the frames of earlier
+  // segments that lie at or after `cancels_from`. So the limit is the lowest `cancels_from` of all later segments.
   std::vector<uint64_t> limits(old_.size());
   uint64_t limit = UINT64_MAX;
   for (size_t i = old_.size(); i-- > 0;) {
@@ -283,8 +297,8 @@ absl::Status Recovery::ReplayAll() {
   uint64_t reached = replay_from_;
   for (size_t i = 0; i < old_.size(); ++i) {
     if (old_[i].file.end() <= replay_from_ || old_[i].file.position >= limits[i]) continue;
-    // The valid frames of the earlier segments extend up to this segment's `cancels_from`. If replay hasn't got that
-    // far, a segment is missing.
+    // The earlier segments must hold valid frames up to this segment's `cancels_from`. If the replay hasn't reached
+    // that position, a segment is missing.
     if (old_[i].header.has_value() && old_[i].header->cancels_from > std::max(reached, replay_from_)) {
       return CorruptionError(
           options_.path, 0, absl::StrCat("the journal file that continues at position ", reached, " is gone", kRemedy));
@@ -329,7 +343,7 @@ absl::Status Recovery::ReplaySegment(const OldSegment& segment, uint64_t limit) 
     return CorruptionError(segment.file.path, scanner.end() - segment.file.position,
                            absl::StrCat("a durable frame is missing", kRemedy));
   }
-  RaiseMark(limit);  // the next segment was begun, so this whole segment was durable
+  RaiseMark(limit);  // a later segment exists, so this segment's frames were durable
   return absl::OkStatus();
 }
 
@@ -339,7 +353,7 @@ absl::Status Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& 
   if (frame.header.kind == FrameKind::kBatches) {
     absl::string_view rest = frame.body();
     bool is_end_known = true;
-    std::string repaired;  // the body, with its damaged batches' offset counts corrected
+    std::string repaired;  // a copy of the body, with estimated last offsets for the damaged batches
     while (std::optional<wire::Batch> batch = wire::TakeBatch(&rest)) {
       if (wire::HasRightCrc(batch->bytes)) continue;
       const uint64_t offset = frame.header.position - segment.file.position +
@@ -360,8 +374,8 @@ absl::Status Recovery::Take(const FrameScanner::Frame& frame, const OldSegment& 
     }
     pending.has_wrong_heads = frame.is_body_corrected;
     if (frame.is_body_corrected && pending.batches.has_value()) {
-      // The scanner has corrected one damaged byte, but only in memory. Reads of this frame will fail unless recovery
-      // writes a corrected copy to disk.
+      // The scanner has corrected one damaged byte, but only in memory. The frame stays unreadable on disk unless
+      // recovery writes a corrected copy.
       if (pending.damage.empty()) pending.corrected = std::string(frame.bytes);
       pending.damaged = {{pending.batches->first, pending.batches->last + 1}};
       pending.damage = std::string(CorruptionError(segment.file.path, frame.header.position - segment.file.position,
@@ -412,8 +426,8 @@ void Recovery::Apply(const PendingFrame& pending) {
   for (const OffsetRange& range : pending.damaged) log->MarkDamaged(range, damage);
 }
 
-// Checks only that each partition's directory exists. Its segments are checked when the partition is opened, so that a
-// start needn't list every directory.
+// Flags a partition's segments as damaged if its directory is missing. The files in a directory are checked only when
+// the partition is opened, so that recovery needn't list every directory.
 void Recovery::MarkMissingDirectories() {
   for (auto& [key, log] : out_.catalog.partitions) {
     if (log.segments.empty()) continue;
@@ -426,12 +440,11 @@ void Recovery::MarkMissingDirectories() {
   }
 }
 
-// Batches that are written straight to their partition's segment get only an "extent" frame in the journal, which
-// points to them. This function checks that the batches of the pending extent frames exist, and makes those batches
-// durable. Readers and the background Scrubber check the older extents.
+// Checks that the batches of each pending extent exist, and makes those batches durable. Recovery leaves older extents
+// to the readers and to the Scrubber, which checks stored data in the background.
 absl::Status Recovery::VerifyExtents() {
-  // The position of each partition's last change frame. A change, such as a truncation, may have removed the batches
-  // that an earlier extent points to.
+  // Find the position of each partition's last change frame. A change such as a truncation may have removed the batches
+  // of an earlier extent.
   std::map<PartitionKey, uint64_t> last_changes;
   for (const PendingFrame& frame : pending_) {
     if (frame.header.kind == FrameKind::kChange) last_changes[frame.header.key] = frame.header.position;
@@ -448,8 +461,8 @@ absl::Status Recovery::VerifyExtents() {
         JoinPath(options_.path, PartitionDirectoryName(log->topic, frame.header.key.partition));
     const absl::Status status = verifier.Verify(directory, *extent, /*rewrites=*/!was_durable);
     const bool is_lost = ReasonOf(status) == Reason::kCorruption;
-    // The directory entry of a partition's segment is synced before any extent points into that segment. So a missing
-    // segment file is damage, not a torn write.
+    // Treat a missing segment file as damage. A crash can't lose the file, because its directory entry is synced before
+    // any extent points into the file.
     const std::string path = JoinPath(directory, OffsetFileName(extent->segments.back().base, kLogSuffix));
     const bool is_damaged = is_lost && (was_durable || !files_->Exists(path).value_or(true));
     if (is_damaged) {
@@ -464,10 +477,11 @@ absl::Status Recovery::VerifyExtents() {
   return verifier.Sync();
 }
 
-// Drops the first torn frame and all pending frames after it. A crash can tear a group (the frames of one write) in the
-// middle, so valid frames may follow a torn frame. After a group is synced, the writer adds a sync marker, which proves
-// that the group was durable. Without that marker, recovery can't tell a torn group from an acknowledged group that was
-// damaged later. Returns whether acknowledged records may be lost.
+// Drops the first torn frame and all later pending frames. The later frames may be intact, because a crash can tear a
+// group in the middle.
+//
+// Returns true if acknowledged records may be lost. Any dropped frame counts as a possible loss. Without a sync marker,
+// a torn group looks the same as an acknowledged group with later damage.
 bool Recovery::DropTorn() {
   const auto torn = std::find_if(pending_.begin(), pending_.end(), [&](const PendingFrame& frame) {
     if (frame.is_torn_extent) return true;
@@ -481,9 +495,10 @@ bool Recovery::DropTorn() {
   return drops || has_remains_ || synced_end_ > end || !unknown_ends_.empty() || IsCutShort(end);
 }
 
-// Returns true if the last journal file was truncated. `end` is the position after the last valid frame. The writer
-// always leaves at least one more block after the synced frames, unless the file is full. So if a file isn't full and
-// has no block beyond `end`, it has lost bytes.
+// Returns true if the last journal file was truncated. `end` is the position after the last valid frame.
+//
+// The writer keeps at least one spare block after the synced frames, unless the file is full. So a file has lost bytes
+// if it isn't full and has no spare block.
 bool Recovery::IsCutShort(uint64_t end) const {
   if (last_ == nullptr || !last_->header.has_value() || !last_->header->has_trailing_block) return false;
   const JournalSegment& file = last_->file;
@@ -501,9 +516,9 @@ bool Recovery::HasBrokerEpoch() const {
   return epoch >= 0;
 }
 
-// Called when acknowledged records may have been lost. Adds a frame that erases the stored broker epoch. A directory
-// without a broker epoch counts as possibly incomplete. The loss must be recorded now, because its traces disappear
-// when the pending frames are copied to a new segment.
+// Adds a frame that erases the stored broker epoch. A missing broker epoch means that the directory may have lost
+// acknowledged records. Recovery must record a possible loss at once, because the evidence disappears when it copies
+// the pending frames to a new segment.
 void Recovery::RevokeBrokerEpoch() {
   options_.log_sink->Write(LogLevel::kWarning, "journal",
                            absl::StrCat("event=last_write_dropped path=", options_.path,
@@ -522,7 +537,7 @@ void Recovery::RevokeBrokerEpoch() {
 absl::Status Recovery::CopyUncertain() {
   const bool may_have_lost = DropTorn();
   const bool revokes = may_have_lost && HasBrokerEpoch();
-  // Continue after all existing segments. A journal position is never used twice, even if a crash tore its frame.
+  // Continue after all existing segments. The journal never reuses a position, not even the position of a torn frame.
   uint64_t next = RoundUp(std::max(out_.durable_end, mark_), kBlockBytes);
   for (const OldSegment& segment : old_) next = std::max(next, segment.file.end());
   out_.write_position = next;
@@ -589,8 +604,8 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   }
   target->filled = RoundUp(at, kBlockBytes);
   std::string padding(target->filled - at, '\0');
-  // A sync marker is normally written after the sync. Here it can be written before, because recovery ignores the file
-  // until the rename below.
+  // A sync marker normally follows the sync. This function can safely write the marker first, because recovery ignores
+  // the file until the file is renamed.
   if (target->filled < target->capacity) {
     padding.resize(padding.size() + kBlockBytes);
     codec_.EncodeSyncMarker(target->position + target->filled, target->position + at, &padding[target->filled - at]);
@@ -601,8 +616,9 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   return files_->SyncDirectory(options_.path);
 }
 
-// Makes the pending frames durable by rewriting them in place. Used when the disk has no inode or space for a copy.
-// This is only a fallback, because a power failure during the write may tear a block that was durable.
+// Makes the pending frames durable by rewriting them in place. Recovery does this only if the disk has no inode or
+// space for a copy. Rewriting is riskier than copying, because a power failure may tear a block that was already
+// durable.
 absl::Status Recovery::RewriteUncertain() {
   constexpr uint64_t kRewriteBytes = 1u << 20;
   const JournalSegment& segment = last_->file;
@@ -626,8 +642,8 @@ void Recovery::SortSegments() {
   uint64_t needed = UINT64_MAX;
   for (const WrittenCatalog& catalog : out_.catalogs) needed = std::min(needed, catalog.needs_from);
   for (OldSegment& segment : old_) {
-    // A segment without a header holds nothing. A segment with a header is kept even if it has no frames, because its
-    // `cancels_from` tells recovery to ignore invalid frames in earlier segments.
+    // Free a segment if no catalog needs it, or if it was never written to. Keep a segment that has only a header,
+    // because the header's `cancels_from` cancels invalid frames in earlier segments.
     const bool useless =
         segment.file.end() <= needed || (!segment.header.has_value() && segment.file.position >= out_.durable_end);
     if (useless) {
@@ -643,8 +659,8 @@ void Recovery::SortSegments() {
 }  // namespace
 
 absl::StatusOr<RecoveredJournal> RecoverJournal(JournalOptions* options, JournalSegments* segments) {
-  // If an invariant breaks, recovery logs an error and continues. The cause may be damaged data on disk rather than a
-  // bug, and an inconsistent journal is still worth reading.
+  // If an invariant is violated, recovery logs an error and continues. The cause may be damaged data rather than a bug.
+  // An inconsistent journal is still worth reading.
   const InvariantScope invariants;
   absl::StatusOr<RecoveredJournal> recovered = Recovery(options, segments).Run();
   if (const absl::Status broken = InvariantScope::Take(); !broken.ok()) {

@@ -1,11 +1,15 @@
 // File: journal/wal/write_queue.h
 //
-// Queues the calls that wait for the journal's writer. The queue also owns the tail, the in-memory cache of the newest
-// batches. Under one lock, a call is checked against its partition's log end offset, applied to the tail and queued.
-// The tail therefore already reflects the queued calls.
+// The journal is the write-ahead log that all partitions of a data directory share. A call is one request to the
+// journal, such as an append. Calls wait in the WriteQueue until the writer (WriteLoop) takes them. The writer handles
+// several calls at a time, as a group. The catalog is the manifest of all partitions. The tail is the in-memory cache
+// of the newest batches. An import installs a copy of another broker's segments in a partition.
 //
-// Thread-safe. The queue's lock is taken before the catalog's. Neither is held during disk I/O or while a callback
-// runs.
+// The queue owns the tail. Under one lock, the queue checks an append against the partition's log end offset, adds the
+// batches to the tail, and queues the call. The tail therefore includes batches that aren't written yet.
+//
+// The queue is thread-safe. It takes its own lock before the catalog's lock. It holds neither lock during disk I/O or
+// while a caller's callback runs.
 #ifndef QUORATE_JOURNAL_WAL_WRITE_QUEUE_H_
 #define QUORATE_JOURNAL_WAL_WRITE_QUEUE_H_
 
@@ -27,8 +31,8 @@
 
 namespace quorate::journal {
 
-// If a call is rejected when it is made, `refusal` holds the error. The call is still queued, so that callbacks run in
-// call order.
+// Several kinds of call have a `refusal`. It holds the error if the call was refused on arrival. A refused call still
+// goes through the queue, so that callbacks run in the order of the calls.
 struct AppendCall {
   std::vector<PartitionAppend> appends;
   std::vector<BatchesSummary> summaries;
@@ -40,7 +44,7 @@ struct ChangeCall {
   std::optional<Change> change;  // unset if the call only flushes
   Journal::Done done;
   absl::Status refusal;
-  bool imports = false;  // whether the call ends an import of copied segments (see BeginImport)
+  bool imports = false;  // true if the call ends an import (see BeginImport)
 };
 struct TruncateCall {
   PartitionKey key;
@@ -77,7 +81,7 @@ struct Call {
 
 class WriteQueue {
  public:
-  // Each hook posts a task for the writer. Hooks run under the queue's lock, so that none runs after Stop.
+  // Each hook posts a task for the writer. The queue holds its lock while it runs a hook, so no hook runs after Stop.
   struct Hooks {
     std::function<void()> drain;           // a call has arrived while the writer is idle
     std::function<void()> watermark_rose;  // a high watermark rose for the first time since PushWatermarks
@@ -96,7 +100,8 @@ class WriteQueue {
   bool Has(PartitionKey key);
   void Create(PartitionKey key, std::string topic, Journal::Done done);
   void Remove(PartitionKey key, Journal::Done done);
-  // If `obstacle` is an error, the call is refused with that error. Returns whether the batches are accepted.
+  // Returns true if the queue accepts the batches. If `obstacle` is an error, the queue refuses the call with that
+  // error.
   bool Append(AppendCall call, uint64_t bytes, const absl::Status& obstacle);
   void StartEpoch(PartitionKey key, Epoch epoch, Journal::Done done);
   void AdvanceLogStart(PartitionKey key, Offset start, Journal::Done done);
@@ -109,14 +114,16 @@ class WriteQueue {
 
   // Returns true if the partition exists, or if its removal isn't on disk yet.
   [[nodiscard]] bool Knows(const PartitionKey& key) const;
-  // Reads from the tail, skipping any gap between `from` and the tail's first batch. Call it when the disk has no batch
-  // at or after `from`. `*tail_from` is the tail's start offset as the caller last saw it. If the start offset has
-  // changed, batches may have been evicted since the disk read. The method then updates `*tail_from` and returns
-  // nullopt, and the caller must read the disk again.
+  // Reads from the tail, and skips any gap between `from` and the tail's first batch. Call this method after finding no
+  // batch at or after `from` on disk.
+  //
+  // `*tail_from` is the offset at which the tail began when the caller last checked. If that offset has changed, the
+  // method updates `*tail_from` and returns nullopt. The caller must then read the disk again, because the tail may
+  // have evicted batches in the meantime.
   std::optional<std::vector<BufferSlice>> ReadAfterGap(const PartitionKey& key, Offset from, size_t max_bytes,
                                                        std::optional<Offset>* tail_from);
-  // Begins an import, which installs a copy of another broker's segments in a partition that never had records. Appends
-  // are refused until a ChangeCall with `imports` has completed.
+  // Begins an import. The partition must never have had records. The queue refuses appends to the partition until the
+  // import ends. To end the import, queue a ChangeCall whose `imports` flag is true, and wait for it to complete.
   absl::Status BeginImport(const PartitionKey& key);
   // Push and PushChange queue a call without checking it.
   void Push(CallBody body);
@@ -130,23 +137,23 @@ class WriteQueue {
   // After Stop, the queue doesn't wake the writer. WriteLoop::Close completes the remaining calls.
   void Stop();
   [[nodiscard]] bool stopping() const;
-  // Runs `post` under the queue's lock, so that the journal can't shut its executors down meanwhile. If the journal is
-  // stopping, returns false without running `post`.
+  // Runs `post` under the queue's lock and returns true. The lock keeps the journal from shutting its executors down
+  // while `post` runs. After Stop, the method skips `post` and returns false.
   bool RunUnlessStopping(absl::FunctionRef<void()> post) const;
 
   // ---- For the writer ----
   // Clears `*calls`, and moves the oldest queued calls into it. Stops once the moved calls add up to `bytes_max`.
   void TakeGroup(uint64_t bytes_max, std::vector<Call>* calls);
-  // Applies a group's results to the tail, once the group is written or has failed. With `is_durable`, the tail may
-  // evict the group's batches.
+  // Applies a group's results to the tail. The writer calls this method after the group is written or has failed. If
+  // `is_durable` is true, the tail may evict the group's batches.
   void FinishGroup(const std::vector<Call>& calls, bool is_durable);
   // If the queue is empty, marks the writer as idle and returns true. The next queued call then wakes the writer.
   bool IdleIfEmpty();
-  // Queues a WatermarksCall with the high watermarks that have risen. If none has risen, the call is queued only if
-  // `even_if_empty` is set. Returns whether a call was queued.
+  // Queues a WatermarksCall with the high watermarks that have risen, and returns true. If none has risen and
+  // `even_if_empty` is false, the method queues nothing and returns false.
   bool PushWatermarks(bool even_if_empty);
   std::vector<Task> TakeWaiters();
-  // The partitions whose removal waits in the queue.
+  // Returns the partitions that the queued calls will remove.
   [[nodiscard]] std::vector<PartitionKey> QueuedRemovals() const;
   void WaitForDisk();  // makes health() report a full disk until the next FinishGroup
   void Fail(absl::Status cause);
@@ -164,7 +171,7 @@ class WriteQueue {
   const SharedCatalog* const catalog_;
   Hooks hooks_;
 
-  // Every append reads these two without a lock. They are changed only under mutex_.
+  // Every append reads bytes_ and is_healthy_ without a lock. The queue changes them only under mutex_.
   std::atomic<uint64_t> bytes_{0};
   std::atomic<bool> is_healthy_{true};  // failure_ is OK, and waits_for_disk_ is false
 
