@@ -109,9 +109,9 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
   }
 }
 
-// Reports each certificate that expires soon. The notice period is 14 days or a fifth of the certificate's lifetime,
-// whichever is shorter. For example, a 10-day certificate is reported 2 days before it expires. With a fixed period, a
-// short-lived certificate would be reported before its automatic renewal is due.
+// Reports each certificate that expires within 14 days. A short-lived certificate is reported only in the last fifth of
+// its lifetime: for example, a 10-day certificate in its last 2 days. Otherwise the warning would appear before the
+// automatic renewal is due.
 void CheckCertificates(const ClusterFacts& facts, std::vector<HealthProblem>* problems) {
   constexpr absl::Duration kNoticeMax = absl::Hours(24 * 14);
   for (const CertificateFacts& certificate : facts.certificates) {
@@ -192,7 +192,7 @@ void CheckPartitions(const ClusterFacts& facts, Problems* problems) {
 
 PartitionHealth HealthOf(const PartitionInfo& partition, int32_t min_isr) {
   if (partition.leader == kNoNode) return PartitionHealth::kOffline;
-  // A replica that a reassignment is still adding doesn't count as missing.
+  // During a reassignment, the new replicas don't count as missing.
   const size_t replicas = partition.replicas.size() - partition.adding_replicas.size();
   if (partition.isr.size() >= replicas) return PartitionHealth::kOk;
   return std::cmp_less(partition.isr.size(), min_isr) ? PartitionHealth::kUnderMinIsr
@@ -236,8 +236,8 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
 
 DiskFacts::Space DiskFacts::space() const {
   if (free_bytes < 0) return Space::kEnough;
-  // After a disk has filled up, the broker refuses records until the free space exceeds 9/8 of the reserve. So the disk
-  // counts as full up to that level.
+  // The reserve is the disk space that a broker keeps free. A disk counts as full unless its free space exceeds 9/8 of
+  // the reserve. That is the level at which a broker accepts records again after its disk has filled up.
   if (free_bytes - reserve_bytes <= reserve_bytes / 8) return Space::kFull;
   const int64_t margin = total_bytes > 0 ? total_bytes / 100 * kLowDiskPercent : reserve_bytes;
   return free_bytes - reserve_bytes < margin ? Space::kLow : Space::kEnough;

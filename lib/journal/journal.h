@@ -1,10 +1,21 @@
 // File: journal/journal.h
 //
-// Stores the records of all partitions of one data directory in a shared write-ahead log, the journal. One flush makes
-// an append durable, however many partitions it covers. Later the batches "settle": a background writer, the settler,
-// copies them into the partitions' segments, in Kafka's format. A busy partition's batches go straight to its segments.
-// The journal stores bytes, offsets and epochs. Leadership, the ISR and producer validation are up to the `partition`
-// module.
+// Stores the records of all partitions of one data directory. This module knows only bytes, offsets and epochs. The
+// `partition` module handles leadership, the ISR and producer validation.
+//
+// Terms:
+//   - The journal is a write-ahead log that all these partitions share. One flush makes an append durable, however many
+//     partitions the append covers.
+//   - A group commit writes the queued changes together, with one flush.
+//   - The tail is an in-memory cache of the newest batches.
+//   - The settler is a background writer. It "settles" batches: it copies them from the journal into the partitions'
+//     segments, which have Kafka's format.
+//   - A direct write bypasses the journal: the batches of a busy partition go straight to its segments.
+//   - The catalog lists the segments, offsets and epochs of every partition. It is saved as a checkpoint.
+//   - A damaged range is a range of offsets whose batches can't be read.
+//   - The scrubber verifies segments in the background.
+//   - The reserve is an amount of disk space that ordinary appends must leave free.
+//   - A stray is a partition that is still on disk, but isn't assigned to this broker any more.
 //
 //   auto journal = Journal::Open(options);                    // recovers after a crash
 //   for (const KnownPartition& known : (*journal)->Partitions()) …
@@ -12,14 +23,16 @@
 //   (*journal)->Append({{key, {batch}, high_watermark}}, [](absl::Status status) { /* on disk */ });
 //   auto slices = (*journal)->ReadTail(key, Offset(0), 1 << 20);   // readable before it is on disk
 //
-// Thread-safe. Each callback runs once, never inside the call that passed it, and may call the journal again. A
-// callback should be short, because the next group commit waits for it. Methods that change data run their callbacks in
-// call order, unless the method's comment says otherwise. The callbacks of Open(), Read() and SeekTime() run when their
-// disk reads complete, in any order.
+// Threads: the journal is thread-safe, but two threads must not make calls for the same partition at the same time.
 //
-// Two threads must not make calls for the same partition at the same time. Every refusal is reported as an error. A
-// call that fails with Outcome::kNotApplied has changed nothing. After the first failed write or sync the directory is
-// offline until the next start, and every call fails with that error (F-D08, F-D09).
+// Callbacks: each callback runs once, and never inside the call that passed it. A callback may call the journal again.
+// Keep callbacks short, because the next group commit waits for them. If a method changes data, its callback runs in
+// call order, unless the method's comment says otherwise. The callbacks of Open(), Read() and SeekTime() run in any
+// order, as soon as the data has been read.
+//
+// Errors: the journal reports every refusal as an error. If a call fails with Outcome::kNotApplied, it has changed
+// nothing. If a write or sync fails, the directory goes offline until the next start. Every later call then fails with
+// the same error (F-D08, F-D09).
 #ifndef QUORATE_JOURNAL_JOURNAL_H_
 #define QUORATE_JOURNAL_JOURNAL_H_
 
@@ -76,8 +89,8 @@ struct PartitionAppend {
   // have gaps).
   std::vector<BufferSlice> batches;
   Offset high_watermark;  // the caller's current high watermark; the stored copy may lag behind it
-  // The log end offset that the caller expects. If it is set and doesn't match, the append is refused. So if one append
-  // is refused, the appends that follow it are refused too, and leave no gap in the log.
+  // If this is set, the journal refuses the append unless the log ends at this offset. After one refused append, the
+  // journal therefore refuses the following appends too. Accepting them would leave a gap in the log.
   Offset previous_end = kNoOffset;
 };
 
@@ -98,9 +111,9 @@ struct PartitionState {
   std::string snapshot;
   // Names the corrupt file and position, or is empty if no damage is known. The rest of the log can still be read.
   std::string damage;
-  // The offsets that can't be read: sorted, disjoint, between start and end. A range is removed when its offsets leave
-  // the log or are repaired. The scrubber verifies segments in the background, and also removes a range that turns out
-  // to be intact.
+  // The offsets that can't be read. The ranges are sorted and disjoint, and lie between `start` and `end`. The journal
+  // removes a range when its offsets leave the log or are repaired. It also removes a range if the scrubber finds the
+  // batches intact.
   std::vector<OffsetRange> damaged = {};
 };
 
@@ -116,7 +129,7 @@ struct KnownPartition {
   Epoch last_epoch = Epoch(-1);  // the leader epoch of the last batch, damaged or not; -1 if there is none
 };
 
-// A partition directory that holds records, but that the journal doesn't know. It was copied in from elsewhere.
+// A partition directory that was copied in from elsewhere. It holds records, but the journal doesn't know it.
 struct UnlistedPartition {
   std::string path;
   std::string topic;
@@ -141,7 +154,7 @@ struct SegmentLimits {
 struct LogPart {
   Offset begin;
   Offset end;  // where the next part begins
-  // An upper bound on its timestamps. It is -1 if no record has a timestamp, and INT64_MAX if no bound is known.
+  // An upper bound on the part's timestamps. It is -1 if no record has a timestamp, and INT64_MAX if no bound is known.
   int64_t newest_ms = INT64_MAX;
 };
 
@@ -185,9 +198,9 @@ struct JournalOptions {
   std::string path;          // the data directory; must exist
   DirectoryId directory_id;  // from its meta.properties
   FlushMode flush = FlushMode::kJournal;
-  // If true, Open creates a journal if the directory has none. Set it only if the directory was just formatted, or
-  // comes from a release without partitions. If false, a missing journal is an error, since that journal may have held
-  // acknowledged records (F-D15).
+  // Normally Open fails if the journal is missing, because the journal may have held acknowledged records (F-D15). With
+  // this option, Open creates the missing journal instead. Set it only if the directory was just formatted, or comes
+  // from a release without partitions.
   bool create = false;
   int16_t quorate_version = kQuorateVersionJournal;  // applies until SetQuorateVersion is called
 
@@ -204,14 +217,14 @@ struct JournalOptions {
   size_t open_files = 512;                // limit on open segment files: half for readers, half for writers
   // quorate.data.scrub.bytes.per.second: how fast the scrubber verifies segments. 0 turns the scrubber off.
   uint64_t scrub_bytes_per_second = 8u << 20;
-  // quorate.data.direct.bytes: a busy partition that appends this many bytes per group commit bypasses the journal. The
-  // value 0 turns such direct writes off.
+  // quorate.data.direct.bytes: a partition uses direct writes if it appends this many bytes per group commit. The value
+  // 0 turns direct writes off.
   uint64_t direct_bytes = 0;
   bool direct_io = false;  // quorate.data.direct.io: direct writes may bypass the page cache
   absl::Duration settle_age = absl::Seconds(10);
-  // If true, no batch is copied to a segment until OnSegmentLimitsSet is called. Without this wait, the batches
-  // recovered at startup would be copied before their topic's segment.bytes and segment.ms are known. The journal stops
-  // waiting if it shuts down, repairs a segment, or runs out of disk or journal space.
+  // If true, the settler waits for OnSegmentLimitsSet before it copies any batch. Otherwise it would copy recovered
+  // batches at startup without knowing their topic's segment.bytes and segment.ms. The wait ends early if the journal
+  // shuts down, repairs a segment, or runs out of disk or journal space.
   bool waits_for_segment_limits = false;
   // quorate.data.journal.retention.ms: a journal file is replaced once its oldest batch has been in it for this long.
   absl::Duration journal_retention = absl::InfiniteDuration();
@@ -239,9 +252,8 @@ class Journal {
   using StateDone = absl::AnyInvocable<void(absl::StatusOr<PartitionState>) &&>;
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<BufferSlice>>) &&>;
 
-  // Blocks while it reads the newest catalog (a checkpoint of all partitions) and replays the rest of the journal. A
-  // kCorruption error names the file and offset. After that error, the directory must be formatted, and the node must
-  // rejoin as a new replica.
+  // Reads the newest catalog and replays the rest of the journal. The call blocks meanwhile. A kCorruption error names
+  // the file and offset. After that error, the directory must be formatted, and the node must rejoin as a new replica.
   static absl::StatusOr<std::unique_ptr<Journal>> Open(JournalOptions options);
   // Opens one journal over several directories (routing_journal.h). Callbacks are ordered only within a directory.
   static absl::StatusOr<std::unique_ptr<Journal>> OpenAll(std::vector<JournalOptions> directories);
@@ -261,8 +273,8 @@ class Journal {
   // Returns the offsets that can't be read (see PartitionState::damaged). By the time a Read reports damage, the range
   // is already in this list. The list is empty for an unknown partition.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
-  // Returns the broker epoch that the journal found on disk when it was opened. Returns nullopt if this directory may
-  // have lost acknowledged data that DamagedRanges doesn't list.
+  // Returns the broker epoch that Open found on disk. Returns nullopt if this directory may have lost acknowledged
+  // data. A loss doesn't count here if DamagedRanges lists it.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
   // ---- Changes. Each is on disk once it completes with OK. ----
@@ -270,18 +282,18 @@ class Journal {
   virtual void Create(PartitionKey key, std::string topic, Done done) = 0;
   // Removes the partition and its segments for good. OK if there is none.
   virtual void Remove(PartitionKey key, Done done) = 0;
-  // Appends to any number of partitions of one directory, atomically. Each partition may appear only once. The batches
-  // are readable as soon as the call is made, so followers may have records that aren't durable here yet. Don't call it
-  // while a Truncate of the same partition runs.
+  // Appends atomically to any number of partitions of one directory. Each partition may appear only once. Don't append
+  // to a partition while it is being truncated. The batches are readable as soon as the call is made. So followers may
+  // have records that aren't durable here yet.
   virtual void Append(std::vector<PartitionAppend> appends, Done done) = 0;
   // Records that a new leader epoch begins at the log end offset, before the leader writes its first batch (K-L27).
   virtual void StartEpoch(PartitionKey key, Epoch epoch, Done done) = 0;
-  // Advances the log start offset. If the high watermark is below `start`, it rises to `start` too. Called for
-  // retention, for DeleteRecords, and when a follower takes its leader's log start offset. An offset below the current
-  // start changes nothing. An offset above the end fails with kInvalidArgument; see Reset.
+  // Advances the log start offset to `start`. A lower high watermark rises to `start` too. If the log already starts at
+  // a higher offset, nothing changes. If `start` is above the log end, the call fails with kInvalidArgument; see Reset.
+  // Called for retention, for DeleteRecords, and when a follower takes its leader's log start offset.
   virtual void AdvanceLogStart(PartitionKey key, Offset start, Done done) = 0;
-  // Truncates the log and returns its new end. The new end is `offset`, rounded down to the beginning of the batch or
-  // damaged range that holds it. The high watermark and the leader epochs are truncated too.
+  // Truncates the log at `offset`, and returns the new end. If `offset` lies inside a batch or a damaged range, the
+  // whole batch or range is removed. The high watermark and the leader epochs are truncated too.
   virtual void Truncate(PartitionKey key, Offset offset, OffsetDone done) = 0;
   // Empties the partition: start, high watermark and end become `offset`.
   virtual void Reset(PartitionKey key, Offset offset, Done done) = 0;
@@ -293,42 +305,50 @@ class Journal {
   virtual void SetQuorateVersion(int16_t level) = 0;
   // Completes when all earlier changes are on disk, also with FlushMode::kNone.
   virtual void Flush(Done done) = 0;
-  // This method is cheap, so call it whenever the high watermark rises. The value reaches the disk with the next append
-  // or after about a second, whichever comes first.
+  // Call it whenever the high watermark rises. The call is cheap. The value reaches the disk with the next append or
+  // after about a second, whichever comes first.
   virtual void RaiseWatermark(PartitionKey key, Offset high_watermark) = 0;
 
   // Drops the oldest segments that are beyond the limits and below the high watermark (K-L33). Returns the log start
   // offset.
   virtual void Retain(PartitionKey key, RetentionLimits limits, OffsetDone done) = 0;
-  // If the log is dirty enough, compacts the closed segments to the newest record of each key (K-L40 to K-L47). `done`
-  // runs when the pass is over, regardless of call order. Passes run one at a time, concurrently with other calls. The
-  // result is also OK if there was nothing to do, or if a truncation cancelled the pass. Call it periodically.
+  // Runs one compaction pass if the log is dirty enough. Call it periodically. A pass keeps the newest record of each
+  // key in the closed segments (K-L40 to K-L47). Only one pass runs at a time, but other calls continue meanwhile.
+  //
+  // `done` runs when the pass is over, regardless of call order. The result is OK even if there was nothing to do, or
+  // if a truncation cancelled the pass.
   virtual void Compact(PartitionKey key, CompactionLimits limits, Done done) = 0;
   // The limits apply to new segments. They aren't persisted, so the caller must set non-default limits after each
   // start.
   virtual void SetSegmentLimits(PartitionKey key, SegmentLimits limits) = 0;
   // Call it once all stored partitions have their limits. See JournalOptions::waits_for_segment_limits.
   virtual void OnSegmentLimitsSet() = 0;
-  // Replaces the damaged offsets in `range` with another replica's batches, which must be in memory and already
-  // checked. Offsets of `range` that no batch covers become a gap. Records outside the damage stay. `done` gets the
-  // offset at which the caller should continue, and may run out of call order. After kOverloaded, try again in a
-  // moment.
-  // The journal rewrites one segment at a time. DamagedRanges keeps listing the repaired offsets until that rewrite is
-  // done. One rewrite may take several Repair calls. The journal finishes the rewrite when the repaired offsets reach
-  // the end of the damage or of the segment. It also finishes the rewrite if the next Repair call doesn't come in time.
+  // Replaces the damaged offsets in `range` with another replica's batches. The batches must be in memory, and the
+  // caller must have checked them. If no batch covers a damaged offset, that offset becomes a gap. Intact records stay.
+  //
+  // `done` gets the offset at which the caller should continue. It doesn't always run in call order. If it gets
+  // kOverloaded, try again in a moment.
+  //
+  // The journal rewrites one segment at a time, and one segment may take several Repair calls. The journal finishes the
+  // segment when a call reaches the end of the damage or of the segment. It also finishes the segment if the next call
+  // doesn't come in time. DamagedRanges still lists the repaired offsets until the segment is finished.
   virtual void Repair(PartitionKey key, OffsetRange range, std::vector<BufferSlice> batches, OffsetDone done) = 0;
   // Atomically installs `log`, a copy of another broker's segments, as the partition's log. The partition must never
   // have had a record.
   virtual void Import(PartitionKey key, const CopiedLog& log, Done done) = 0;
 
-  // ---- Reading. A read returns whole batches: at least one, and then as many as fit into `max_bytes`. The first batch
-  // contains `from`, or is the next batch if `from` lies in a gap. At the log end a read returns no batches. ----
-  // Reads from memory. Returns nullopt if the batches are no longer there; the caller must then use Read.
+  // ---- Reading ----
+  // ReadTail and Read return whole batches: at least one, and then as many as fit into `max_bytes`. The first batch
+  // contains `from`. If `from` lies in a gap, the result begins after the gap. At the log end the result is empty.
+
+  // Reads from the tail, in memory. Returns nullopt if the batches have left the tail. The caller must then use Read.
   virtual std::optional<std::vector<BufferSlice>> ReadTail(PartitionKey key, Offset from, size_t max_bytes) = 0;
-  // Reads from the disk, so it also finds the batches that ReadTail can't. Each returned slice is either a buffer in
-  // memory or a range of a file that has a descriptor(). Fails with kInvalidArgument if `from` is below the start or
-  // above the end. Every read verifies its batches: it stops before a damaged range, and fails with kCorruption if it
-  // begins inside one.
+  // Reads from the disk, so it also finds batches that have left the tail. Each returned slice is either a buffer in
+  // memory or a range of a file. Such a file has a descriptor(). The method verifies the batches, and stops before a
+  // damaged range.
+  //
+  // Fails with kCorruption if `from` lies inside a damaged range. Fails with kInvalidArgument if `from` is below the
+  // log start or above the log end.
   virtual void Read(PartitionKey key, Offset from, size_t max_bytes, ReadDone done) = 0;
   // Returns the partition's state after all earlier calls. Fails with kInvalidArgument for an unknown partition.
   virtual void Open(PartitionKey key, StateDone done) = 0;
@@ -336,12 +356,12 @@ class Journal {
   // ---- Timestamp search. These methods narrow a search down without reading any records. ----
   // Returns the parts of the log that are on disk, oldest first. An unknown partition has none.
   [[nodiscard]] virtual std::vector<LogPart> Parts(PartitionKey key) const = 0;
-  // Returns where a search for `timestamp` should begin in the part that holds `from`. All records between `from` and
-  // the result are older than `timestamp`.
+  // Returns the offset at which the caller should start to search for `timestamp`. The method considers only the
+  // LogPart that holds `from`. All records between `from` and the result are older than `timestamp`.
   virtual void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) = 0;
 
   // ---- Back pressure ----
-  // If this returns false, the caller should stop reading from producers and leaders, though appends still succeed. The
+  // Returns false if the caller should stop reading from producers and leaders. Appends still succeed meanwhile. The
   // fuller the journal is, the longer the result stays false after an append.
   [[nodiscard]] virtual bool HasQueueSpace() const = 0;
   // Like HasQueueSpace, but considers only the partition's own data directory.
@@ -351,8 +371,8 @@ class Journal {
   // Call it before assigning offsets to new batches. Returns OK, kDiskFull, or the error that took the directory
   // offline.
   [[nodiscard]] virtual absl::Status CheckAppend() const = 0;
-  // Returns how long the writer has been stuck: the time for which it has made no progress although calls are queued.
-  // Waiting for disk space doesn't count.
+  // Returns how long the journal's writer has been stuck. The writer is stuck while calls are queued and it makes no
+  // progress. Waiting for disk space doesn't count.
   [[nodiscard]] virtual absl::Duration WriteAge() const = 0;
 
   // Lets appends to this partition continue on a full disk, until the reserve is nearly used up. This isn't persisted.
@@ -362,7 +382,7 @@ class Journal {
 
   // ---- Strays: partitions that are on disk but no longer assigned to this broker ----
   // Like Remove, but the records stay on disk, in directories named TOPIC-PARTITION.ID-stray. The partitions must not
-  // be in use. After an error the caller tries again with the partitions that the journal still has.
+  // be in use. After an error, try again with the partitions that the journal still has.
   virtual void SetAside(std::vector<PartitionKey> keys, Done done) = 0;
   // Calls `is_due` for each stray directory, on the settler's thread, and deletes the directory if `is_due` returns
   // true.

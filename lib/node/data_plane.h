@@ -1,14 +1,17 @@
 // File: node/data_plane.h
 //
-// Assembles the part of a node that handles records and Kafka clients. That part consists of the journal, the replicas,
-// the Kafka server, and the followers' connections to other brokers. The journal is the write-ahead log that all
-// partitions of a data directory share. A node that is only a controller has just the Kafka server. NodeImpl owns the
-// DataPlane, and calls it in this order:
+// The data plane is the part of a node that handles records and Kafka clients. On a broker it consists of:
+//   - the journal, a write-ahead log that all partitions of a data directory share;
+//   - the replicas;
+//   - the Kafka server;
+//   - the channel, through which this broker's followers reach other brokers.
+// If a node is only a controller, its data plane has just the Kafka server.
 //
-//   Open          reads the journal; nothing is reachable yet
-//   Serve         once for each port, before that port is started
-//   On…           whenever the metadata, the registration or the controller changes
-//   Stop          once the controller has moved the leaderships away
+// NodeImpl owns the DataPlane, and uses it in this order:
+//   1. It calls Open, which reads the journal. Clients can't reach the node yet.
+//   2. It calls Serve once for each port, before it starts that port.
+//   3. It calls the On… methods whenever the metadata, the registration or the controller changes.
+//   4. It calls Stop after the controller has moved the leaderships to other brokers.
 //
 // Threads: Open and then Serve must finish before any other call. The other methods may be called from any thread.
 #ifndef QUORATE_NODE_DATA_PLANE_H_
@@ -79,31 +82,30 @@ class DataPlane {
 
   // The ids of the directories that hold the records (log.dirs).
   [[nodiscard]] std::vector<DirectoryId> directory_ids() const;
-  // Returns the broker epoch from before the restart, if the journal proves that no acknowledged record was lost
-  // (K-R6). Otherwise returns kNoBrokerEpoch.
+  // Returns the epoch that this broker had before its restart. Returns kNoBrokerEpoch if the journal can't prove that
+  // it has kept every acknowledged record (K-R6).
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
   // Only a broker may call this method. The caller must stop the reporter before the DataPlane is destroyed.
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnRegistered(BrokerEpoch epoch);
-  // Called when the controller considers this broker's previous process alive, and therefore refuses the new
-  // registration.
+  // Called when the controller refuses to register this broker because the broker's previous process counts as alive.
   void OnDuplicateRegistration() {
     if (watch_ != nullptr) watch_->OnDuplicateRegistration();
   }
-  // Called when this broker has caught up with the metadata and is unfenced. Clients are served from then on.
+  // Called when this broker has caught up with the metadata and is unfenced. The broker then serves clients.
   void OnInService();
   // Sets the broker epoch under which this broker may lead partitions and propose ISR changes. Passing kNoBrokerEpoch
   // forbids both.
   void SetLeadingEpoch(BrokerEpoch epoch);
   void OnControllerChanged();
 
-  // Completes pending requests, flushes everything to disk and closes connections, all within `limit`. A limit of 0
-  // means no waiting at all. Only the first call does the work, and later calls block until the first has finished.
+  // Completes pending requests, flushes everything to disk and closes connections, all within `limit`. If `limit` is 0,
+  // Stop doesn't wait at all. Only the first call does the work. Later calls block until the first has finished.
   void Stop(absl::Duration limit);
 
-  // Describes each directory in log.dirs, and the metadata directory if it isn't one of them.
+  // Describes each directory in log.dirs. Also describes the metadata directory, unless log.dirs includes it.
   [[nodiscard]] std::vector<http::DiskFacts> DescribeDisks() const;
   void CollectMetrics(MetricsBuilder* out) const;
 
@@ -142,8 +144,8 @@ class DataPlane {
   const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
   std::vector<LogDirs::Directory> directories_;            // the directories that hold records
   std::vector<journal::UnlistedPartition> unlisted_;       // partitions found on disk that the journal doesn't list
-  // Set once OnMetadata has found that a partition in `unlisted_` belongs to an existing topic. The data plane then
-  // fails, and ignores further metadata.
+  // OnMetadata sets this flag if a partition in `unlisted_` belongs to an existing topic. The data plane then fails,
+  // and ignores further metadata.
   bool refuses_directories_ = false;
   BrokerEpoch proven_epoch_ = kNoBrokerEpoch;
   std::atomic<int64_t> epoch_{kNoBrokerEpoch.value()};  // the epoch of this broker's registration
@@ -162,7 +164,7 @@ class DataPlane {
   std::unique_ptr<ProducerIds> producer_ids_;
   std::unique_ptr<broker::Replicas> replicas_;
   std::shared_ptr<kafka::Server> server_;
-  std::atomic<bool> listening_{false};                // the broker listeners accept connections
+  std::atomic<bool> listening_{false};                // whether the broker's listeners accept connections
   std::shared_ptr<const kafka::ApiTable> rpc_table_;  // replaces server_ on ports that carry only RPCs
   std::atomic<bool> failed_{false};
   std::mutex stop_;  // held during Stop

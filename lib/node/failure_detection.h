@@ -1,7 +1,10 @@
 // File: node/failure_detection.h
 //
-// A broker has two ways to detect another broker's failure (docs/internals/failure-detection.md): BrokerWatch watches
-// connections, and BrokerProbes sends probes.
+// A broker has two ways to detect the failure of another broker (docs/internals/failure-detection.md):
+//   - BrokerWatch finds dead brokers. A broker counts as dead when its port refuses connections.
+//   - BrokerProbes finds silent brokers. It sends small requests, called probes. A broker counts as silent when it
+//     doesn't respond to them in time.
+// Both classes report the failed broker to the active controller.
 #ifndef QUORATE_NODE_FAILURE_DETECTION_H_
 #define QUORATE_NODE_FAILURE_DETECTION_H_
 
@@ -27,21 +30,21 @@ namespace quorate::node {
 
 // ---- Broker watch ---------------------------------------------------------------------------------------------------
 //
-// Detects another broker's death at once, when the connections to that broker break and a new connection is refused.
-// This node then reports the dead broker to the active controller. The dead broker's partitions get new leaders within
-// milliseconds, without waiting for its session to expire. BrokerWatch keeps a connection open to every unfenced
-// broker, because the replication connections usually cover only a few brokers. BrokerProbes handles the other kind of
-// failure: a broker that is silent, but doesn't refuse connections.
+// Detects the death of another broker at once. BrokerWatch keeps a connection open to every unfenced broker, because
+// replication usually connects to only a few brokers. If a connection breaks and the broker refuses a new one,
+// BrokerWatch reports that broker to the active controller. The dead broker's partitions then get new leaders within
+// milliseconds. They don't have to wait until its session expires.
 //
-// If the controller doesn't fence the reported broker, BrokerWatch waits a third of the session timeout, and tries to
-// connect to that broker again. BrokerWatch keeps trying for as long as the broker is unfenced and unreachable. A
-// report that gets no response is repeated within moments, because the dead broker may have been the active controller
-// itself.
+// The controller may decide not to fence the reported broker. BrokerWatch then waits for a third of the session
+// timeout, and tries to connect again. It keeps trying for as long as the broker is unfenced and unreachable.
 //
-// A power failure that hits all brokers is a special case. No registered broker survives to report the dead brokers.
-// And a restarted broker can't register while the controller considers its previous process alive (F-B06). To break
-// this deadlock, a restarted broker checks and reports other brokers even before it is registered. Its reports carry
-// the broker epoch of its previous process.
+// If the controller doesn't respond, BrokerWatch repeats the report within moments. The dead broker may have been the
+// active controller itself.
+//
+// A restarted broker checks and reports other brokers even before it is registered. These reports carry the broker
+// epoch of its previous process. They prevent a deadlock after all brokers have lost power. In that situation, no
+// broker can register, because the controller considers each broker's previous process alive (F-B06). And no registered
+// broker is left to report that those processes are dead.
 //
 // Thread-safe.
 
@@ -51,16 +54,16 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   static std::shared_ptr<BrokerWatch> Make(NodeId self, absl::Duration session_timeout, Clock* clock,
                                            requests::Requests* requests);
 
-  // Sets the client whose connections are watched. The previous client isn't used after this call. Null stops the
-  // watching.
+  // Makes BrokerWatch watch the connections of `client`, or none if `client` is null. BrokerWatch doesn't use the
+  // previous client after this call.
   void SetClient(kafka::ReplicaClient* client);
-  // The epoch of this broker's registration.
+  // Sets the epoch of this broker's registration.
   void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
-  // Checks whether the other active brokers are alive. Call it when this broker can't register because its previous
-  // process still counts as alive. Other brokers may have died at the same time as that process.
+  // Call it when this broker can't register because its previous process still counts as alive. The method checks
+  // whether the other active brokers are alive, since they may have died together with that process.
   void OnDuplicateRegistration();
-  // Called when the broker's port refuses connections.
+  // Called when the port of `broker` refuses connections.
   void OnGone(NodeId broker);
 
  private:
@@ -79,18 +82,17 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
 
 // ---- Broker probes --------------------------------------------------------------------------------------------------
 //
-// Finds brokers that don't respond, and reports them to the active controller until they respond again
-// (docs/internals/failure-detection.md). A probe is a ListOffsets request without partitions: it needs no disk and no
-// partition, and works over any channel.
+// Finds silent brokers, and reports them to the active controller until they respond again. A probe is a ListOffsets
+// request without partitions. It needs no disk access, and works over any channel.
 //
 // Each broker also checks its own disk. While that disk hangs, the broker sends no probes, and deliberately delays its
 // responses to probes. The other brokers then report it as silent.
 //
-// Each broker probes only a few active brokers: those with the next higher ids, wrapping around after the highest id. A
-// broker's probing cost is therefore independent of the number of brokers and partitions. At most one probe and one
-// report are in flight per probed broker.
+// Each broker probes only a few active brokers, its targets. The targets are the brokers with the next higher ids. The
+// lowest id follows the highest. So the cost per broker doesn't depend on the number of brokers or partitions. At most
+// one probe and one report are in flight per target.
 //
-// Thread-safe. The periodic checks, which send all probes and reports, run on Parts::executor.
+// Thread-safe. A periodic check runs on Parts::executor, and sends all probes and reports.
 
 // Reads quorate.broker.silence.min.ms and quorate.broker.silence.max.ms, the bounds of the failure-detection timeout.
 partition::SilenceBounds SilenceBoundsOf(const NodeOptions& options);
@@ -113,7 +115,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   };
   explicit BrokerProbes(Parts parts);
 
-  // Probes run while this broker is registered; kNoBrokerEpoch pauses them.
+  // Sets the epoch of this broker's registration. While the epoch is kNoBrokerEpoch, this broker sends no probes.
   void SetBrokerEpoch(BrokerEpoch epoch);
   void Stop();
 
@@ -143,7 +145,7 @@ class BrokerProbes : public std::enable_shared_from_this<BrokerProbes> {
   BrokerEpoch epoch_ QUORATE_GUARDED_BY(mutex_) = kNoBrokerEpoch;
   bool scheduled_ QUORATE_GUARDED_BY(mutex_) = false;
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
-  // The number of consecutive checks in which neither a probed broker nor the controller responded.
+  // The number of consecutive checks in which neither a target nor the controller responded.
   int lonely_checks_ QUORATE_GUARDED_BY(mutex_) = 0;
   partition::AdaptiveTimeout own_timeout_ QUORATE_GUARDED_BY(mutex_);  // grows when this node itself is paused
   std::map<NodeId, Target> targets_ QUORATE_GUARDED_BY(mutex_);

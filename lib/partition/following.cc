@@ -19,7 +19,7 @@ bool MayHaveLostRecords(const ReplicaOptions& options, const PartitionInfo& assi
 }
 
 std::optional<FetchPosition> Following::NextFetch(Instant now) const {
-  // The fetch offset acknowledges the records below it, so they have to be durable.
+  // Fetch only when the whole log is durable, because a fetch acknowledges all records below its offset.
   const bool all_durable = log_.durable() == log_.end();
   if (!log_.open() || !all_durable || repair_in_flight_ || stands_still_ || now < backoff_until_) return std::nullopt;
   FetchPosition position{.leader = assignment_.leader,
@@ -30,9 +30,9 @@ std::optional<FetchPosition> Following::NextFetch(Instant now) const {
                          .request_offsets = request_offsets_,
                          .in_isr = Contains(assignment_.isr, options_.self)};
   const std::optional<OffsetRange> repair = NextRepair();
-  // Omit the log start offset while this follower checks or repairs its log, and after a failed append. The leader then
-  // doesn't admit the follower to the ISR. If the follower is already a member, the leader may remove it without
-  // waiting for a timeout.
+  // The follower omits its log start offset to signal that it doesn't belong in the ISR. It does so while it checks or
+  // repairs its log, and after a failed append. The leader doesn't admit such a follower to the ISR. If the follower is
+  // already a member, the leader may remove it without waiting for a timeout.
   const bool cannot_append = position.in_isr && log_.end() < unstored_end_;
   if (repair.has_value() || MayHideRecords() || cannot_append) position.start = kNoOffset;
   if (repair.has_value() && history_matches_) {
@@ -72,8 +72,8 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   }
   if (response.diverging.has_value()) {
     const EpochEnd ours = log_.epochs().EndOf(response.diverging->epoch, log_.end());
-    // If this log has no records of the diverging epoch, keep only the earlier epochs. The next fetch then compares the
-    // remaining log with the leader's log (KIP-279).
+    // If both logs have the diverging epoch, they agree up to the lower of its two end offsets. If this log lacks that
+    // epoch, keep only the earlier epochs. The next fetch then compares the rest with the leader's log (KIP-279).
     Offset common = std::min(ours.epoch < 0 ? response.diverging->end : ours.end, log_.end());
     if (ours.epoch == response.diverging->epoch) common = std::min(common, response.diverging->end);
     Discard(now, common, response.start, out);
@@ -89,9 +89,9 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
   return !log_.open() || NextRepair().has_value() ? 0 : AppendBatches(now, response, wall_ms, out);
 }
 
-// Returns true if this log is empty and may start at a higher offset than the leader's log. After an unclean election,
-// the leader may still have records below this log's start offset. The usual divergence check can't detect that,
-// because it compares leader epochs and an empty log has none.
+// Returns true if this log is empty and the leader may have records below this log's start offset. That can happen
+// after an unclean election. The usual divergence check misses this case: it compares leader epochs, and an empty log
+// has none.
 bool Following::MayHideRecords() const {
   const bool is_blank = log_.epochs().last_epoch() < 0 && log_.start() == log_.end();
   return !history_matches_ && is_blank && log_.start() > Offset(0) && !Contains(assignment_.isr, options_.self) &&
@@ -104,8 +104,8 @@ size_t Following::AppendBatches(Instant now, const Fetched& response, int64_t wa
   for (const BatchInfo& batch : response.batches) {
     if (batch.leader_epoch > assignment_.leader_epoch) break;  // not written by this leader (K-R34)
     if (batch.base < log_.end()) {
-      // A batch may begin below this log's end only if the log is empty and its start offset lies inside the batch. In
-      // that case, restart the log at the batch's base offset.
+      // A batch normally must not begin below this log's end. The exception is an empty log that starts inside the
+      // batch. Restart such a log at the batch's base offset.
       if (taken > 0 || log_.start() != log_.end() || batch.end() <= log_.end()) {
         BackOff(now + kBackoff);
         break;
@@ -138,7 +138,7 @@ void Following::Discard(Instant now, Offset offset, Offset leader_start, Effects
   history_matches_ = false;
   repaired_ = {};
   if (offset >= log_.start()) return log_.Truncate(offset, out);
-  // The logs diverge below this log's start, and the remaining epochs don't show where. So discard the whole log.
+  // Discard the whole log. It diverges from the leader's log below its own start, and its epochs don't show where.
   log_.Reset(std::max(leader_start, Offset(0)), out);
 }
 
@@ -153,9 +153,9 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
     log_.Reset(leader_start, out);
     history_matches_ = true;
   } else {
-    // This log ends within the leader's log, so keep the log and fetch again later. The failed fetch may have been a
-    // repair of damaged records that the leader has deleted. Taking the leader's log start offset deletes them here
-    // too.
+    // Keep this log and fetch again later, because its end lies within the leader's log. The failed fetch may have
+    // tried to repair damaged records, and the leader may have deleted those records. Take the leader's log start
+    // offset to delete them here too.
     if (history_matches_) TakeLeaderStart(leader_start, out);
     BackOff(now + kBackoff);
   }
@@ -182,8 +182,8 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   if (response.error == wire::kCorruptMessage) {
     if (leader_damage_.empty())
       out->incidents.push_back({Incident::Kind::kRepairImpossible, requested.leader, requested.from});
-    // The leader's copy is damaged too, and `response.start` says where that damage ends. A leader of an earlier
-    // release doesn't report the end. In that case, assume that the leader lacks the whole requested range.
+    // The leader's copy is damaged too. `response.start` says where the leader's damage ends. A leader with an earlier
+    // release doesn't send that offset, so assume that such a leader lacks the whole requested range.
     const OffsetRange lacking{requested.from, response.start > requested.from ? response.start : requested.repair_end};
     leader_damage_.insert(std::ranges::upper_bound(leader_damage_, lacking.begin, {}, &OffsetRange::begin), lacking);
     return ReloadIfDue(out);
@@ -192,9 +192,9 @@ void Following::Repair(Instant now, const FetchPosition& requested, const Fetche
   if (response.batches.empty()) return;
   const Offset end = std::min(response.batches.back().end(), requested.repair_end);
   if (end <= requested.from) return BackOff(now + kBackoff);
-  // Corruption may have changed the record count of this log's last batch. This log then ends in the middle of the
-  // leader's copy of that batch. In that case, truncate the damaged range and fetch it normally. No intact record is
-  // lost, because the range is at the end of the log.
+  // If this log ends in the middle of one of the leader's batches, truncate the damaged range and fetch it normally.
+  // This case arises when corruption has changed the record count of this log's last batch. The truncation loses no
+  // intact record, because the damaged range is at the end of the log.
   const auto holds_end = [this](const BatchInfo& batch) { return batch.base < log_.end() && batch.end() > log_.end(); };
   if (end == log_.end() && std::ranges::any_of(response.batches, holds_end)) {
     // Members of the ISR and eligible leader replicas (ELR) must not truncate. The controller may elect them, so their

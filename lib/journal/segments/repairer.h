@@ -1,16 +1,23 @@
 // File: journal/segments/repairer.h
 //
-// Fills a damaged range with another replica's batches. It writes a new segment beside the damaged one: the intact
-// batches before the range, the new batches, and the intact batches after the range. One journal entry then swaps the
-// segments, as after a compaction. The log doesn't change before that entry is written, so a failed repair has no
-// effect.
+// Repairs a partition's log with another replica's batches.
 //
-// A long range arrives in several calls. The repairer finishes the new segment when a call reaches the end of the
-// damage, or the end of the old segment. It also finishes the segment if the next call doesn't arrive in time. The
-// repairer works on one segment at a time, in small steps. Between the steps, the Settler gets to copy batches from the
-// journal (the shared write-ahead log) into segments.
+// Terms:
+//   - A damaged range is a range of offsets whose batches can't be read.
+//   - The journal is the write-ahead log that all partitions of a data directory share.
+//   - The settler copies batches from the journal into the partitions' segments.
+//   - The catalog lists all segments. It is saved to a file from time to time, as a checkpoint for recovery.
 //
-// Repair may be called from any thread. The work runs on `executor`, which the repairer shares with the settler.
+// The repairer writes a new segment beside the old, damaged segment. First it copies the intact batches before the
+// damaged range. Then it adds the other replica's batches, and copies the intact batches after the range. Finally, one
+// journal entry swaps the two segments. The log doesn't change before the swap, so a failed repair has no effect.
+//
+// The batches for a long range arrive in several Repair calls. The repairer finishes the new segment when a call
+// reaches the end of the damage or of the old segment. It also finishes the new segment if the next call doesn't arrive
+// in time.
+//
+// Any thread may call Repair. The work runs on `executor`, which the repairer shares with the settler. The repairer
+// works on one segment at a time. It takes small steps, so that the settler can run between them.
 #ifndef QUORATE_JOURNAL_SEGMENTS_REPAIRER_H_
 #define QUORATE_JOURNAL_SEGMENTS_REPAIRER_H_
 
@@ -61,7 +68,7 @@ class Repairer {
   void Schedule(absl::Duration delay);
   void Step();
   absl::Status Begin(const Call& call);
-  // Both return how long the next step should wait.
+  // Advance and TakeNextCall return the delay before the next step.
   absl::StatusOr<absl::Duration> Advance();
   absl::StatusOr<absl::Duration> TakeNextCall();
   absl::Status Commit();
@@ -79,9 +86,9 @@ class Repairer {
   Phase phase_ = Phase::kBefore;
   PartitionKey key_;
   uint64_t number_ = 0;  // the value of PartitionLog::pass that identifies this repair
-  // Recovery must not replay the old segment's batches after the swap. It starts from one of the two newest catalog
-  // files (checkpoints), and replays every batch that is missing from that file. So the swap waits until both files
-  // list the old segment. That is the case once Settler::catalogs_written() reaches this value.
+  // The repairer delays the swap until Settler::catalogs_written() reaches this value. By then, the two newest catalog
+  // files both list the old segment. Recovery may start from either file. If that file didn't list the old segment,
+  // recovery would replay the old segment's batches from the journal. That must not happen after the swap.
   uint64_t catalogs_needed_ = 0;
   Instant continue_by_;
   Journal::OffsetDone last_done_;  // callback of the call that completed the range
