@@ -39,7 +39,8 @@ BatchError CheckHeader(const Batch& batch, const BatchRules& rules) {
                                                 rules.max_message_bytes));
   }
   if (!HasRightCrc(batch.bytes)) return Error(kCorruptMessage, "the batch's CRC is wrong");
-  if (header.records_count <= 0 || header.last_offset_delta != header.records_count - 1) {
+  if (header.records_count <= 0) return Error(kInvalidRecord, "a batch must have at least one record");
+  if (header.last_offset_delta != header.records_count - 1) {
     return Error(kInvalidRecord, absl::StrCat("the batch says that it has ", header.records_count,
                                               " records, but its last offset delta is ", header.last_offset_delta));
   }
@@ -125,7 +126,7 @@ BatchError TakeProducedBatch(std::optional<absl::string_view> records, int16_t v
   if (magic < 0 || magic > kBatchMagic) return Error(kCorruptMessage, absl::StrCat("unknown magic byte ", magic));
   const size_t size = WholeBatchBytes(bytes);
   if (size == 0 || WholeBatchBytes(bytes.substr(size)) != 0) return Error(kInvalidRecord, std::string(kNotOne));
-  if (magic < kBatchMagic) return Error(kInvalidRecord, absl::StrCat("magic ", magic, " is no longer supported"));
+  if (magic < kBatchMagic) return Error(kInvalidRecord, absl::StrCat("magic ", magic, " isn't supported; use magic 2"));
   const std::optional<Batch> taken = TakeBatch(&bytes);
   if (!taken.has_value()) return Error(kCorruptMessage, absl::StrCat("a batch can't have the length ", length));
   if (taken->header.codec() == static_cast<int8_t>(Compression::kZstd) && version < kProduceVersionWithZstd) {

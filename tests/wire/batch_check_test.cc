@@ -73,6 +73,12 @@ TEST_CASE("a partition takes exactly one whole batch (K-L2)", "[wire][batch_chec
   CHECK(CodeOf(zstd, {}, 7) == kNone);
 }
 
+TEST_CASE("the error for a batch without records says that it is empty", "[wire][batch_check]") {
+  const std::string empty =
+      MakeBatch({Simple()}, [](BatchHeader* h) { h->records_count = 0, h->last_offset_delta = -1; });
+  CHECK(Check(empty).error.message == "a batch must have at least one record");
+}
+
 TEST_CASE("an invalid batch header is refused, with the checks in Kafka's order (K-L3 to K-L6)",
           "[wire][batch_check]") {
   const auto code = [](const std::function<void(BatchHeader*)>& change) {
