@@ -393,6 +393,17 @@ TEST_CASE("A regular expression may have nested repetition or a lookahead", "[cl
   }
 }
 
+TEST_CASE("A regular expression that backtracks without end is refused", "[cli]") {
+  FakeCluster cluster;
+  Create(&cluster, "orders-eu-west-1-payments-settlement-events-v2");
+  for (const char* pattern : {"(?!x)(.*-?)*dlq", "(?=(.*-?)*dlq).*", "(?!(.*-?)*dlq).*", "(.)(.*-?)*\\1x"}) {
+    const CommandResult result = Topics(&cluster, {"--delete", "--topic", pattern});
+    CHECK(result.exit_code == 1);
+    CHECK_THAT(result.err, Contains("too much backtracking"));
+  }
+  CHECK(cluster.topics.size() == 1);
+}
+
 TEST_CASE("topics --create doesn't advise the brackets of --add-config", "[cli]") {
   FakeCluster cluster;
   CHECK_THAT(Topics(&cluster, {"--create", "--topic", "t", "--config", "retention.ms"}).err,

@@ -3,6 +3,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <iterator>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <regex>
@@ -30,7 +31,7 @@ Json IdsAsJson(const std::vector<NodeId>& ids) {
   return list;
 }
 
-// Its lists are empty if the partition isn't being reassigned.
+// Returns the partition's reassignment. The result's lists are empty if the partition isn't being reassigned.
 ReassignmentDescription ReassignmentOf(const OngoingReassignments& ongoing, const std::string& topic,
                                        int32_t partition) {
   const auto found = ongoing.find({topic, partition});
@@ -88,6 +89,46 @@ void PrintTopic(std::ostream& out, const TopicDescription& topic, const Partitio
   }
 }
 
+// An iterator over a text that limits the backtracking of std::regex, which has no limit of its own. Each comparison
+// uses up a step. Once the steps are gone, all iterators are equal, so the matcher sees the end of the text and stops.
+class CountingIterator {
+ public:
+  using iterator_category = std::bidirectional_iterator_tag;
+  using value_type = char;
+  using difference_type = ptrdiff_t;
+  using pointer = const char*;
+  using reference = const char&;
+
+  CountingIterator() = default;
+  CountingIterator(const char* at, int64_t* steps_left) : at_(at), steps_left_(steps_left) {}
+
+  reference operator*() const { return *at_; }
+  CountingIterator& operator++() {
+    ++at_;
+    return *this;
+  }
+  CountingIterator& operator--() {
+    --at_;
+    return *this;
+  }
+  bool operator==(const CountingIterator& other) const {
+    return (steps_left_ != nullptr && --*steps_left_ < 0) || at_ == other.at_;
+  }
+
+ private:
+  const char* at_ = nullptr;
+  int64_t* steps_left_ = nullptr;
+};
+
+// Returns whether `expression` matches all of `name`, or nullopt if the match needs too much backtracking.
+std::optional<bool> MatchWithBacktracking(const std::string& name, const std::regex& expression) {
+  constexpr int64_t kStepsMax = 10'000'000;
+  int64_t steps_left = kStepsMax;
+  const bool matches = std::regex_match(CountingIterator(name.data(), &steps_left),
+                                        CountingIterator(name.data() + name.size(), &steps_left), expression);
+  return steps_left < 0 ? std::nullopt : std::optional(matches);
+}
+
 }  // namespace
 
 bool PartitionFilter::Shows(const TopicDescription& topic, const PartitionDescription& partition, size_t adding) const {
@@ -97,7 +138,7 @@ bool PartitionFilter::Shows(const TopicDescription& topic, const PartitionDescri
   if (under_replicated && in_sync + adding < partition.replicas.size()) return true;
   if (unavailable && partition.leader == kNoNode) return true;
   if (!under_min_isr && !at_min_isr) return false;
-  size_t min_isr = 1;  // Kafka's default; only others are among the topic's settings
+  size_t min_isr = 1;  // Kafka's default. The topic's settings list the key only if it was overridden.
   const auto set = topic.configs.find("min.insync.replicas");
   if (set != topic.configs.end()) (void)absl::SimpleAtoi(set->second, &min_isr);
   return (under_min_isr && in_sync < min_isr) || (at_min_isr && in_sync == min_isr);
@@ -170,32 +211,38 @@ absl::StatusOr<TopicSelection> MatchTopics(const std::vector<std::string>& piece
                                            const std::vector<std::string>& existing) {
   TopicSelection selection;
   for (const std::string& piece : pieces) {
-    // std::regex recurses for each character and each group, and takes Java's \Q for a plain Q.
+    // The limits protect the stack, because std::regex recurses for each character and each group.
     constexpr size_t kExpressionBytesMax = 10'000;
     constexpr ptrdiff_t kGroupsMax = 1000;
     if (piece.size() > kExpressionBytesMax || std::ranges::count(piece, '(') > kGroupsMax) {
       return Bad(absl::StrCat("--topic: a regular expression may have at most ", kExpressionBytesMax, " bytes and ",
                               kGroupsMax, " groups; separate alternatives with commas"));
     }
+    // std::regex would read Java's quoting, \Q, as the letter Q.
     if (absl::StrContains(piece, "\\Q")) return Bad("--topic: \\Q isn't supported; a plain name matches only itself");
     std::optional<std::regex> expression;
-    // std::regex has no other way to refuse than an exception; it ends here.
+    // std::regex reports a syntax error only by an exception.
     try {
       if (!IsTopicName(piece)) expression.emplace(piece, std::regex::ECMAScript | std::regex::optimize);
     } catch (const std::regex_error&) {
       return Bad(absl::StrCat("--topic: '", piece, "' is neither a topic name nor a regular expression; names have ",
                               "letters, digits, '.', '_' and '-', and '.*' matches any text"));
     }
-    // RE2 matches in linear time. std::regex backtracks, so it only serves what RE2 lacks, such as lookaheads.
+    // RE2 matches in linear time. std::regex is the fallback for syntax that RE2 lacks, such as lookaheads.
     std::optional<RE2> linear;
     if (expression) linear.emplace(piece, RE2::Quiet);
-    const auto matches = [&](const std::string& name) {
+    const auto match = [&](const std::string& name) -> std::optional<bool> {
       if (!expression) return name == piece;
-      return linear->ok() ? RE2::FullMatch(name, *linear) : std::regex_match(name, *expression);
+      return linear->ok() ? RE2::FullMatch(name, *linear) : MatchWithBacktracking(name, *expression);
     };
     const size_t before = selection.names.size();
     for (const std::string& name : existing) {
-      if (matches(name)) selection.names.push_back(name);
+      const std::optional<bool> matches = match(name);
+      if (!matches.has_value()) {
+        return Bad(absl::StrCat("--topic: '", piece, "' needs too much backtracking for the topic ", name,
+                                "; remove its nested repetition, or its lookaheads and backreferences"));
+      }
+      if (*matches) selection.names.push_back(name);
     }
     if (selection.names.size() == before) selection.missing.push_back(piece);
   }
