@@ -39,6 +39,8 @@ struct FakeCluster {
   std::string fenced_broker;  // as in Apache Kafka, its settings can't be changed
   int broker_descriptions = 0;
   bool moves_delete_topic = false;
+  bool moves_make_stale = false;
+  Clock* clock = SystemClock();  // the commands' clock
   std::vector<AclBinding> acls;  // DescribeAcls returns them for any filter
   std::vector<GroupListing> groups;
   std::map<std::string, std::map<TopicPartition, int64_t>> committed;  // by group
@@ -181,6 +183,7 @@ class FakeAdmin final : public AdminClient {
     for (const auto& [name, replicas] : moves) {
       cluster_->topics.at(name.topic).partitions.at(name.partition).replicas = replicas.value_or(std::vector<NodeId>());
     }
+    if (cluster_->moves_make_stale) cluster_->stale = true;
     if (cluster_->moves_delete_topic) cluster_->topics.erase(moves.at(0).partition.topic);
     return std::vector<ReassignmentResult>();
   }
@@ -386,7 +389,7 @@ inline CommandResult Run(FakeCluster* cluster, std::vector<std::string> args) {
   context.err = &err;
   context.files = PosixFileSystem();
   context.random = SystemRandom();
-  context.clock = SystemClock();
+  context.clock = cluster->clock;
   context.make_admin = [cluster](AdminClientOptions options) -> absl::StatusOr<std::unique_ptr<AdminClient>> {
     cluster->last_options = std::move(options);
     return std::make_unique<FakeAdmin>(cluster);

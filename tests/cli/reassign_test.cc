@@ -135,6 +135,50 @@ TEST_CASE("decommission --cancel clears the throttles of the cancelled reassignm
   CHECK(of_broker.empty());
 }
 
+TEST_CASE("decommission refuses an unknown broker, also with --cancel", "[cli]") {
+  FakeCluster cluster;
+  std::vector<std::string> args = {"quorate", "brokers", "decommission", "9", "--bootstrap-server", "h:1"};
+  if (GENERATE(false, true)) args.emplace_back("--cancel");
+  const CommandResult result = Run(&cluster, args);
+  CHECK(result.exit_code == 1);
+  CHECK_THAT(result.err, Catch::Contains("there is no broker 9"));
+}
+
+TEST_CASE("decommission says how to remove a broker that votes from the quorum", "[cli]") {
+  FakeCluster cluster;
+  cluster.brokers_run = true;
+  cluster.quorum.voters.emplace_back().key.id = NodeId(2);
+  const auto decommission = [&](const char* id) {
+    return Run(&cluster, {"quorate", "brokers", "decommission", id, "--bootstrap-server", "h:1"}).out;
+  };
+  CHECK_THAT(decommission("2"), Catch::Contains("remove-controller --controller-id 2 --controller-directory-id "));
+  CHECK_THAT(decommission("3"), Catch::Contains("unregister --id 3") && !Catch::Contains("remove-controller"));
+}
+
+// A clock that advances by several minutes whenever it is read.
+class RacingClock final : public Clock {
+ public:
+  Instant Now() override { return now_ = now_ + absl::Minutes(4); }
+  absl::Time WallNow() override { return absl::UnixEpoch(); }
+
+ private:
+  Instant now_;
+};
+
+TEST_CASE("a move stops waiting if the metadata stays stale", "[cli]") {
+  FakeCluster cluster;
+  cluster.brokers_run = true;
+  cluster.moves_make_stale = true;
+  RacingClock clock;
+  cluster.clock = &clock;
+  cluster.topics["t"].name = "t";
+  cluster.topics["t"].partitions = {{0, NodeId(1), 0, 0, {NodeId(1)}, {NodeId(1)}}};
+  const CommandResult result = Run(&cluster, {"quorate", "topics", "--bootstrap-server", "h:1", "--alter", "--topic",
+                                              "t", "--replication-factor", "2"});
+  CHECK(result.exit_code == 1);
+  CHECK_THAT(result.err, Catch::Contains("the metadata is stale") && Catch::Contains("again to resume"));
+}
+
 TEST_CASE("reassign-partitions sets and clears throttles while a broker is down", "[cli]") {
   FakeCluster cluster;
   cluster.brokers_run = true;

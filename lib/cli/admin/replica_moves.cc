@@ -174,16 +174,16 @@ class ReplicaMover {
     // Check several times before failing, because two nodes may briefly disagree about a partition's replicas.
     constexpr int kMismatchesMax = 8;
     MoveProgress progress(context_, targets_.size());
-    Instant last_response = context_.clock->Now();
+    Instant last_response = context_.clock->Now();  // when the progress was last readable
+    const auto is_outage_too_long = [&] { return context_.clock->Now() - last_response > kMoveOutageMax; };
     size_t done = 0;
     for (int mismatches = 0;; absl::SleepFor(kMovePollInterval)) {
       const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin_.ListReassignments();
       if (!ongoing.ok()) {
-        if (context_.clock->Now() - last_response > kMoveOutageMax) return ongoing.status();
+        if (is_outage_too_long()) return ongoing.status();
         progress.Show(done, "waiting for the cluster");
         continue;
       }
-      last_response = context_.clock->Now();
       done = targets_.size();
       std::set<NodeId> brokers;
       for (const ReassignmentDescription& one : *ongoing) {
@@ -192,14 +192,17 @@ class ReplicaMover {
         brokers.insert(one.replicas.begin(), one.replicas.end());
       }
       if (done < targets_.size()) {
+        last_response = context_.clock->Now();
         progress.Show(done, DescribeFenced(brokers));
         continue;
       }
-      const std::optional<std::vector<std::string>> astray = FindAstray();
-      if (!astray.has_value()) {
+      const absl::StatusOr<std::vector<std::string>> astray = FindAstray();
+      if (!astray.ok()) {
+        if (is_outage_too_long()) return astray.status();
         progress.Show(done, "waiting for the cluster");
         continue;
       }
+      last_response = context_.clock->Now();
       if (astray->empty()) break;
       if (++mismatches == kMismatchesMax) {
         const bool is_internal = std::ranges::any_of(*astray, [](const std::string& partition) {
@@ -223,13 +226,13 @@ class ReplicaMover {
     return fenced.empty() ? "" : absl::StrCat("not running: broker ", JoinIds(fenced));
   }
 
-  // Returns the partitions whose replicas differ from their target, or nullopt if current metadata can't be read.
-  std::optional<std::vector<std::string>> FindAstray() {
+  // Returns the partitions whose replicas differ from their target. Fails if current metadata can't be read.
+  absl::StatusOr<std::vector<std::string>> FindAstray() {
     const absl::StatusOr<std::vector<TopicDescription>> topics = admin_.DescribeTopics(std::nullopt);
-    if (!topics.ok()) return std::nullopt;
+    if (!topics.ok()) return topics.status();
     std::vector<std::string> astray;
     for (const TopicDescription& topic : *topics) {
-      if (topic.stale) return std::nullopt;
+      if (topic.stale) return absl::UnavailableError("the moves can't be verified, because the metadata is stale");
       for (const PartitionDescription& partition : topic.partitions) {
         const auto target = targets_.find({topic.name, partition.partition});
         if (target != targets_.end() && target->second != partition.replicas)
@@ -274,12 +277,24 @@ bool RemovesBroker(const ReassignmentDescription& reassignment, NodeId broker) {
   return std::ranges::count(reassignment.removing, broker) > 0;
 }
 
+// Fails unless the broker is registered or holds a replica.
+absl::Status CheckBrokerIsKnown(NodeId broker, const ClusterPlacement& placement) {
+  const auto is_on_broker = [broker](const auto& entry) { return std::ranges::count(entry.second, broker) > 0; };
+  if (std::ranges::count(placement.layout.brokers, broker, &Layout::Broker::id) > 0 ||
+      std::ranges::any_of(placement.present, is_on_broker)) {
+    return absl::OkStatus();
+  }
+  return Bad(absl::StrCat("there is no broker ", broker.value(), "; quorate brokers lists them"));
+}
+
 int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& context) {
-  const absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
-  if (!ongoing.ok()) return Fail(context, OfRead(ongoing.status()));
+  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin, Cordons::kSkip);
+  if (!placement.ok()) return Fail(context, placement.status());
+  if (absl::Status known = CheckBrokerIsKnown(NodeId(args.broker), *placement); !known.ok())
+    return Fail(context, known);
   std::vector<PartitionName> moves;
   ReplicaAssignments targets;
-  for (const ReassignmentDescription& one : *ongoing) {
+  for (const auto& [name, one] : placement->ongoing) {
     if (!RemovesBroker(one, NodeId(args.broker))) continue;
     moves.push_back(one.partition);
     targets.emplace(one.partition, one.replicas);
@@ -293,8 +308,7 @@ int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& 
     *context.out << "Cancelled " << moves.size() << " move(s). Broker " << args.broker << " accepts replicas again.\n";
   }
   if (moves.empty()) return kExitOk;
-  const absl::StatusOr<ClusterPlacement> placement = ReadPlacement(admin, Cordons::kSkip);
-  status = placement.ok() ? EndThrottles(targets, *placement, admin, context) : placement.status();
+  status = EndThrottles(targets, *placement, admin, context);
   if (status.ok()) return kExitOk;
   return Fail(context, absl::StrCat("the throttles weren't cleared: ", status.message()),
               "Delete them with quorate configs --alter");
@@ -302,16 +316,25 @@ int CancelDecommission(const MoveArgs& args, AdminClient& admin, const Context& 
 
 // Fails if the cluster doesn't know the broker, or if the broker is down and holds the only replica of a partition.
 absl::Status CheckDecommission(NodeId broker, const ClusterPlacement& placement) {
-  bool is_known = std::ranges::count(placement.layout.brokers, broker, &Layout::Broker::id) > 0;
+  if (absl::Status known = CheckBrokerIsKnown(broker, placement); !known.ok()) return known;
   std::vector<std::string> only_there;
   for (const auto& [name, replicas] : placement.present) {
-    is_known = is_known || std::ranges::count(replicas, broker) > 0;
     if (replicas == std::vector{broker} && !placement.ongoing.contains(name)) only_there.push_back(TopicAndIndex(name));
   }
-  if (!is_known) return Bad(absl::StrCat("there is no broker ", broker.value(), "; quorate brokers lists them"));
   if (only_there.empty() || placement.running.contains(broker)) return absl::OkStatus();
   return Bad(absl::StrCat("broker ", broker.value(), " isn't running, and has the only replica of ",
                           ListSome(only_there), "; start it, or delete these topics"));
+}
+
+// Returns the command that removes the node from the metadata quorum, or an empty string if the node doesn't vote.
+std::string RemoveControllerCommand(NodeId node, AdminClient& admin) {
+  const QuorumDescription quorum = admin.DescribeQuorum().value_or(QuorumDescription());
+  for (const ReplicaStatus& voter : quorum.voters) {
+    if (voter.key.id != node) continue;
+    return absl::StrCat("quorate metadata-quorum remove-controller --controller-id ", node.value(),
+                        " --controller-directory-id ", voter.key.directory.ToString());
+  }
+  return "";
 }
 
 int Decommission(const MoveArgs& args, AdminClient& admin, const Context& context) {
@@ -332,6 +355,8 @@ int Decommission(const MoveArgs& args, AdminClient& admin, const Context& contex
   const int exit_code = mover.Run();
   if (exit_code != kExitOk || args.options.dry_run) return exit_code;
   mover.Say(absl::StrCat("Broker ", args.broker, " holds no replicas, and gets no new ones."));
+  if (const std::string command = RemoveControllerCommand(broker, admin); !command.empty())
+    mover.Say(absl::StrCat("It also votes in the metadata quorum. To retire the node, first run: ", command));
   if (std::ranges::count(mover.placement().layout.brokers, broker, &Layout::Broker::id) > 0)
     mover.Say(absl::StrCat("Stop it, then run: quorate cluster unregister --id ", args.broker));
   return kExitOk;
