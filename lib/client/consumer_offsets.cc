@@ -126,16 +126,14 @@ absl::Status GroupError(const std::string& group, wire::ErrorCode error) {
 absl::StatusOr<Positions> PositionsOf(const std::string& group, const std::vector<TopicPartition>& partitions,
                                       const absl::StatusOr<wire::OffsetFetchResponse>& response) {
   if (!response.ok()) return response.status();
-  if (response->groups.size() != 1) return GroupError(group, wire::kUnknownServerError);
+  if (response->groups.size() != 1) return MismatchedResponse();
   if (response->groups[0].error_code != wire::kNone) return GroupError(group, response->groups[0].error_code);
   Positions positions;
   for (const TopicPartition& partition : partitions) positions.emplace_back(partition, kNoOffset);
   const std::vector<wire::OffsetFetchResponse::Topics>& topics = response->groups[0].topics;
   size_t at = 0;
   for (const auto& [name, indexes] : IndexByTopic(partitions)) {
-    if (at >= topics.size() || topics[at].partitions.size() != indexes.size()) {
-      return GroupError(group, wire::kUnknownServerError);
-    }
+    if (at >= topics.size() || topics[at].partitions.size() != indexes.size()) return MismatchedResponse();
     for (size_t i = 0; i < indexes.size(); ++i) {
       const wire::OffsetFetchResponse::Partitions& found = topics[at].partitions[i];
       if (found.error_code != wire::kNone && found.error_code != wire::kUnknownTopicId) {
