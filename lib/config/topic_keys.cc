@@ -80,7 +80,7 @@ constexpr TopicRow kTopicRows[] = {
          "With acks=all: records are accepted only while this many replicas are in sync."),
      "min.insync.replicas"},
     {Idle(Boolean("preallocate", "false", "Whether a new file gets its whole size at once."),
-          "files take the space that their records need"),
+          "quorate preallocates only the segments that it writes with direct I/O"),
      "log.preallocate"},
     {Idle(
          Long("remote.copy.lag.bytes", "-1", AtLeast(-1), "With tiered storage: how many bytes may wait to be copied."),
