@@ -17,6 +17,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "host/cleanup.h"
+#include "quorate/status.h"
 #include "support/wait.h"
 #include "wire/messages/metadata.h"
 #include "wire/messages/topics.h"
@@ -188,7 +189,8 @@ absl::Status Brokers::CreateTopic(const std::string& name, int partitions, int r
   if (answer->topics.size() != 1)
     return absl::InternalError(absl::StrCat("the response doesn't name the topic ", name));
   if (answer->topics[0].error_code != 0) {
-    return absl::InternalError(absl::StrCat("the topic ", name, " wasn't created: ", answer->topics[0].error_code));
+    return absl::InternalError(
+        absl::StrCat("the topic ", name, " wasn't created: ", KafkaErrorName(answer->topics[0].error_code)));
   }
   const auto led = [&] {
     const wire::MetadataRequest of_topic{.topics = {{{.topic_id = {}, .name = name}}}};

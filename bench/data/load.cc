@@ -15,6 +15,7 @@
 #include "absl/time/clock.h"
 #include "data/client.h"
 #include "data/rows.h"
+#include "quorate/status.h"
 #include "wire/messages/fetch.h"
 #include "wire/record_batch.h"
 
@@ -245,7 +246,8 @@ absl::StatusOr<uint64_t> Consume(const Destination& from, const std::atomic<bool
     const int64_t now = MonotonicNanos();
     for (const auto& topic : response->responses) {
       for (const auto& data : topic.partitions) {
-        if (data.error_code != 0) return absl::InternalError(absl::StrCat("a fetch has error ", data.error_code));
+        if (data.error_code != 0)
+          return absl::InternalError(absl::StrCat("a fetch has error ", KafkaErrorName(data.error_code)));
         int64_t& offset = positions.at(data.partition_index).fetch_offset;
         for (const BufferSlice& slice : data.records) {
           for (absl::string_view rest = slice.memory;

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "quorate/status.h"
 #include "wire/batch_builder.h"
 #include "wire/messages/metadata.h"
 #include "wire/messages/produce.h"
@@ -81,7 +82,8 @@ absl::Status CheckProduced(const wire::ProduceResponse& response) {
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partition_responses) {
       if (partition.error_code == 0) continue;
-      return absl::UnavailableError(absl::StrCat("partition ", partition.index, " has error ", partition.error_code));
+      return absl::UnavailableError(
+          absl::StrCat("partition ", partition.index, " has error ", KafkaErrorName(partition.error_code)));
     }
   }
   return absl::OkStatus();
