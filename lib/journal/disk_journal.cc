@@ -46,7 +46,8 @@ absl::Status StalledError(const std::string& path) {
 // Returns the stored broker epoch. Returns nullopt instead if the directory may have lost records at unknown offsets.
 // Damage at known offsets leaves the epoch valid, because the replica can repair that damage.
 std::optional<int64_t> ProvenEpoch(const Catalog& catalog) {
-  // Release 0.2.0 doesn't store the offsets of a damaged range, so the replica can't tell which records are lost.
+  // Look for damage that has a description but no offsets. Release 0.2.0 stores damage in that form, and the replica
+  // then can't tell which records are lost.
   const bool damaged = std::any_of(catalog.partitions.begin(), catalog.partitions.end(), [](const auto& entry) {
     return !entry.second.damage.empty() && entry.second.damaged.empty();
   });
@@ -129,8 +130,8 @@ void DiskJournal::Purger::Check(Instant previous) {
     parts_.segments->Retire();
     parts_.segments->RemoveSurplus();
   }
-  // Queue an empty frame, so that an idle writer leaves its retired file. The writer switches to a new file only when
-  // it writes.
+  // The writer's current file can't be deleted, and the writer switches to a new file only when it writes. So if that
+  // file is retired and the writer is idle, queue an empty frame.
   if (parts_.segments->IsLastRetired() && parts_.queue->bytes() == 0) parts_.queue->Push(WatermarksCall{});
   Schedule(now);
 }
@@ -241,7 +242,7 @@ void DiskJournal::Append(std::vector<PartitionAppend> appends, Done done) {
   for (const PartitionAppend& append : call.appends) {
     std::optional<BatchesSummary> summary = Summarize(Views(append.batches));
     if (!summary.has_value()) {
-      call.refusal = InvalidError("an append must consist of whole batches whose offsets rise");
+      call.refusal = InvalidError("an append must consist of complete batches with increasing offsets");
       break;
     }
     bytes += summary->bytes;
@@ -375,8 +376,8 @@ absl::Status DiskJournal::CheckAppendTo(PartitionKey key) const {
 void DiskJournal::Settle(absl::Duration limit, Done done) {
   queue_.PushWatermarks(/*even_if_empty=*/false);  // the high watermark timer may not fire before shutdown
   if (options_.flush == FlushMode::kNone) {
-    // Store the broker epoch again. This is safe, because Settle is the last call before shutdown and flushes all
-    // acknowledged writes.
+    // In this mode the journal normally stores no broker epoch, because a crash may lose acknowledged writes. Storing
+    // the epoch is safe now: Settle is the last call before shutdown, and flushes all acknowledged writes.
     WriteBrokerEpoch(broker_epoch_, [](const absl::Status& /*status*/) {});
   }
   SettleAll(limit, std::move(done), /*is_last=*/true);

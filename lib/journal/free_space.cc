@@ -2,10 +2,12 @@
 // journal, the write-ahead log that partitions share. Later it is copied to its partition's segment. Until that copy
 // exists, the record is unsettled.
 //
-// The reserve (reserve_bytes) is disk space that is normally kept free. A partition is privileged if AllowReserve was
-// called for it. A privileged partition may use most of the reserve. The last reserve is the part that even a
-// privileged partition can't use for new batches. A batch is new if it has no offsets yet. A follower's batches, for
-// example, already have offsets.
+// This file uses these terms:
+// * The reserve (reserve_bytes) is disk space that is normally kept free.
+// * A partition is privileged if AllowReserve was called for it. A privileged partition may use most of the reserve.
+// * A batch is new if it has no offsets yet. A producer's batch is new when it reaches the leader. The batches that a
+//   follower fetches aren't new.
+// * The last reserve is the part of the reserve that even a privileged partition can't use for new batches.
 //
 // As the free space shrinks, writes stop in this order:
 // 1. Below the reserve, ordinary partitions refuse new batches.
@@ -68,8 +70,9 @@ FreeSpace::State FreeSpace::Check() {
   Refresh();
   RelockableLock lock(mutex_);
   const uint64_t wanted = state_ == State::kEnough ? options_.reserve_bytes : ResumeBytes(options_.reserve_bytes);
-  // Read taken_ before calling Expected, so that a concurrent Take can only lower enough_below_. A value that is too
-  // high would be unsafe, because Check returns kEnough early while taken_ is below enough_below_.
+  // While taken_ is below enough_below_, Check returns kEnough without looking further. So enough_below_ must never be
+  // too high. Another thread may call Take during the computation below. Read taken_ before calling Expected, so that
+  // such a call can only make enough_below_ lower.
   const uint64_t taken = taken_;
   const uint64_t expected = Expected();
   const State state = free_ < expected + options_.reserve_bytes / 2 ? State::kNone

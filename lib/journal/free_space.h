@@ -1,9 +1,11 @@
 // File: journal/free_space.h
 //
 // Tracks whether the file system has space for records. A full disk doesn't count as a failed disk. Records are refused
-// once free space falls to a reserve (quorate.data.reserve.bytes). The reserve keeps the metadata log working, and
-// leaves space to copy the journal's batches to their segments and to record deletions. Writes resume automatically
-// once there is more space (F-D10).
+// once free space falls to a reserve (quorate.data.reserve.bytes). Writes resume automatically once there is more space
+// (F-D10).
+//
+// The reserve keeps the metadata log working, and leaves space to record deletions. It also leaves space to copy
+// batches from the journal (the partitions' shared write-ahead log) to their segments.
 //
 // Thread-safe. It queries the file system at most a few times a second. Between queries, it estimates the free space
 // from the bytes that callers report. While there is enough space, Check and Take need no lock.
@@ -54,9 +56,9 @@ class FreeSpace {
   void GiveBack(uint64_t bytes);  // call after deleting the files that used the borrowed bytes
 
   void AllowReserve(const PartitionKey& key);
-  // Returns true if the partition may use the reserve, and enough of the reserve is left. A new batch (`is_new`) needs
-  // more free space than a batch that already has offsets. The margin ensures that a batch can still be written after
-  // it has got its offsets.
+  // Returns true if the partition may use the reserve, and enough of the reserve is left. A leader checks each batch
+  // twice: before it assigns offsets (with `is_new`), and when it writes the batch. The first check demands more free
+  // space. The margin ensures that a batch with offsets doesn't fail the second check.
   bool HasReserveFor(const PartitionKey& key, bool is_new = false);
 
  private:

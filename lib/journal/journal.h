@@ -89,8 +89,9 @@ struct PartitionAppend {
   // have gaps).
   std::vector<BufferSlice> batches;
   Offset high_watermark;  // the caller's current high watermark; the stored copy may lag behind it
-  // If this is set, the journal refuses the append unless the log ends at this offset. After one refused append, the
-  // journal therefore refuses the following appends too. Accepting them would leave a gap in the log.
+  // The log end offset that the caller expects. If this is set, the journal refuses the append unless the log ends
+  // here. The check matters when the caller has several appends in flight. If the journal refuses one append, the later
+  // appends fail this check. Without the check, they would succeed and leave a gap in the log.
   Offset previous_end = kNoOffset;
 };
 
@@ -175,7 +176,7 @@ struct CompactionLimits {
   absl::Duration delete_retention = absl::Hours(24);     // delete.retention.ms
   absl::Duration producer_expiration = absl::Hours(24);  // producer.id.expiration.ms
   // If set, compaction keeps all transaction markers. Set it while another replica may have a transaction's records but
-  // not yet its marker.
+  // not yet its marker. That replica must still be able to fetch the marker, or its transaction would stay open.
   bool keeps_markers = false;
   // Called before each step of the compaction, on the settler's thread and without a lock held. Returning false cancels
   // the rest of the pass. If the function is null, every step is permitted.
@@ -221,6 +222,7 @@ struct JournalOptions {
   // 0 turns direct writes off.
   uint64_t direct_bytes = 0;
   bool direct_io = false;  // quorate.data.direct.io: direct writes may bypass the page cache
+  // The settler normally copies a batch to its segment once the batch has been in the journal for this long.
   absl::Duration settle_age = absl::Seconds(10);
   // If true, the settler waits for OnSegmentLimitsSet before it copies any batch. Otherwise it would copy recovered
   // batches at startup without knowing their topic's segment.bytes and segment.ms. The wait ends early if the journal
@@ -263,8 +265,8 @@ class Journal {
   // ---- Queries ----
   // All partitions, by key, as they are on disk at the time of the call.
   [[nodiscard]] virtual std::vector<KnownPartition> Partitions() const = 0;
-  // Returns the partitions of each directory. Until quorate.version reaches the level kQuorateVersionJournal, all new
-  // partitions go to the first directory.
+  // Returns the status and the partitions of each directory. Until quorate.version reaches kQuorateVersionJournal, all
+  // new partitions go to the first directory.
   [[nodiscard]] virtual std::vector<DirectoryState> Directories() const = 0;
   // Whether the partition was created and not removed since, even if that isn't on disk yet.
   [[nodiscard]] virtual bool Has(PartitionKey key) = 0;
@@ -273,8 +275,9 @@ class Journal {
   // Returns the offsets that can't be read (see PartitionState::damaged). By the time a Read reports damage, the range
   // is already in this list. The list is empty for an unknown partition.
   [[nodiscard]] virtual std::vector<OffsetRange> DamagedRanges(PartitionKey key) const = 0;
-  // Returns the broker epoch that Open found on disk. Returns nullopt if this directory may have lost acknowledged
-  // data. A loss doesn't count here if DamagedRanges lists it.
+  // Returns the broker epoch that Open found on disk. The broker shows this epoch to the controller, as proof that its
+  // logs are complete. So the result is nullopt if the directory may have lost acknowledged records at unknown offsets.
+  // Damage at known offsets (see DamagedRanges) leaves the epoch valid, because a replica can repair such damage.
   [[nodiscard]] virtual std::optional<int64_t> LastBrokerEpoch() const = 0;
 
   // ---- Changes. Each is on disk once it completes with OK. ----
@@ -300,6 +303,7 @@ class Journal {
   // Stores a producer snapshot of the log up to `offset`. The snapshot must not exceed 1 MiB. Open(key) returns the
   // snapshot with the partition's state.
   virtual void SaveProducerSnapshot(PartitionKey key, Offset offset, std::string snapshot, Done done) = 0;
+  // Stores the epoch that LastBrokerEpoch returns after the next start.
   virtual void SetBrokerEpoch(int64_t broker_epoch, Done done) = 0;
   // Sets the cluster's level of quorate.version, which decides the formats that may be written. It isn't persisted.
   virtual void SetQuorateVersion(int16_t level) = 0;
@@ -361,12 +365,18 @@ class Journal {
   virtual void SeekTime(PartitionKey key, Offset from, int64_t timestamp, OffsetDone done) = 0;
 
   // ---- Back pressure ----
-  // Returns false if the caller should stop reading from producers and leaders. Appends still succeed meanwhile. The
-  // fuller the journal is, the longer the result stays false after an append.
+  // Returns false if the caller should stop reading new batches from producers and leaders. The result is advice:
+  // appends still succeed, unless the queue grows to several times JournalOptions::queue_bytes.
+  //
+  // The result is false in three cases:
+  // * The calls that wait to be written have reached queue_bytes.
+  // * The journal is more than three quarters full.
+  // * The journal is more than half full, and appends have exceeded a rate limit. The limit gives the settler time to
+  //   free space. It falls as the journal fills.
   [[nodiscard]] virtual bool HasQueueSpace() const = 0;
   // Like HasQueueSpace, but considers only the partition's own data directory.
   [[nodiscard]] virtual bool HasQueueSpaceFor(PartitionKey key) const = 0;
-  // Runs `ready` once there is space again (soon, if there is some now).
+  // Runs `ready` once HasQueueSpace is true again. If it is true already, `ready` runs soon.
   virtual void WhenQueueSpace(Task ready) = 0;
   // Call it before assigning offsets to new batches. Returns OK, kDiskFull, or the error that took the directory
   // offline.
@@ -375,7 +385,8 @@ class Journal {
   // progress. Waiting for disk space doesn't count.
   [[nodiscard]] virtual absl::Duration WriteAge() const = 0;
 
-  // Lets appends to this partition continue on a full disk, until the reserve is nearly used up. This isn't persisted.
+  // Lets this partition use the reserve. Its appends then continue when the disk is too full for other partitions,
+  // until the reserve is nearly used up. The permission isn't persisted.
   virtual void AllowReserve(PartitionKey key) = 0;
   // Like CheckAppend, but for one partition. Takes AllowReserve into account.
   [[nodiscard]] virtual absl::Status CheckAppendTo(PartitionKey key) const = 0;

@@ -183,7 +183,7 @@ absl::Status PlacementFile::Discard(const absl::Status& cause) {
   if (!std::exchange(has_warned_, true)) {
     log_sink_->Write(LogLevel::kWarning, "journal",
                      absl::StrCat("event=placement_not_stored error=\"", cause.message(),
-                                  "\" effect=\"the next start may need all of log.dirs\""));
+                                  "\" effect=\"the next start may fail if a directory in log.dirs is unavailable\""));
   }
   const absl::Status removed = UnlessMissing(files_->Remove(JoinPath(directory_, kPlacementName)));
   return removed.ok() ? UnlessMissing(files_->SyncDirectory(directory_)) : removed;

@@ -92,9 +92,9 @@ absl::StatusOr<std::unique_ptr<RoutingJournal>> RoutingJournal::Open(std::vector
       return opened.status();
     }
   }
-  // Move the directories that hold partitions to the front, so that new partitions join the existing ones. This matters
-  // while a downgrade to release 0.2 is possible. That release finds the records only if they are all in one directory,
-  // so all new partitions go to the first directory.
+  // Release 0.2 finds the partitions only if they are all in one directory. So while a downgrade to that release is
+  // possible, all new partitions go to the first directory. Move the directories that hold partitions to the front, so
+  // that the new partitions join the existing partitions.
   std::stable_partition(routing->journals_.begin(), routing->journals_.end(),
                         [](const auto& journal) { return !journal->Partitions().empty(); });
   if (absl::Status status = routing->FindRoutes(); !status.ok()) return status;
@@ -304,7 +304,7 @@ void RoutingJournal::Remove(PartitionKey key, Done done) {
 void RoutingJournal::SetAside(std::vector<PartitionKey> keys, Done done) {
   std::map<size_t, std::vector<PartitionKey>> by_directory;
   for (const PartitionKey& key : keys) {
-    // Skip stray partitions in an offline directory. They are set aside after the next start.
+    // Skip a partition whose directory is offline. The partition is set aside after the next start.
     const std::optional<size_t> route = RouteOf(key);
     if (route.has_value() && !journals_[*route]->is_offline()) by_directory[*route].push_back(key);
   }

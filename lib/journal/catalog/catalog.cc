@@ -118,9 +118,9 @@ void Catalog::ApplyChange(const FrameHeader& frame, const Change& change) {
       break;
   }
   if (log->generation != generation) log->generation = ++generations_;
-  // While this frame was waiting to be written, the partition may have switched to direct writes, which bypass the
-  // journal. In that case, the partition's directory still holds the files that this change makes obsolete. Clearing
-  // settled_before stops the direct writes, and makes the settler delete those files.
+  // A truncation, a reset or an import makes segment files obsolete, and the settler must delete those files. But the
+  // partition may have switched to direct writes, which bypass the journal, while this frame was waiting to be written.
+  // In that case, clear settled_before. This stops the direct writes, and makes the settler clean up the directory.
   const bool cuts = change.type == Change::Type::kTruncate || change.type == Change::Type::kReset ||
                     change.type == Change::Type::kImport;
   if (cuts && log->direct) log->settled_before = false;
@@ -209,8 +209,9 @@ void Catalog::QueueAll() {
 
 void Catalog::Queue(const PartitionKey& key, PartitionLog* log, uint64_t position) {
   if (std::exchange(log->queued, true)) return;
-  // If the partition has no data in the journal, queue it at the journal's current end. The journal frees nothing at
-  // or after a queued position, so it keeps any batches that the partition appends while queued.
+  // UINT64_MAX means that the partition has no data in the journal. Queue such a partition at the journal's current
+  // end. The partition may append batches while it is queued, and its queued position isn't updated then. The current
+  // end protects those batches, because the journal frees nothing at or after a queued position.
   if (position == UINT64_MAX) position = applied;
   const auto next = std::upper_bound(unsettled.begin(), unsettled.end(), position,
                                      [](uint64_t value, const Unsettled& other) { return value < other.position; });

@@ -60,7 +60,9 @@ class Catalog {
   // Applies a frame during recovery. Returns false if its body is malformed.
   bool Replay(const FrameHeader& frame, absl::string_view body);
 
-  // Call after a replay. Finds every partition that has data in the journal, and adds it to `unsettled`.
+  // `unsettled` is the settler's work queue. The next three methods add partitions to it.
+  //
+  // Call after a replay. Queues every partition that has data in the journal, or obsolete files in its directory.
   void QueueAll();
   void Queue(const PartitionKey& key, PartitionLog* log, uint64_t position);
   // Queues the partition at the oldest journal position that it needs, even if it is already queued at a later
@@ -70,9 +72,11 @@ class Catalog {
   [[nodiscard]] uint64_t OldestNeeded() const;
 
   std::map<PartitionKey, PartitionLog> partitions;
-  std::vector<Removal> removals;           // oldest first
-  std::deque<Unsettled> unsettled;         // oldest first
-  std::set<PartitionKey> direct_requests;  // partitions that want to bypass the journal; the settler takes them first
+  std::vector<Removal> removals;    // oldest first
+  std::deque<Unsettled> unsettled;  // oldest first
+  // Busy partitions that want to write straight to their segments, bypassing the journal. The settler must grant each
+  // request. It handles these partitions before those in `unsettled`.
+  std::set<PartitionKey> direct_requests;
   std::optional<int64_t> broker_epoch;
   uint64_t applied = 0;          // all frames below this journal position have been applied
   uint64_t appends = 0;          // the number of frames applied since startup that add batches to a partition

@@ -250,7 +250,7 @@ absl::StatusOr<CatalogHeader> ReadHeader(File* file, const std::string& path, Di
   header.complete_to = reader.Take<uint64_t>();
   header.broker_epoch = reader.Take<int64_t>();
   header.bytes = reader.Take<uint64_t>();
-  if (magic != kMagic || version == 0) return CorruptionError(path, 0, "this isn't a catalog");
+  if (magic != kMagic || version == 0) return CorruptionError(path, 0, "the file doesn't have a catalog's header");
   if (version > kVersion) {
     return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
                      absl::StrCat(path, " has version ", version, ", but this release reads only versions up to ",

@@ -6,7 +6,7 @@
 //
 // Recovery first reads the catalog file, and then replays the journal. The journal keeps growing while the catalog file
 // is written, so the partitions are copied at different positions. Each partition's entry therefore stores the position
-// at which it was copied.
+// at which it was copied. For that partition, the replay skips all journal entries below the stored position.
 //
 // Batches and producer snapshots normally move from the journal into their partition's directory. If that directory is
 // unusable, they must stay in the journal. Their positions are then called pinned.

@@ -29,7 +29,8 @@ struct Change {
     kReset = 6,            // offset
     kBrokerEpoch = 7,      // offset: the broker epoch; this type has no partition
     kReplace = 8,          // `segment` replaces all segments in [segment.base, offset). Also uses cleaned_to.
-                           // A repair also sets segment_base (first repaired offset) and segment_bytes (offset count).
+                           // A repair stores the repaired range in two other fields: segment_base holds the first
+                           // offset, and segment_bytes holds the number of offsets (not of bytes).
     kImport = 9,           // segments; start; offset: the log end; epoch: the epoch of all batches
     kDamage = 10,          // damage: the log's corrupt offset ranges. Only recovery applies this type.
   };
@@ -40,7 +41,7 @@ struct Change {
   uint64_t segment_bytes = 0;
   std::string topic = {};
   LogSegment segment = {};
-  Offset cleaned_to = {};
+  Offset cleaned_to = {};  // compaction has left no duplicate keys below this offset
   std::vector<LogSegment> segments = {};
   Offset start = {};
   std::string damage = {};  // the result of EncodeDamage (damaged_ranges.h)

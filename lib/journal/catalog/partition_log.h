@@ -30,7 +30,7 @@ struct Run {
   uint64_t position = 0;  // journal position of the first byte
   uint64_t bytes = 0;
   Offset first;
-  Offset last;                    // last offset; a truncation lowers it, but leaves `bytes` unchanged
+  Offset last;                    // a truncation lowers this offset, but `bytes` still includes the truncated batches
   int64_t newest_ms = INT64_MAX;  // upper bound on the batches' timestamps, or INT64_MAX if unknown; not persisted
   friend bool operator==(const Run& a, const Run& b) {
     return a.position == b.position && a.bytes == b.bytes && a.first == b.first && a.last == b.last;
@@ -76,21 +76,21 @@ struct PartitionLog {
   // This number changes whenever segments or runs are removed. Code that reads or copies batches checks the number
   // before and after its work. If the number has changed, the batches may be gone.
   uint64_t generation = 0;
-  // Set once the settler has checked the directory, and has removed any bytes that a crash left behind. Clearing the
-  // flag makes the settler check again.
+  // The first time that the settler handles a partition after startup, it checks the partition's directory. It removes
+  // any bytes that a crash left behind, and then sets this flag. Clearing the flag makes the settler check again.
   bool settled_before = false;
   bool roll = false;  // the next batch that settles starts a new segment
   // A segment file still holds truncated batches. The file isn't shortened yet, because a reader may still be using
   // those bytes.
   bool truncate_later = false;
-  // Set while a truncation is being written. No batch may settle meanwhile, because the truncation was computed from
-  // the batches' current positions.
+  // Set while a truncation is being written to the journal. The truncation names the file position at which the log is
+  // to end. No batch may settle meanwhile, because settling moves batches, and would make that position wrong.
   bool truncating = false;
   bool queued = false;    // the partition is in the settler's queue
   bool unusable = false;  // the settler's last attempt to use the directory failed (UnusableDirectories)
   uint64_t pass = 0;      // identifies the running compaction or repair; a truncation resets it to 0
-  // The DirectWriter lets appends bypass the journal. This flag is set while the DirectWriter waits for the settler to
-  // hand over the active segment.
+  // The DirectWriter writes a busy partition's appends straight to the active segment, bypassing the journal. This flag
+  // is set while the DirectWriter waits for the settler to hand over that segment.
   bool wants_direct = false;
   // Set while appends bypass the journal. The DirectWriter then copies `runs` and writes the active segment, in place
   // of the settler.
@@ -98,7 +98,7 @@ struct PartitionLog {
 
   // ---- Changes ----
   void Append(const BatchesSummary& batches, uint64_t position, Offset watermark);
-  void Extend(const Extent& extent, Offset watermark);
+  void Extend(const Extent& extent, Offset watermark);  // like Append, for batches that have bypassed the journal
   void RaiseWatermark(Offset watermark);
   void StartEpoch(Epoch epoch, Offset first);
   void AdvanceLogStart(Offset offset);

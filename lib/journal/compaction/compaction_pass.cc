@@ -185,9 +185,9 @@ void CompactionPass::EndPhase() {
     while (next_segment_ < job_.log.size() && EndOf(next_segment_) <= job_.cleaned_to) ++next_segment_;
     return;
   }
-  // Skip the copy phase if the keys phase covered no offsets. The covered range ends at `keys_end_`, and normally
-  // begins at `cleaned_to`. After damage or retention, the first segment may begin above `cleaned_to`. The range then
-  // begins with that segment.
+  // Skip the copy phase if the keys phase collected keys from an empty range of offsets. That range ends at
+  // `keys_end_`. It begins at `cleaned_to` or at the first segment's base offset, whichever is higher. The base offset
+  // can be higher after damage or retention.
   phase_ = keys_end_ > std::max(job_.cleaned_to, job_.log.front().base) ? Phase::kCopy : Phase::kDone;
 }
 
@@ -252,9 +252,11 @@ BatchFate CompactionPass::FateOf(const wire::Batch& batch, std::string* changed)
   const wire::BatchHeader& header = batch.header;
   if (Offset(header.base_offset) >= keys_end_) return BatchFate::kAsItIs;
   CleaningTimes times{job_.now_ms, absl::ToInt64Milliseconds(job_.limits.delete_retention)};
-  // A partial pass must not drop tombstones or markers, because the skipped segments may hold older records. So the
-  // pass uses 0 as the current time, which is before every delete horizon. A new horizon is the current time plus the
-  // retention. To keep that sum correct, the pass adds the real time to the retention.
+  // A partial pass must not drop tombstones or markers. The skipped segments may hold older records, which still need
+  // them. So the pass pretends that the current time is 0, which is before every delete horizon.
+  //
+  // The pass must still give new tombstones and markers the right horizon, which is computed as the current time plus
+  // the retention. The pass therefore adds the real time to the retention.
   if (job_.is_partial) times = {0, times.now_ms + std::min(times.delete_retention_ms, INT64_MAX - times.now_ms)};
   const int64_t since_ms = job_.now_ms - absl::ToInt64Milliseconds(job_.limits.producer_expiration);
   // The first segment of a partial pass must not become empty, because its base offset shows where the damaged range

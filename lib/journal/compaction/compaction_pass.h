@@ -38,8 +38,10 @@ namespace quorate::journal {
 // ---- Batch cleaner --------------------------------------------------------------------------------------------------
 //
 // Compacts one batch (K-L41 to K-L45). Offsets never change: a batch keeps its base offset and its last offset, however
-// many records it loses (K-L43). A batch is copied unchanged unless it loses a record, needs a delete horizon, or is
-// compressed in a form that Kafka's Java client can't read.
+// many records it loses (K-L43). A batch is copied unchanged, except in three cases:
+// * It loses a record.
+// * It needs a delete horizon, which is the time after which a pass may drop a tombstone or a transaction marker.
+// * It is compressed in a form that Kafka's Java client can't read.
 //
 // The functions keep no state, so any thread may call them.
 
@@ -193,8 +195,10 @@ class CompactionPass {
 
   size_t group_begin_ = 0;
   std::unique_ptr<LogWriter> writer_;
-  bool is_out_of_space_ = false;  // the group's new segment has run out of space; the pass fails if differs_ is set too
-  bool differs_ = false;          // something in the group was changed or dropped
+  // The disk has no space for the rest of the group's new segment. The pass fails only if differs_ is set too, because
+  // an unchanged group needs no new segment.
+  bool is_out_of_space_ = false;
+  bool differs_ = false;  // the pass merges the group's segments, or has changed or dropped one of their batches
   absl::flat_hash_set<int64_t> open_data_;  // producers with retained records in their current transaction
   Change change_;
 };

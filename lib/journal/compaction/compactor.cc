@@ -120,7 +120,7 @@ std::optional<Compactor::Candidate> Compactor::Examine(const PartitionKey& key, 
 }
 
 void Compactor::CloseLastSegment(const PartitionKey& key) {
-  if (hooks_.is_settling(key)) return;  // batches now being copied from the journal would reopen the segment
+  if (hooks_.is_settling(key)) return;  // the settler is copying batches into the segment, and would reopen it
   const uint64_t catalogs = hooks_.catalogs_written();
   catalog_->With([&](Catalog& catalog) {
     PartitionLog* log = catalog.Find(key);

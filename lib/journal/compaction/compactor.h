@@ -5,11 +5,13 @@
 // settler. The settler copies batches from the journal (the shared write-ahead log) to the segments.
 //
 // A catalog file is a checkpoint that lists every partition's segments. The two newest catalog files are kept on disk.
-// Recovery may start from either file, and replays the journal from there. A pass therefore compacts only segments that
-// both files list. Otherwise the replay could bring back records that the pass has removed.
+// Recovery may start from either file, and replays the journal from there. If that file doesn't list a segment yet, the
+// replay takes the segment's original batches from the journal. It could then bring back records that a pass has
+// removed. A pass therefore compacts only segments that both files list.
 //
-// When the disk is full, a pass also compacts the active segment, and ignores min.cleanable.dirty.ratio. The active
-// segment would otherwise never be compacted: a full disk refuses appends, so the segment never rolls.
+// When the disk is full, the compactor ignores min.cleanable.dirty.ratio. It also closes the active segment, and
+// compacts it. The segment would otherwise never be compacted: appends are refused on a full disk, so the segment never
+// rolls.
 //
 // A pass discards its unfinished output if the pass fails, or if the partition is truncated during the pass.
 //
@@ -37,7 +39,7 @@ class Compactor {
  public:
   struct Hooks {
     std::function<uint64_t()> catalogs_written;                        // catalog files written since startup
-    std::function<void()> want_catalogs;                               // requests two new catalogs soon
+    std::function<void()> want_catalogs;                               // asks to replace both catalog files soon
     std::function<SegmentLimits(const PartitionKey&)> segment_limits;  // as set by SetSegmentLimits
     std::function<bool(uint64_t bytes)> has_free_space;                // whether the disk has `bytes` to spare
     std::function<CompactionSpace()> space;                            // the space for a pass that begins now

@@ -227,10 +227,11 @@ absl::Status Copier::FindStart() {
   return absl::OkStatus();
 }
 
-// Returns true if zeros at the end of `source` are harmless. A crash can leave preallocated zeros in the active
-// segment. The zeros are harmless if no records are missing. That is the case if the batches end at the next segment's
-// base offset. The last segment has no next segment, so its batches must reach the high watermark in Kafka's checkpoint
-// file instead.
+// Returns true if zeros at the end of `source` are harmless. Kafka can preallocate a segment, and a crash then leaves
+// zeros after the last batch. But zeros may also have replaced records, so this function checks that no record is
+// missing:
+// * If another segment follows, the batches of `source` must end at that segment's base offset.
+// * If `source` is the last segment, its batches must reach the high watermark in Kafka's checkpoint file.
 bool Copier::MayEndInZeros(const LogSegment& source) const {
   if (&source != &sources_.back()) return (&source + 1)->base == end_;
   const absl::StatusOr<Offset> committed = ReadCheckpoint(kWatermarksName);
@@ -331,7 +332,7 @@ absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, Sha
     partition->pass = kImportPass;
     return partition->topic;
   });
-  if (!topic.has_value()) return InvalidError("the partition has records, or doesn't exist");
+  if (!topic.has_value()) return InvalidError("can't import the log: the partition has records, or doesn't exist");
   const PartitionDirectories directories(files, path);
   if (absl::Status status = directories.Replace(key, *topic, log.directory); !status.ok()) return status;
   Change change;

@@ -50,7 +50,9 @@ struct CopiedLog {
   uint64_t batches = 0;
   uint64_t bytes = 0;
   bool is_start_known = false;  // false if Kafka's checkpoint wasn't found; `start` is then the first segment's base
-  uint64_t offsets_between_segments = 0;  // size of the offset gaps left by compaction or a lost segment
+  // The number of offsets that are missing between one segment's last batch and the next segment's base offset. Either
+  // compaction has removed those records, or a segment is lost.
+  uint64_t offsets_between_segments = 0;
 };
 
 // Fails with kInvalidArgument if the source isn't a partition's directory, or wasn't shut down cleanly. A kCorruption

@@ -35,7 +35,7 @@ class BadBlocks {
 
  private:
   // The byte range and the time of a file's first failed read. A failing block counts as lost only when kLostAfter has
-  // passed since that time. All blocks of the file share this one waiting period.
+  // passed since that time. The wait applies once per file: further failing blocks of the file don't wait again.
   struct Suspect {
     uint64_t position = 0;
     uint64_t length = 0;

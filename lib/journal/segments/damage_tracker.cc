@@ -32,7 +32,7 @@ void DamageTracker::Clear(const PartitionKey& key, uint64_t generation, OffsetRa
   const std::optional<std::string> name = catalog_->With([&](Catalog& catalog) -> std::optional<std::string> {
     PartitionLog* log = catalog.Find(key);
     if (log == nullptr || log->generation != generation) return std::nullopt;
-    // Leave the range marked while a compaction is running. ClearDamage would cancel the compaction, and its new
+    // Leave the range marked while a compaction or repair is running. ClearDamage would cancel that work, and its new
     // segments could then be deleted as leftover files. The scrubber (the background check of segments) clears the mark
     // on its next pass.
     if (log->pass != 0 || !log->ClearDamage(range)) return std::nullopt;

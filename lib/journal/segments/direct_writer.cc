@@ -14,8 +14,8 @@
 namespace quorate::journal {
 namespace {
 
-// Thresholds for the bytes that a partition appends per kWindow, as multiples of JournalOptions::direct_bytes. A
-// partition is busy at or above kBusyLoad, and quiet below kQuietLoad.
+// A partition's load is the number of bytes that it appends per kWindow, divided by JournalOptions::direct_bytes. The
+// partition can count as busy once its load reaches kBusyLoad. It counts as quiet while its load is below kQuietLoad.
 constexpr uint64_t kBusyLoad = 16;
 constexpr uint64_t kQuietLoad = 4;
 constexpr absl::Duration kQuietTimeMax = absl::Seconds(5);
@@ -23,8 +23,10 @@ constexpr absl::Duration kStreamBackoff = absl::Seconds(10);
 
 // A busy partition's batches are written directly to its segments, bypassing the journal (the shared write-ahead log).
 // The state of one such partition is called a stream. A new stream must first catch up, by copying the partition's
-// older batches from the journal. The copying per group commit is limited to about kCatchUpBytes + kCatchUpSpeed *
-// (bytes of new batches).
+// older batches from the journal. The stream copies them in runs; a run holds the batches of one earlier append.
+//
+// In each group commit, a stream copies about kCatchUpBytes, plus kCatchUpSpeed times the size of its new batches. A
+// small run counts as kRunCostMin bytes.
 constexpr uint64_t kCatchUpBytes = 1u << 20;
 constexpr uint64_t kCatchUpSpeed = 4;
 constexpr uint64_t kRunCostMin = 4096;
@@ -213,9 +215,11 @@ absl::Status DirectWriter::WriteStream(Stream* stream, absl::FunctionRef<absl::S
   if (absl::Status status = ChooseIo(stream); !status.ok()) return FallBack(stream, std::move(status));
   if (absl::Status status = WriteBatches(stream); !status.ok()) return FallBack(stream, std::move(status));
   const bool has_extents = stream->appends.front()->extent.has_value();
-  // An extent is the journal frame that describes directly written batches. After a crash, recovery checks only those
-  // batches. It can't check the batches that were copied from the journal, or a new segment's directory entry. So if
-  // the stream has just caught up or has started a segment, sync now, before the extent is written.
+  // An extent is the journal entry that describes directly written batches. After a crash, recovery checks that those
+  // batches are on disk. But an extent may depend on two things that recovery can't check:
+  // * the older batches that the stream copied from the journal while it caught up;
+  // * the directory entry of a new segment.
+  // Both must be durable before the extent is written, so sync them now.
   const bool syncs_now = (is_behind && has_extents) || writer.segments().size() > stream->named_segments;
   if (syncs_now) {
     // Create the indexes now, even if empty: a reader that finds no index doesn't check for it again.
@@ -317,8 +321,9 @@ absl::Status DirectWriter::AddBatches(Stream* stream, Append* append) {
   return absl::OkStatus();
 }
 
-// Starts the writeback of the new bytes. Unless a sync follows at once, the range is rounded down to a multiple of
-// kWriteOutBytes. That skips the partly filled last page, which the next append would dirty again.
+// Asks the kernel to start writing the new bytes to the disk. If a sync follows at once, the request covers all new
+// bytes. Otherwise it ends at a multiple of kWriteOutBytes. The request then skips the partly filled last page, which
+// the next append would dirty again.
 absl::Status DirectWriter::StartWriteOut(Stream* stream) const {
   const bool is_all = options_.flush == FlushMode::kJournal && stream->state == State::kDirect;
   const uint64_t bytes = stream->writer->segments().back().bytes;

@@ -15,8 +15,8 @@
 //    directory, and then grants the segment to the stream (PartitionLog::direct). The settler gets the segment back
 //    only after the catalog has applied all of the stream's extents.
 // 2. Batches reach a segment in offset order, so a new stream must first catch up. In each group commit, the stream
-//    copies a few runs to the segment. Meanwhile, new batches still go to the journal. The stream's first extent covers
-//    all runs, so the journal can then free their space.
+//    copies a few runs to the segment. Meanwhile, new batches still go to the journal. When no run is left, the stream
+//    produces its first extent. That extent also covers the copied runs, so the journal can then free their space.
 // 3. Written bytes belong to the log only once a durable extent covers them. The settler later removes uncovered bytes.
 // 4. A stream syncs its batches, and a new segment's directory entry, before the journal writes the extent.
 //    FlushMode::kNone is an exception: the stream syncs the batches just before the journal's next sync. Recovery
@@ -105,7 +105,7 @@ class DirectWriter {
   struct Stream {
     PartitionKey key;
     State state = State::kRequested;
-    Instant busy_at;
+    Instant busy_at;                      // when the partition last had enough load to keep its stream
     std::optional<Instant> cached_until;  // if set, the stream writes through the page cache
     std::string directory;
     std::unique_ptr<LogWriter> writer;  // set while the stream catches up or writes directly
@@ -122,8 +122,8 @@ class DirectWriter {
   // A partition's appends in the current window.
   struct Load {
     uint64_t bytes = 0;
-    uint64_t groups = 0;
-    uint64_t last_group = 0;
+    uint64_t groups = 0;      // the number of group commits in which the partition has appended
+    uint64_t last_group = 0;  // the value of groups_ at the partition's last append
   };
 
   void Count(absl::Span<const Append> appends);
@@ -135,9 +135,9 @@ class DirectWriter {
   absl::Status WriteStream(Stream* stream, absl::FunctionRef<absl::Status()> flush);
   absl::Status ChooseIo(Stream* stream);
   absl::Status StartDirectIo(LogWriter* writer);
-  // An error from WriteBatches, CopyRuns or AddBatches affects only the new batches. FallBack can therefore send the
-  // new batches to the journal (rule 6). These three methods never sync the batches of earlier extents, because a
-  // failed sync could discard those batches.
+  // If WriteBatches, CopyRuns or AddBatches fails, FallBack can send the new batches to the journal instead (rule 6).
+  // That is safe only if the failure hasn't harmed the batches of earlier extents. A failed sync could discard those
+  // batches, so these three methods never sync them.
   absl::Status WriteBatches(Stream* stream);
   absl::StatusOr<bool> CopyRuns(Stream* stream);  // returns whether all runs are copied
   static absl::Status AddBatches(Stream* stream, Append* append);

@@ -77,7 +77,7 @@ void SliceFiles::Release(std::shared_ptr<File> file) {
 
 namespace {
 
-constexpr int kAttempts = 16;              // a read is retried if its batches move from the journal to a segment
+constexpr int kAttempts = 16;              // limits the retries of a read whose batches move to another file
 constexpr size_t kResumePointsMax = 1024;  // limit on the size of one segment's `resume_at` map
 constexpr uint64_t kLocateBytes = 8u << 10;
 constexpr size_t kPartBytesMax = 4u << 20;  // the most that is read into memory at once, unless one batch is larger
@@ -113,8 +113,8 @@ absl::StatusOr<LogReader::Source> LogReader::FindSource(const PartitionKey& key,
     const PartitionLog* log = catalog.Find(key);
     if (log == nullptr) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
     if (from < log->start || from > log->end) {
-      return InvalidError(absl::StrCat("offset ", from.value(), " isn't between the start ", log->start.value(),
-                                       " and the end ", log->end.value()));
+      return InvalidError(absl::StrCat("offset ", from.value(), " isn't between the log start offset ",
+                                       log->start.value(), " and the log end offset ", log->end.value()));
     }
     Source source;
     source.generation = log->generation;
@@ -196,7 +196,8 @@ absl::StatusOr<std::vector<BufferSlice>> LogReader::Read(size_t lane, const Part
                                                                  : source->runs.back().last + 1;
     from = std::min(behind, source->readable_end);
   }
-  return MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the batches kept moving during the read; try again");
+  return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                   "the batches were repeatedly moved to other files during the read; try again");
 }
 
 Offset LogReader::AfterSegment(const PartitionKey& key, const LogSegment& segment, Offset from) const {
@@ -251,7 +252,8 @@ absl::StatusOr<std::string> LogReader::ReadToSettle(const Run& run, std::string*
     if (segment.has_value()) segment->file->ReadAt(position, run.bytes, raw).IgnoreError();
   }
   if (!bytes.ok()) return bytes.status();
-  if (!bytes->has_value()) return CorruptionError(directory_, run.position, "a part of the journal is gone");
+  if (!bytes->has_value())
+    return CorruptionError(directory_, run.position, "the journal file with this position is gone");
   frame.resize(FrameHeader::kBytes + CountedBytes(run, **bytes));
   frame.erase(0, FrameHeader::kBytes);
   return frame;
@@ -279,8 +281,8 @@ LogReader::MaybeSlices LogReader::ReadRuns(const PartitionKey& key, const Source
     const absl::string_view all = **bytes;
     size_t taken = 0;
     for (absl::string_view rest = all.substr(0, CountedBytes(run, all)); const auto batch = wire::TakeBatch(&rest);) {
-      // This batch's own offset count may be corrupt. Use the next batch's base offset as the end instead, because the
-      // frame's checksum has verified that field.
+      // This batch's CRC isn't checked yet, so its last offset may be corrupt. Take the end of its offsets from the
+      // next batch's base offset instead. ReadRun has verified all base offsets, with the journal entry's checksum.
       const OffsetRange offsets{Offset(batch->header.base_offset),
                                 rest.empty() ? run.last + 1 : Offset(wire::ReadBatchHeader(rest.data()).base_offset)};
       if (offsets.end <= from) continue;
@@ -502,7 +504,7 @@ absl::StatusOr<Change> LogReader::FindTruncation(const PartitionKey& key, Offset
     return truncation;
   }
   return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
-                   "the batches kept moving during the truncation; try again");
+                   "the batches were repeatedly moved to other files during the truncation; try again");
 }
 
 absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, const std::string& topic,

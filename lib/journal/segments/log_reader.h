@@ -1,7 +1,8 @@
 // File: journal/segments/log_reader.h
 //
-// Reads durable batches, from the journal or from a partition's segments. Every batch is verified each time it is read.
-// A damaged batch is never served, and is marked in the catalog (the manifest of all partitions).
+// Reads durable batches. A batch is first stored in the journal, the write-ahead log that all partitions share, and
+// later moves to its partition's segments. LogReader reads from both places. Every batch is verified each time it is
+// read. A damaged batch is never served, and is marked in the catalog (the manifest of all partitions).
 //
 // Reads are divided among queues called lanes, each with its own thread. The near lane serves reads near the end of a
 // log. Those reads are urgent, because they come from followers and caught-up consumers, or are needed to open a
@@ -48,7 +49,7 @@ inline constexpr size_t kFarLanes = 3;  // the far lanes are numbered from 1
 struct OpenSegmentFiles {
   std::string path;
   std::shared_ptr<File> file;
-  uint64_t generation = 0;               // PartitionLog::generation when the files were opened
+  uint64_t generation = 0;               // PartitionLog::generation at opening; a change makes the files outdated
   std::unique_ptr<File> index;           // null if there was none
   std::map<Offset, uint64_t> resume_at;  // maps the offset at which a read ended to its file position
   OffsetRange served = {};               // the latest contiguous range of offsets that was read

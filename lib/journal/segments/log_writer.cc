@@ -204,9 +204,9 @@ absl::Status LogWriter::WriteParts(uint64_t position) {
   if (uses_direct_io()) return direct_io_->Append(parts_);
   if (absl::Status status = file_->WriteAt(position, parts_); !status.ok()) return status;
   if (!options_.starts_write_out) return absl::OkStatus();
-  // Keep at most two chunks of data in writeback, because more would slow down the journal's syncs. StartWriteOut waits
-  // for any writeback that is already running in the given range. So the first call below waits for the previous chunk.
-  // The second call starts the writeback of the new chunk.
+  // Too much writeback would slow down the journal's syncs. So allow writeback for at most two writes: the previous
+  // write and this write. StartWriteOut waits for any writeback that is already running in the given range. The first
+  // call below therefore waits for the previous write. The second call starts the writeback of this write.
   if (position > written_out_) {
     if (absl::Status status = file_->StartWriteOut(written_out_, position - written_out_); !status.ok()) return status;
   }

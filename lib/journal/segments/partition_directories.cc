@@ -88,9 +88,11 @@ absl::Status PartitionDirectories::Make(const PartitionKey& key, absl::string_vi
   return WriteMetadata(directory, key.topic).status();
 }
 
-// Moves aside a directory that this journal didn't create. The directory may hold the last copy of some partition, so
-// only the operator may delete it. SweepStrays deletes "-stray" directories only if their name has the topic id in
-// hexadecimal. The new name also ends in "-stray", but has the id in base64, so SweepStrays leaves the directory alone.
+// Renames a directory that lies at a partition's path but doesn't belong to that partition. The directory may hold the
+// last copy of another partition, so only the operator may delete it.
+//
+// The new name ends in "-stray", like the names of the directories that SweepStrays deletes. But SweepStrays recognizes
+// only names that have the topic id in hexadecimal. This name has the id in base64, so the directory stays.
 absl::Status PartitionDirectories::SetAside(const std::string& directory, const Uuid& owner) const {
   constexpr size_t kNameBytesMax = 255;
   for (int copy = 0;; ++copy) {

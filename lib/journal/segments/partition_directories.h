@@ -43,7 +43,8 @@ class PartitionDirectories {
   // Renames a compaction's output over the old segments. Returns false if there was no output to rename.
   absl::StatusOr<bool> RenameCleaned(const PartitionKey& key, const PartitionLog& log) const;
   absl::Status Remove(const Removal& removal) const;
-  // Renames the partition's directory, if it exists, to TOPIC-PARTITION.ID-stray. The rename is durable.
+  // A stray is a partition that is still on disk, but isn't assigned to this broker any more. This method renames the
+  // partition's directory, if it exists, to TOPIC-PARTITION.ID-stray. The rename is durable.
   absl::Status MakeStray(const PartitionKey& key, absl::string_view topic) const;
   absl::StatusOr<std::vector<UnlistedPartition>> FindUnlisted(const Catalog& catalog) const;
   // Deletes each stray directory for which `is_due` returns true.

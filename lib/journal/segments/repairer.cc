@@ -248,7 +248,7 @@ absl::Status Repairer::Begin(const Call& call) {
     is_in_journal = log->segments.empty() || from >= log->SegmentEnd(log->segments.size() - 1);
     if (is_in_journal) return RepairLater("the damaged batches aren't in a segment yet");
     if (log->pass != 0 || log->direct || parts_.settler->IsSettling(call.key)) {
-      return RepairLater("the segments are being written");
+      return RepairLater("the partition's segments are being written or compacted");
     }
     bounds = log->BoundsAt(from);
     topic = log->topic;
@@ -261,7 +261,8 @@ absl::Status Repairer::Begin(const Call& call) {
   if (!status.ok()) return status;
 
   // Delay the swap until the two newest catalog files both list the old segment. Recovery may start from either file.
-  // If the chosen file lacked the old segment, recovery would replay that segment's batches from the journal.
+  // If the chosen file lacked the old segment, recovery would take that segment's batches from the journal. The
+  // replayed swap would then find no segment to replace.
   const uint64_t catalogs = parts_.settler->catalogs_written();
   catalogs_needed_ = (is_last ? catalogs : std::min(catalogs, bounds.segment.complete_at)) + 2;
 
@@ -287,20 +288,20 @@ absl::Status Repairer::Begin(const Call& call) {
   if (status.ok()) status = directories.Make(call.key, topic, /*has_files=*/true);
   if (status.ok()) status = rewrite_->Open(parts_.damage->bad_blocks());
   if (status.ok()) return status;
-  // Leave phase kBefore before calling Finish(). In that phase, Finish() would report the failure to the caller. Step()
-  // already does so, and the caller must get only one report.
+  // Step() passes the returned error to the call's callback, which must run only once. In the phase kBefore, Finish()
+  // would run the callback too. So switch to another phase first.
   phase_ = Phase::kPatch;
   Finish(status);
   return status;
 }
 
 absl::StatusOr<absl::Duration> Repairer::Advance() {
-  if (!IsCurrent()) return RepairLater("the partition has changed meanwhile");
+  if (!IsCurrent()) return RepairLater("the partition's segments changed during the repair");
   if (phase_ == Phase::kPatch) return TakeNextCall();
   if (phase_ == Phase::kCommit) {
     if (parts_.settler->catalogs_written() < catalogs_needed_) {
       if (parts_.settler->stalled() || options_.clock->Now() >= continue_by_)
-        return RepairLater("no catalog can be written");
+        return RepairLater("the repair needs new catalog files, but they can't be written at the moment");
       parts_.settler->WantCatalogs();
       return kCatalogsCheck;
     }
@@ -352,7 +353,8 @@ absl::Status Repairer::Commit() {
     return log == nullptr ? 0 : log->generation;
   });
   for (const OffsetRange& range : rewrite_->left_damaged()) {
-    if (IsCurrent()) parts_.damage->Mark(key_, generation, range, "found during the repair of its segment");
+    if (IsCurrent())
+      parts_.damage->Mark(key_, generation, range, "the repair of the segment found further damaged batches");
   }
   phase_ = Phase::kCommitting;
   parts_.write(key_, *std::move(change), [this](const absl::Status& status) {

@@ -63,6 +63,8 @@ class Repairer {
     Journal::OffsetDone done;
   };
   class Rewrite;
+  // In order: copy the batches before the damage, add the other replica's batches, copy the batches after the damage,
+  // wait until the swap is allowed, and wait until the swap is durable.
   enum class Phase { kBefore, kPatch, kAfter, kCommit, kCommitting };
 
   void Schedule(absl::Duration delay);
@@ -88,9 +90,10 @@ class Repairer {
   uint64_t number_ = 0;  // the value of PartitionLog::pass that identifies this repair
   // The repairer delays the swap until Settler::catalogs_written() reaches this value. By then, the two newest catalog
   // files both list the old segment. Recovery may start from either file. If that file didn't list the old segment,
-  // recovery would replay the old segment's batches from the journal. That must not happen after the swap.
+  // recovery would take that segment's batches from the journal. The replayed swap would then find no segment to
+  // replace.
   uint64_t catalogs_needed_ = 0;
-  Instant continue_by_;
+  Instant continue_by_;            // when the repairer stops waiting for the next call, or for the catalog files
   Journal::OffsetDone last_done_;  // callback of the call that completed the range
 };
 

@@ -240,8 +240,9 @@ void Scrubber::ScanSegment(uint64_t cost_max) {
   }
   // Clear the damage marks in the range `intact`, because the scan has found no damage in that range.
   //
-  // Keep the marks if the range ends at or below the segment's base offset. In that case the log begins with a gap, and
-  // the first batch after the gap is corrupt. The offsets in the gap then count as damaged too.
+  // There is one exception. The log may begin with a gap below its first segment, and that segment's first batch may be
+  // corrupt. `intact` then ends at or below the segment's base offset, and holds no batch. Keep the marks in this case,
+  // because a reader that starts in the gap would run into the corrupt batch.
   intact.begin = std::max(intact.begin, scanner.bounds().log_start);
   if (intact.end > scanner.bounds().segment.base) parts_.damage->Clear(*key_, segment.generation, intact);
   if (!is_over && verified_to_ < segment_end) return;

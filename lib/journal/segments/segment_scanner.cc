@@ -121,8 +121,8 @@ absl::StatusOr<SegmentScanner::Item> SegmentScanner::Verify(uint64_t position, O
   if (!bytes.ok()) return bytes.status();
   if (bytes->size() < size) return item;
   // The CRC doesn't cover the base offset, so check that offset here. The batch must begin after the previous batch,
-  // and end within the segment. If an offset gap precedes the batch, its base offset may be too high. In that case, the
-  // batch must also end before the next batch begins.
+  // and end within the segment. An offset gap before the batch may come from compaction, or from a corrupt base offset
+  // that is too high. So after a gap, also check that the batch ends before the next batch begins.
   Offset limit = bounds_.end;
   if (header.base_offset != begin.value() && bytes->size() == size + wire::kBatchHeaderBytes) {
     limit = std::min(limit, Offset(wire::ReadBatchHeader(bytes->data() + size).base_offset));

@@ -179,7 +179,7 @@ constexpr int kCatalogsKept = 2;
 // The settler rests between rounds only if at least this many partitions are queued.
 constexpr size_t kRestingQueueMin = 256;
 constexpr int kRestPerWork = 39;  // a rest lasts at most this many times as long as the work before it
-// The settler rests for at most this long in total while it visits every partition once.
+// In the time that the settler needs to visit every partition once, its rests add up to at most this long.
 constexpr absl::Duration kRestPerCycleMax = absl::Minutes(15);
 // The settler pauses after a slow sweep, because deleting large files can delay the journal's syncs. Such deletions
 // come in bursts, because the segments of evenly loaded partitions expire together. The pause has an upper limit, so
@@ -534,9 +534,9 @@ bool Settler::CatalogIsDue(bool is_wanted) {
   const WrittenCatalog& last = catalogs_.back();
   const uint64_t grown = applied - last.replay_from;
   const bool many = grown >= std::max(options_.segment_bytes, kCatalogsPerGrowth * last.bytes);
-  // On a broker, write a catalog file whenever the journal starts a new segment. Recovery must notice the loss of the
-  // newest journal segment, and can do so only if a catalog file points into that segment. Skip this extra file if the
-  // catalog is huge.
+  // Recovery must notice if the newest journal segment is lost. It can do so only if a catalog file's replay position
+  // lies in that segment. So write an extra catalog file whenever the journal starts a new segment. Skip the extra file
+  // if the catalog is huge, or if no broker has stored its epoch in this journal.
   const std::optional<JournalSegment> newest = segments_->Find(applied - 1);
   const bool lags = newest.has_value() && last.replay_from <= newest->position + kBlockBytes &&
                     kCatalogsPerGrowth * last.bytes <= options_.segment_bytes && grown > 0 &&
@@ -564,8 +564,8 @@ absl::Status Settler::WriteNewCatalog() {
     if (absl::Status status = UnlessMissing(options_.files->Remove(path)); !status.ok()) return status;
     catalogs_.erase(catalogs_.begin());
   }
-  // Make the removal of the old catalog file durable first. Only then may the journal reuse the segments that the file
-  // refers to.
+  // Make the removal of the old catalog file durable before the journal reuses the segments that the file refers to.
+  // Otherwise a crash could bring back a catalog file whose segments are overwritten.
   if (removes) {
     if (absl::Status status = options_.files->SyncDirectory(options_.path); !status.ok()) return status;
   }
@@ -586,7 +586,8 @@ absl::Status Settler::WriteNewCatalog() {
 void Settler::SettleAll(absl::Duration limit, Journal::Done done, bool is_last) {
   executor_->Post([this, limit, is_last, done = std::move(done)]() mutable {
     if (all_done_ != nullptr || offline_ || stopping_) {
-      std::move(done)(MakeError(Reason::kOverloaded, Outcome::kNotApplied, "the journal is settling or closed"));
+      std::move(done)(MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                                "the journal is closed, or is already copying all its batches to the segments"));
       return;
     }
     all_done_ = std::move(done);

@@ -112,8 +112,9 @@ class Settler {
     waits_for_limits_ = false;
     Wake();
   }
-  // Signals that a caller appends, or waits to append. The settler normally copies no batches until OnSegmentLimitsSet
-  // is called. After this signal, a full journal makes the settler start without the segment limits.
+  // Signals that a caller appends, or waits to append. The signal matters only at startup, while the settler waits for
+  // OnSegmentLimitsSet and copies no batches. If the journal is full during that wait, the append would be stuck. The
+  // settler then stops waiting, and frees space without knowing all segment limits.
   void OnAppendWanted() {
     if (waits_for_limits_) is_append_wanted_ = true;
   }
@@ -150,8 +151,8 @@ class Settler {
   void Step();
   absl::Status Work();
   void OnError(absl::Status error);
-  // Returns an error if more than half of the journal is pinned. A journal segment is pinned if a partition can't
-  // settle and has batches in that segment. The settler can't free a pinned segment.
+  // A journal segment is pinned if it holds batches of a partition that can't settle. The settler can't free a pinned
+  // segment. This method returns an error if more than half of the journal is pinned.
   [[nodiscard]] absl::Status CheckPinned() const;
   void SetStalled(const absl::Status& cause);  // an OK status ends the stall
   [[nodiscard]] bool NeedsSpace() const;       // whether a full disk or a full journal is blocking appends
@@ -163,6 +164,7 @@ class Settler {
   // Whether expired segments take so much disk space that their files must be deleted without the usual wait.
   [[nodiscard]] bool HasMuchExpired(const Catalog& catalog) const;
   [[nodiscard]] bool IsDue(const Catalog& catalog, uint64_t position) const;
+  // Returns the delay before the next step. The delay keeps the settler only a little faster than the appends.
   [[nodiscard]] absl::Duration PacingDelay(Instant begun) const;
   [[nodiscard]] absl::Duration SweepPause() const;  // the pause after this step's deletions
   // Returns true if the settler may rest between rounds: many partitions are queued, but none of them is urgent.
@@ -189,7 +191,7 @@ class Settler {
   SegmentLimitsTable limits_;
   UnusableDirectories unusable_;
   std::atomic<bool> awake_{false};           // a step is running or scheduled
-  std::atomic<bool> waits_for_tick_{false};  // no batch was due at the last step
+  std::atomic<bool> waits_for_tick_{false};  // the last step left no round unfinished; a timer starts the next step
   std::atomic<double> bytes_per_second_{0};
   std::atomic<bool> stopping_{false};
   std::atomic<bool> save_catalogs_{false};
@@ -204,7 +206,7 @@ class Settler {
   std::deque<Tick> ticks_;
   SettlerRound round_;
   uint64_t step_bytes_ = 0;
-  size_t rests_after_ = 0;             // the last round's number of visits, or 0 if no rest is needed
+  size_t rests_after_ = 0;             // if a rest is due, the number of visits in the round before it; otherwise 0
   std::optional<Instant> busy_since_;  // start of the busy period that MeasureRate measures next
   double measured_bytes_ = 0;
   double measured_seconds_ = 0;

@@ -23,7 +23,8 @@
 namespace quorate::journal {
 namespace {
 
-// A visit may end early to give other partitions a turn, once it has copied segment_bytes / kVisitsPerSegmentMax bytes.
+// A visit may end early to give other partitions a turn. But it must first copy the size of a journal segment
+// (JournalOptions::segment_bytes) divided by this number.
 constexpr uint64_t kVisitsPerSegmentMax = 16;
 // A visit copies no batches if the partition uses direct writes. The visit still counts as this many bytes of work.
 // Otherwise a long series of these visits would never reach kStepBytes, and the settler would not pause.
@@ -151,7 +152,8 @@ absl::Status SettlerRound::BeginVisit(const PartitionKey& key) {
 DirectIoQueue* SettlerRound::ChooseDirectIo(uint64_t bytes) {
   if (!may_use_direct_io_ || bytes < options_.segment_bytes / kLargeWritesPerSegment) return nullptr;
   if (reader_->WasSegmentReadWithin(kPageCacheTime)) return nullptr;
-  // Replace a failed queue, because it never recovers. This is safe: the settler has dropped the queue's last visit.
+  // Replace a failed queue, because it never recovers. No writer still uses the old queue: its error made the settler
+  // drop the visit that was writing.
   if (direct_io_ == nullptr || direct_io_->has_failed()) {
     absl::StatusOr<std::unique_ptr<DirectIo>> io = options_.files->NewDirectIo();
     may_use_direct_io_ = io.ok();

@@ -1,8 +1,9 @@
 // File: journal/segments/settler_round.h
 //
-// One round of the settler, which copies batches from the journal to the partitions' segments. A round writes to one
-// partition after another, and the work on one partition is called a *visit*. The round then syncs all these partitions
-// at once. Only after that does it update the catalog (the manifest of all segments).
+// The journal is the write-ahead log that all partitions of a data directory share. The *settler* copies batches from
+// the journal to the partitions' segments. It works in *rounds*, and this class performs one round. A round writes to
+// one partition after another, and the work on one partition is called a *visit*. The round then syncs all these
+// partitions at once. Only after that does it update the catalog (the manifest of all segments).
 //
 // Written bytes become part of a log only when the whole round is synced. The catalog records the valid size of each
 // segment. A crash or a truncation during a round leaves extra bytes beyond that size, and they are removed before the
@@ -85,7 +86,8 @@ class SettlerRound {
   void Drop();
   // If the last error came from one partition's directory, drops only that partition's visit and returns its key.
   std::optional<PartitionKey> DropFailedVisit(const absl::Status& error);
-  void LeavePartition() { current_.reset(); }  // makes DropFailedVisit ignore the next error
+  // Call it before work that concerns no single partition. DropFailedVisit then blames no visit for that work's errors.
+  void LeavePartition() { current_.reset(); }
   // Queues a partition again after its visit has failed or couldn't begin.
   void Requeue(const PartitionKey& key);
   // Lowers the limit on open files when the process is short of descriptors. The limit grows again with each successful

@@ -64,8 +64,8 @@ absl::StatusOr<std::optional<FrameScanner::Frame>> FrameScanner::FrameAt(uint64_
   if (!head.has_value()) return std::nullopt;
   const bool is_in_place = *head == *bytes;
   // The header's field synced_through says how much of the journal was durable when the frame was written. Damage may
-  // push the value beyond the frame's position, and Peek rejects such a header. Zero the field in a copy of the header,
-  // so that only the checksum decides whether the frame is valid.
+  // push the value beyond the frame's position. Peek would reject such a header, and the damaged byte could then not be
+  // corrected. So give Peek a copy of the header in which the field is zero. The checksum still covers the real field.
   std::string unmarked = *head;
   unmarked.replace(kFrameMarkAt, sizeof(uint64_t), sizeof(uint64_t), '\0');
   const std::optional<FrameHeader> header = FrameCodec::Peek(unmarked, position);

@@ -1,7 +1,10 @@
 // File: journal/wal/frame_scanner.h
 //
-// Reads the frames of one journal segment in order. Frames are written in groups. Each group is padded with zeros up to
-// the next block boundary. The scan ends at the first bytes that are neither a frame nor such padding.
+// The journal is the write-ahead log that all partitions of a data directory share. Its files are called segments, and
+// its entries are called frames.
+//
+// FrameScanner reads the frames of one segment in order. Frames are written in groups. Each group is padded with zeros
+// up to the next block boundary. The scan ends at the first bytes that are neither a frame nor such padding.
 //
 // The methods do blocking I/O. Only one thread at a time may call them.
 #ifndef QUORATE_JOURNAL_WAL_FRAME_SCANNER_H_
@@ -36,7 +39,8 @@ class FrameScanner {
   // The end of the last returned frame, without its group's padding.
   [[nodiscard]] uint64_t end() const { return end_; }
 
-  // Evidence of durable frames between end() and the end of the segment.
+  // The result of searching the rest of the segment, after end(). Recovery uses it to decide whether the scan stopped
+  // at the journal's real end, or at damage that hides durable frames.
   struct Rest {
     // Each frame's header says how far the journal was durable when the frame was written (`synced_through`). This
     // field is the largest such position among the frames that begin a block. It may lie beyond end().

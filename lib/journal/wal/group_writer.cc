@@ -212,11 +212,13 @@ uint64_t GroupWriter::Encode(uint64_t position) {
   return at;
 }
 
-// Writes slices_ to the active segment at `from`. This function also zero-fills the file ahead of the data, for two
-// reasons. First, a sync takes twice as long if the file has grown, because the file system must commit metadata too.
-// If the file grows in large steps, most syncs avoid that cost. Second, recovery expects at least one block after the
-// last group of frames, and otherwise concludes that the file was truncated. The zeros are written before the data, so
-// that this block exists even if the process is killed between the two writes.
+// Writes slices_ to the active segment at `from`. This function also extends the file with zeros beyond the end of the
+// data, for two reasons:
+// * A sync takes twice as long if the file has grown, because the file system must commit metadata too. If the file
+//   grows in large steps, most syncs avoid that cost.
+// * Recovery expects a spare block after the last group of frames. Without one, it concludes that the file was
+//   truncated. The function writes the zeros first and the data second. So the spare block exists even if the process
+//   is killed between the two writes.
 absl::Status GroupWriter::WriteSlices(uint64_t from) {
   uint64_t end = from;
   for (absl::string_view slice : slices_) end += slice.size();
@@ -252,9 +254,9 @@ absl::Status GroupWriter::Write() {
   // A block that holds something durable is never written again.
   QUORATE_INVARIANT(position_ % kBlockBytes == 0 && position_ >= written_end_, "position=", position_,
                     " written=", written_end_);
-  // Normally, each write starts a new group at a block boundary. But if unflushed extent frames exist, the new frames
-  // directly follow them, in the same group. Extent frames are small, so padding each write to a whole block would
-  // waste much I/O.
+  // A group is a set of frames that are synced together. Normally, each write starts a new group at a block boundary.
+  // But if unflushed extent frames exist, the new frames directly follow them, in the same group. Extent frames are
+  // small, so padding each write to a whole block would waste much I/O.
   if (!has_unflushed_extents_) group_ = position_;
   const uint64_t begin = has_unflushed_extents_ ? written_end_ : position_;
   const uint64_t end = Encode(begin);

@@ -8,7 +8,7 @@
 // The batches of a busy partition bypass the journal: the DirectWriter writes them to that partition's own segments.
 // The group then gets only an extent frame, which says where those batches are.
 //
-// Only one group is in flight at a time, so a crash can tear only the last one. With FlushMode::kNone, a crash
+// Only one group is in flight at a time, so a crash can tear only the last group. With FlushMode::kNone, a crash
 // can tear any of the groups that were written since the last sync.
 //
 // Only one thread at a time may use this class, but any thread may call durable_end().
@@ -100,7 +100,7 @@ class GroupWriter {
   SharedCatalog* const catalog_;
   DirectWriter* const direct_;
 
-  const bool may_resume_;  // whether the first write may continue in the last recovered segment
+  const bool may_resume_;  // on a full disk, the first write may append to the last segment that recovery found
   std::optional<JournalSegment> active_;
   uint64_t position_;     // journal position of the next group, or of the next segment
   uint64_t written_end_;  // end of the last written frame

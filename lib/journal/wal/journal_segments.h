@@ -1,8 +1,11 @@
 // File: journal/wal/journal_segments.h
 //
-// The journal's segment files: which file holds each journal position, and which files can be recycled. A file is
-// recycled with one rename. The file needn't be zeroed, because recovery recognizes its stale frames by their old
-// journal positions.
+// The journal is the write-ahead log that all partitions of a data directory share. Its files are called segments, and
+// its entries are called frames. A position is a byte's address in the whole journal, and is never reused.
+//
+// JournalSegments tracks which file holds each position, and which files can be recycled. A file is recycled with one
+// rename. The file needn't be zeroed, because each frame stores its own position. Recovery therefore recognizes the
+// stale frames in a recycled file.
 //
 // Thread-safe, but only one thread may call Begin.
 #ifndef QUORATE_JOURNAL_WAL_JOURNAL_SEGMENTS_H_
@@ -27,7 +30,8 @@ struct JournalSegment {
   uint64_t position = 0;  // journal position of the first byte
   uint64_t capacity = 0;
   uint64_t filled = 0;  // bytes of the file whose blocks are allocated
-  // The number of JournalSegments::Retire calls before this file was created. Recycling the file doesn't change it.
+  // The number of JournalSegments::Retire calls before this file was created. The file is retired once a further call
+  // has been made. A recycled file keeps its number.
   uint64_t generation = 0;
   std::string path;
   std::shared_ptr<File> file;
@@ -58,7 +62,8 @@ class JournalSegments {
   // Removes the free files that can't be used again, or that exceed the journal's size limit.
   void RemoveSurplus();
 
-  // Retires all existing files. The writer moves to a new file, and retired files are deleted instead of recycled.
+  // Retires all existing files, so that the old records in them don't stay on disk indefinitely. The journal's writer
+  // then moves to a new file. A retired file is deleted instead of recycled.
   void Retire() { ++generation_; }
   [[nodiscard]] bool IsRetired(const JournalSegment& segment) const { return segment.generation < generation_; }
   [[nodiscard]] bool UsesRetired() const;

@@ -7,8 +7,9 @@
 // operation such as a truncation. A catalog is a checkpoint of all partitions.
 //
 // Recovery loads a catalog and replays the later frames. The mark is the position below which the journal is known to
-// be durable. A frame is pending, or uncertain, until the mark passes it. A frame is torn if a crash interrupted its
-// write. A frame is damaged if it became corrupt after it was durable.
+// be durable. Each frame records how much of the journal was durable when the frame was written (`synced_through`), so
+// the mark rises during the replay. A frame is pending, or uncertain, until the mark passes it. A frame is torn if a
+// crash interrupted its write. A frame is damaged if it became corrupt after it was durable.
 #include "journal/wal/recovery.h"
 
 #include <algorithm>
@@ -127,7 +128,7 @@ class Recovery {
   RecoveredJournal out_;
   uint64_t replay_from_ = 0;
   uint64_t mark_ = 0;                    // the journal is known to have been durable below this position
-  uint64_t mark_behind_ = 0;             // the highest mark found in frames beyond the end of the replay
+  uint64_t mark_behind_ = 0;             // the highest `synced_through` in frames that lie after the replay's end
   uint64_t synced_end_ = 0;              // the sync markers prove durability below this position
   bool has_remains_ = false;             // bytes after the last valid frame may be from acknowledged frames
   std::set<PartitionKey> unknown_ends_;  // partitions whose end offset is in doubt: the last batch is damaged
@@ -199,11 +200,12 @@ absl::Status Recovery::LoadCatalog() {
     catalog_positions_.pop_back();
   }
   if (out_.catalogs.empty()) {
-    if (damage.ok()) damage = CorruptionError(options_.path, 0, "it has lost its catalogs");
+    if (damage.ok()) damage = CorruptionError(options_.path, 0, "it has lost its catalogs (the quorate-catalog files)");
     return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(damage.message(), kRemedy));
   }
-  // Keep the previous catalog too, which also preserves its journal segments. Remove any older catalogs. They are left
-  // over from an interrupted removal.
+  // Keep the previous catalog as a fallback, in case the newest catalog gets damaged. The journal then also keeps the
+  // segments that the previous catalog needs. Remove any older catalogs. They are left over from an interrupted
+  // removal.
   catalog_positions_.pop_back();
   for (bool previous = true; !catalog_positions_.empty(); catalog_positions_.pop_back()) {
     const std::string path = JoinPath(options_.path, CatalogName(catalog_positions_.back()));
@@ -301,7 +303,8 @@ absl::Status Recovery::ReplayAll() {
     // that position, a segment is missing.
     if (old_[i].header.has_value() && old_[i].header->cancels_from > std::max(reached, replay_from_)) {
       return CorruptionError(
-          options_.path, 0, absl::StrCat("the journal file that continues at position ", reached, " is gone", kRemedy));
+          options_.path, 0,
+          absl::StrCat("the journal file with the data after position ", reached, " is gone", kRemedy));
     }
     if (absl::Status status = ReplaySegment(old_[i], limits[i]); !status.ok()) return status;
     reached = limits[i];
@@ -440,8 +443,9 @@ void Recovery::MarkMissingDirectories() {
   }
 }
 
-// Checks that the batches of each pending extent exist, and makes those batches durable. Recovery leaves older extents
-// to the readers and to the Scrubber, which checks stored data in the background.
+// Checks that the batches of each pending extent exist, and makes those batches durable. Recovery doesn't check the
+// extents below the mark, because a crash can't have torn their batches. Later damage to those batches is found by a
+// reader or by the Scrubber, which checks stored data in the background.
 absl::Status Recovery::VerifyExtents() {
   // Find the position of each partition's last change frame. A change such as a truncation may have removed the batches
   // of an earlier extent.
@@ -480,8 +484,9 @@ absl::Status Recovery::VerifyExtents() {
 // Drops the first torn frame and all later pending frames. The later frames may be intact, because a crash can tear a
 // group in the middle.
 //
-// Returns true if acknowledged records may be lost. Any dropped frame counts as a possible loss. Without a sync marker,
-// a torn group looks the same as an acknowledged group with later damage.
+// Returns true if acknowledged records may be lost. A torn group was never acknowledged. But without a sync marker,
+// recovery can't tell a torn group from a group that was acknowledged and damaged later. So any dropped frame counts as
+// a possible loss.
 bool Recovery::DropTorn() {
   const auto torn = std::find_if(pending_.begin(), pending_.end(), [&](const PendingFrame& frame) {
     if (frame.is_torn_extent) return true;
@@ -517,8 +522,9 @@ bool Recovery::HasBrokerEpoch() const {
 }
 
 // Adds a frame that erases the stored broker epoch. A missing broker epoch means that the directory may have lost
-// acknowledged records. Recovery must record a possible loss at once, because the evidence disappears when it copies
-// the pending frames to a new segment.
+// acknowledged records. Recovery writes this frame to the new segment, together with the copies of the pending frames.
+// The erasure can't wait, because the new segment's header cancels the dropped frames. A later recovery would ignore
+// those frames, and would see no sign of the loss.
 void Recovery::RevokeBrokerEpoch() {
   options_.log_sink->Write(LogLevel::kWarning, "journal",
                            absl::StrCat("event=last_write_dropped path=", options_.path,
@@ -604,8 +610,9 @@ absl::Status Recovery::WriteCopies(JournalSegment* target) {
   }
   target->filled = RoundUp(at, kBlockBytes);
   std::string padding(target->filled - at, '\0');
-  // A sync marker normally follows the sync. This function can safely write the marker first, because recovery ignores
-  // the file until the file is renamed.
+  // A sync marker says that the frames before it are durable, so it is normally written after the sync. Writing it
+  // before the sync is safe here. The file is renamed only after the sync, and recovery ignores a file with the
+  // temporary name.
   if (target->filled < target->capacity) {
     padding.resize(padding.size() + kBlockBytes);
     codec_.EncodeSyncMarker(target->position + target->filled, target->position + at, &padding[target->filled - at]);

@@ -29,14 +29,19 @@ struct RecoveredJournal {
   uint64_t durable_end = 0;              // the end of the last valid frame
   // The new segment into which recovery copied frames; nullopt if it copied none. Writing continues in this segment.
   std::optional<JournalSegment> active;
-  bool ends_in_last_segment = false;  // `durable_end` lies in the newest segment file, so writing may continue there
-  // Recovery erases the stored broker epoch when acknowledged records may be lost. This flag is set if the disk was too
-  // full to make the erasure durable. The caller must then write the erasure to the journal.
+  // True if the last valid frame is in the newest segment file that recovery found. Without `active`, the first write
+  // normally creates a new segment. If the disk is too full for a new file, this flag lets the writer append to the
+  // existing file instead.
+  bool ends_in_last_segment = false;
+  // The journal stores the broker epoch, as proof to the controller that the directory has lost no acknowledged record.
+  // If recovery finds that such records may be lost, it revokes the proof: it writes a frame that erases the epoch.
+  // This flag is set if the disk was too full for that frame. The caller must then write the frame itself, before any
+  // other frame.
   bool must_revoke_epoch = false;
   uint64_t write_position = 0;  // the position of the next frame, or of the next segment if `active` is nullopt
 };
 
-// Recovers the journal. It also lowers `journal_bytes` and `segment_bytes` in `options` to fit the volume.
+// Recovers the journal. On a small volume, the function also lowers `journal_bytes` and `segment_bytes` in `options`.
 absl::StatusOr<RecoveredJournal> RecoverJournal(JournalOptions* options, JournalSegments* segments);
 
 }  // namespace quorate::journal

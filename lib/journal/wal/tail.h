@@ -4,7 +4,10 @@
 // batch enters the cache when Append is called, before the batch is on disk. The oldest batches are evicted first. A
 // batch is evicted only once it is on disk.
 //
-// Not thread-safe. The WriteQueue owns the tail, and guards it with its lock.
+// The batches are written to the journal, the write-ahead log that all partitions share. A call is one request to the
+// journal, such as an append. Calls are numbered in the order of their arrival.
+//
+// Not thread-safe. The WriteQueue owns the tail, and locks its own mutex around each use.
 #ifndef QUORATE_JOURNAL_WAL_TAIL_H_
 #define QUORATE_JOURNAL_WAL_TAIL_H_
 
@@ -27,7 +30,7 @@ class Tail {
   struct Entry {
     Offset first;
     Offset last;
-    uint64_t call = 0;  // sequence number of the journal call that appended these batches
+    uint64_t call = 0;  // number of the call that appended these batches
     BufferSlice slice;
   };
   struct Partition {

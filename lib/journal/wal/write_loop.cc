@@ -44,12 +44,12 @@ constexpr absl::Duration kFullDiskInterval = absl::Milliseconds(200);
 // next group.
 constexpr SendScope::Limit kOwnSends{.sends = 4, .bytes = 128u << 10};
 
-// The pacer limits the append rate to a multiple of the settler's rate. These two constants bound that multiple.
+// The pacer limits the append rate to the settler's rate times a factor. The factor lies between these two constants.
 constexpr double kPacedRateMax = 2;
 constexpr double kPacedRateMin = 0.125;
 // Appends may run this far ahead of the allowed rate, because timers are too coarse to enforce a shorter wait.
 constexpr absl::Duration kPacerBurst = absl::Milliseconds(2);
-constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);
+constexpr absl::Duration kPacerDebtMax = absl::Seconds(1);  // the pacer's wait never ends later than this from now
 
 }  // namespace
 
@@ -279,9 +279,11 @@ absl::Status WriteLoop::Stage(Call* call) {
 }
 
 absl::Status WriteLoop::StageChange(const PartitionKey& key, Change change) {
-  // Flush first if the journal may have unsynced extents. The frame of `change` then records that those extents were
-  // synced. Recovery needs this proof, because `change` may delete an extent's batches on purpose. Without the proof,
-  // recovery would mistake the missing batches for a torn write, and drop the rest of the journal.
+  // Flush first if the journal may have unsynced extents. Every frame records how much of the journal was durable when
+  // the frame was written. So after the flush, the frame of `change` proves that those extents were synced.
+  //
+  // Recovery needs this proof, because `change` may delete an extent's batches on purpose. Without the proof, recovery
+  // would mistake the missing batches for a torn write, and drop the rest of the journal.
   const bool needs_proof = options_.flush == FlushMode::kNone && writer_.MayHaveExtents();
   if (needs_proof || (direct_.IsStoppedBy(key, change) && writer_.Concerns(key))) {
     if (absl::Status status = FlushAll(); !status.ok()) return status;
@@ -330,7 +332,7 @@ absl::Status WriteLoop::StageReplacement(ChangeCall* call) {
     return call->change->type == Change::Type::kReplace || log->IsUnused();
   });
   if (current) return StageChange(call->key, *call->change);
-  call->refusal = InvalidError("the partition has changed meanwhile");
+  call->refusal = InvalidError("the partition changed while its new segments were being prepared");
   return absl::OkStatus();
 }
 

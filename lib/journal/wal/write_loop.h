@@ -30,7 +30,8 @@
 
 namespace quorate::journal {
 
-// The pacer slows appends down as the journal fills, so that they match the settler's speed instead of stopping.
+// The pacer is a rate limiter for appends. If appends are faster than the settler, the journal fills up, and all
+// appends would have to stop. The pacer instead slows the appends down gradually, until they match the settler's speed.
 //
 // The pacer sets no limit until the journal is half full. At that point, appends may be twice as fast as the settler.
 // The limit then falls steadily. When the journal is three quarters full, the limit is an eighth of the settler's rate.
@@ -40,7 +41,8 @@ class AppendPacer {
  public:
   AppendPacer(Clock* clock, uint64_t journal_bytes) : clock_(clock), journal_bytes_(journal_bytes) {}
 
-  // Counts `bytes` against the rate limit. `settler_rate` is in bytes per second, or 0 if the rate is unknown.
+  // Counts `bytes` against the rate limit. `used_bytes` is the part of the journal that is in use. `settler_rate` is in
+  // bytes per second, or 0 if the rate is unknown.
   void Charge(uint64_t bytes, uint64_t used_bytes, double settler_rate);
   // Returns the time at which appends may continue, or nullopt if they needn't wait.
   [[nodiscard]] std::optional<Instant> ResumeAt() const;

@@ -257,7 +257,7 @@ absl::Status WriteQueue::BeginImport(const PartitionKey& key) {
   Tail::Partition* partition = FindPartition(key);
   if (partition == nullptr) return UnknownPartition(key);
   if (partition->end > Offset(0) || partition->changing > 0) {
-    return InvalidError("the partition has or once had records");
+    return InvalidError("can't import the log: the partition has records, or had records earlier");
   }
   ++partition->changing;
   return absl::OkStatus();

@@ -63,7 +63,7 @@ struct RetainCall {
   PartitionKey key;
   RetentionLimits limits;
   Journal::OffsetDone done;
-  Offset high_watermark;
+  Offset high_watermark;  // the writer replaces this value with the call's result, the new log start offset
 };
 struct OpenCall {
   PartitionKey key;
