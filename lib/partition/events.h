@@ -27,11 +27,14 @@ struct ReplicaOptions {
   int32_t min_insync_replicas = 1;
   SilenceBounds silence = {};  // bounds on the timeout after which a silent peer is suspected to have failed
   bool compacted = false;      // the topic is compacted, so gaps between batches are normal
-  // Whether the metadata marks the elections that may have lost records (PartitionInfo::lossy_leader_epoch).
+  // Some elections, such as unclean elections, may lose committed records. This flag is set if the cluster's metadata
+  // records such elections (PartitionInfo::lossy_leader_epoch). Without it, any election counts as a possible loss.
   bool knows_lossy_elections = false;
-  bool isolated = false;          // this broker can't reach other brokers or the controller
-  StallCounts* stalls = nullptr;  // must outlive the replica; if null, stalls never shorten a timeout
-  bool disk_hangs = false;        // a write to one of this broker's disks has taken longer than silence.max
+  bool isolated = false;  // this broker can't reach other brokers or the controller
+  // Counts how often each follower has held up the high watermark. A leader gives a follower with a high count a
+  // shorter timeout. The object must outlive the replica. If this is null, no timeout is shortened.
+  StallCounts* stalls = nullptr;
+  bool disk_hangs = false;  // a write to one of this broker's disks has taken longer than silence.max
 };
 
 struct OffsetRange {
@@ -97,8 +100,8 @@ struct Effects {
   std::vector<Incident> incidents;
   // If set, the fetched batches replace this damaged range. The owner must store the batches, and then call OnRepaired.
   std::optional<OffsetRange> repair;
-  bool fetch = false;  // NextFetch may have changed
-  bool isr = false;    // ProposeIsr may have a proposal
+  bool fetch = false;  // the result of Replica::NextFetch may have changed
+  bool isr = false;    // Replica::ProposeIsr may have an ISR change to send to the controller
 
   void clear() {
     log.clear();
@@ -138,10 +141,13 @@ struct Write {
   // The error from validating the batch. The producer gets this error only if this replica leads (K-P8).
   wire::ErrorCode refused = wire::kNone;
   int64_t wall_ms = 0;  // the wall-clock time, used to expire idle producers
-  // A client's timeout (`deadline`) limits only the wait for followers, not the wait for the disk. So if a write waits
-  // only for the local disk, it times out at `flush_deadline` or `deadline`, whichever is later.
+  // `deadline` comes from the client's timeout, which is meant to limit the wait for followers. Some writes wait only
+  // for the local disk, for example with acks=1. Such a write times out at `flush_deadline` or `deadline`, whichever is
+  // later.
   Instant flush_deadline = {};
-  bool follows_refusal = false;  // this broker may just have refused an earlier batch of the producer (K-I5)
+  // Set if this broker may just have refused an earlier batch of the same producer. If this batch is then out of order,
+  // it gets a retriable error (K-I5).
+  bool follows_refusal = false;
   size_t producers_max = Producers::kProducersMax;
   std::optional<Verification> verification = std::nullopt;  // if this is outdated, the batch is refused
   // Set only if a group or transaction coordinator writes the batch. The value is the leader epoch in which that
@@ -211,9 +217,10 @@ struct FetchPosition {
   int32_t last_epoch = -1;
   Offset from;
   Offset start;
-  bool request_offsets = false;  // first request the leader's start and end offsets (K-R32)
-  // Whether this follower is in the ISR. When the flag changes, the next incremental fetch lists the partition, even if
-  // the partition is idle. Without such a fetch, the follower couldn't rejoin the ISR.
+  bool request_offsets = false;  // ask the leader for its log start and end offsets before fetching (K-R32)
+  // Whether this follower is in the ISR. An incremental fetch lists only the partitions whose FetchPosition has
+  // changed. This field makes the position change when the follower leaves the ISR, even if the partition is idle. The
+  // leader then gets a fetch for the partition, and needs that fetch to let the follower rejoin.
   bool in_isr = true;
   Offset repair_end = kNoOffset;  // end of the damaged range, if last_epoch is kRepairEpoch
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;

@@ -39,9 +39,9 @@ void Followers::SetReplicas(const PartitionInfo& partition, NodeId self, Offset 
     const bool was_in_isr = std::exchange(follower.in_isr, Contains(partition.isr, follower.id));
     if (!was_in_isr || follower.in_isr) continue;
     follower.just_left = true;
-    // The high watermark also waits for followers that are ready to rejoin the ISR. A follower that has just left may
-    // look ready, because its last fetch is recent. If it is behind, mark it as stalled, so that it doesn't count as
-    // ready.
+    // The high watermark waits not only for the ISR, but also for followers that are ready to rejoin it. A follower
+    // that has just left the ISR may look ready, because its last fetch is recent. It would then go on holding up the
+    // high watermark. So if the follower is behind, mark it as stalled. A stalled follower doesn't count as ready.
     if (follower.end < leader_end) follower.stalled = true;
   }
 }

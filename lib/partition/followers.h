@@ -42,7 +42,7 @@ struct Follower {
   bool in_isr = false;
   bool just_left = false;  // the follower has left the ISR, and hasn't fetched since
   bool stalled = false;    // the follower held up the high watermark, and has made no progress since
-  int stalls = 0;          // number of recent stalls; each doubles the backoff
+  int stalls = 0;          // number of recent stalls; each doubles the wait before the follower may rejoin the ISR
   Instant rejoin_at;       // the follower must not rejoin the ISR before this time
 
   // A follower signals that it can't append by omitting its log start offset from its fetches. It does so while it

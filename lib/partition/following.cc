@@ -90,8 +90,8 @@ size_t Following::OnFetched(Instant now, const FetchPosition& requested, const F
 }
 
 // Returns true if this log is empty and the leader may have records below this log's start offset. That can happen
-// after an unclean election. The usual divergence check misses this case: it compares leader epochs, and an empty log
-// has none.
+// after an unclean election. This follower would never fetch those records, because it fetches from its own log end.
+// The usual divergence check misses this case: it compares leader epochs, and an empty log has none.
 bool Following::MayHideRecords() const {
   const bool is_blank = log_.epochs().last_epoch() < 0 && log_.start() == log_.end();
   return !history_matches_ && is_blank && log_.start() > Offset(0) && !Contains(assignment_.isr, options_.self) &&
@@ -153,9 +153,10 @@ void Following::OnLeaderOffsets(Instant now, const FetchPosition& requested, Off
     log_.Reset(leader_start, out);
     history_matches_ = true;
   } else {
-    // Keep this log and fetch again later, because its end lies within the leader's log. The failed fetch may have
-    // tried to repair damaged records, and the leader may have deleted those records. Take the leader's log start
-    // offset to delete them here too.
+    // This log's end lies within the leader's log, so keep this log and fetch again later.
+    //
+    // The earlier fetch may have been out of range because it asked for a damaged range that the leader has deleted.
+    // Take over the leader's log start offset, which deletes that range here too.
     if (history_matches_) TakeLeaderStart(leader_start, out);
     BackOff(now + kBackoff);
   }
@@ -219,8 +220,8 @@ void Following::OnRepaired(Instant now, const FetchPosition& requested, std::opt
     return BackOff(now + kBackoff);
   }
   repaired_ = {repaired_.end == requested.from ? repaired_.begin : requested.from, *reached};
-  // Clear repaired_ once the store no longer lists the range as damaged. Otherwise NextRepair would skip new damage in
-  // the same range.
+  // NextRepair skips repaired_, because the log may list those offsets as damaged for a while after their repair. Clear
+  // repaired_ once the log has stopped listing them. Otherwise NextRepair would skip new damage in the same range.
   if (log_.SkipDamage(requested.from) == requested.from) repaired_ = {};
   ReloadIfDue(out);
 }

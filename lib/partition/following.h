@@ -5,8 +5,9 @@
 // authoritative.
 //
 // A follower never discards records that may be the last copy of committed data:
-//   - It refuses to truncate below its own high watermark. The only exception is after an election that may have
-//     lost committed records, such as an unclean election. That election must be newer than the log's last epoch.
+//   - It refuses to truncate below its own high watermark, with one exception. Some elections, such as unclean
+//     elections, may lose committed records. If such an election took place after the last epoch in the follower's log,
+//     the follower accepts the loss and truncates.
 //   - If its log is damaged, it fetches only the damaged ranges, and has them written into the log. The follower
 //     stays out of the ISR meanwhile. If the leader's copy of a range is damaged too, the repair waits for the next
 //     leader.
@@ -70,7 +71,7 @@ class Following {
   bool refusal_reported_ = false;
   bool repair_reported_ = false;
   bool repair_in_flight_ = false;
-  OffsetRange repaired_;                    // offsets already repaired, which the store may still list as damaged
+  OffsetRange repaired_;                    // offsets already repaired, which the log may still list as damaged
   std::vector<OffsetRange> leader_damage_;  // the ranges that this leader can't supply, sorted
   bool request_offsets_ = false;
   bool stands_still_ = false;  // fetching is suspended until the next leader epoch (K-R36)

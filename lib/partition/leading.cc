@@ -18,8 +18,9 @@
 namespace quorate::partition {
 namespace {
 
-// The leader repeats a retriable error for this long, in response to out-of-order batches. The time lets the producer's
-// other in-flight batches arrive.
+// When the leader refuses a batch with a retriable error, the producer may have further batches in flight. Those
+// batches then look out of order. For this long after the refusal, the leader gives out-of-order batches the same
+// retriable error.
 constexpr absl::Duration kSuccessorsWait = absl::Seconds(5);
 
 constexpr int kStallsCountedMax = 8;
@@ -118,9 +119,11 @@ void Leading::CheckInvariants() const {
 // ---- Writing ----
 
 bool HasMinIsr(const PartitionInfo& partition, int32_t min_insync_replicas) {
-  // Cap min.insync.replicas at the number of replicas (K-P11). Normally, don't count the replicas that a reassignment
-  // is still adding. But count them if the ELR has entries, to agree with controllers of older releases. Those
-  // controllers count the added replicas when they maintain the ELR.
+  // Cap min.insync.replicas at the number of replicas (K-P11). That number normally excludes the replicas that a
+  // reassignment is still adding.
+  //
+  // A controller of an older release includes those replicas when it maintains the ELR. The leader must use the same
+  // minimum as the controller. So the leader includes them too while the ELR has entries.
   const size_t adding = partition.elr.empty() ? partition.adding_replicas.size() : 0;
   const size_t min = std::min(static_cast<size_t>(std::max(min_insync_replicas, 1)),
                               std::max<size_t>(partition.replicas.size() - adding, 1));
@@ -163,8 +166,9 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
   // Give an out-of-order batch a retriable error if the producer's previous batch may just have received one.
   // OUT_OF_ORDER_SEQUENCE_NUMBER might make the client assume that records are lost, and give up.
   //
-  // Treat an unknown producer in the same way if its batch doesn't begin at sequence 0. If the leader accepted that
-  // producer's second batch, it would later reject the retry of the first batch as out of order (K-I5).
+  // The leader normally accepts any sequence number from an unknown producer. But if the number isn't 0, the producer's
+  // first batch may be the batch that was just refused. If the leader accepted the second batch now, it would reject
+  // the retry of the first batch as out of order. So this batch gets the retriable error too (K-I5).
   const bool is_early = verdict.error == wire::kOutOfOrderSequenceNumber || verdict.begins_late;
   if (is_early && now < refusal_.successors_until) return {.error = refusal_.error};
   if (is_early && write.follows_refusal) return {.error = wire::kNotLeaderOrFollower};
@@ -186,7 +190,7 @@ Admission Leading::Append(Instant now, const BatchInfo& batch, const Write& writ
       // Start a round, because the original batch isn't committed yet.
       last_round_end_ = log_.high_watermark();
       TrackRound(now);
-      // Call TrackRound again, to count the replicas that already have the batch.
+      // The first call only starts the round. The second call counts the replicas that already have the batch.
       TrackRound(now);
     }
   } else {
@@ -391,8 +395,8 @@ std::optional<IsrProposal> Leading::ProposeIsr(Instant now, bool resigns, Effect
     return proposal_;
   }
   std::vector<IsrMember> wanted = WantedIsr(now);
-  // Resign instead of removing all followers if this leader's own disk hangs. The followers lag only because they get
-  // no records. As the sole ISR member, this leader could never be replaced.
+  // All followers may lag only because this leader's own disk hangs, so that they get no records. Removing them would
+  // leave this leader as the sole ISR member, and no replica could replace it. So resign instead.
   if (wanted.size() == 1 && assignment_.isr.size() > 1 && IsOwnDiskLate(now)) {
     wanted.clear();
     for (const Follower& follower : followers_.all()) {
@@ -486,10 +490,11 @@ bool Leading::IsCutOff(Instant now) const {
 
 // Returns whether this leader's disk hangs. The leader then refuses writes, so that producers look for a new leader.
 // There are two signs of a hang:
-// * `disk_stalled_` is set when a follower has acknowledged records that this leader still hasn't stored.
+// * `disk_stalled_` is set when followers have acknowledged records, and this leader takes too long to store them.
 // * `options_.disk_hangs` is set when a write to one of this broker's disks takes too long.
-// A replaced leader needs the second sign, because it gets no more acknowledgements. It may never learn that it was
-// replaced, because its metadata log may hang too.
+// The second sign is for a leader that the controller has already replaced. Its followers have stopped fetching from
+// it, so the first sign never appears. Such a leader may not learn that it was replaced, because its metadata log may
+// hang too.
 bool Leading::DoesOwnDiskHang(Instant now) const {
   return disk_stalled_ || (options_.disk_hangs && assignment_.isr.size() > 1 && IsOwnDiskLate(now));
 }
@@ -554,9 +559,10 @@ void Leading::CheckRound(Instant now, Effects* out) {
   const RoundProgress progress = ProgressOfRound(now);
   const bool is_early_allowed = progress.members_done >= EarlyIsrFloor();
   if (progress.leader_lags && !disk_stalled_ && progress.members_done > 0) {
-    // Mark the disk as stalled, which makes this leader resign. Normally the leader does so after the round's timeout.
-    // The leader waits for replica.lag.time.max.ms instead if too few followers have the round's records. It needs at
-    // least min.insync.replicas such followers in the ISR, and at least two.
+    // A follower has the round's records, but this leader's disk doesn't. Marking the disk as stalled makes this leader
+    // resign, which shrinks the ISR. So the wait depends on how many followers in the ISR have the records:
+    // * If at least min.insync.replicas of them do, and at least two, the leader waits for the round's timeout.
+    // * Otherwise it waits for replica.lag.time.max.ms.
     disk_stalled_ = (is_early_allowed && round_->waited >= timeout) || now - round_->began > options_.lag_time_max;
     out->isr = out->isr || disk_stalled_;
   }

@@ -70,7 +70,8 @@ class Leading {
 
   [[nodiscard]] ReadPlan PlanFollowerRead(const FollowerFetch& fetch) const;
   void OnFollowerFetch(Instant now, const FollowerFetch& fetch, Effects* out);
-  // If `resigns` is set and another ISR member can take over, the proposal omits the leader.
+  // Returns the ISR to request from the controller, if any. If `resigns` is set and another ISR member can take over,
+  // the proposed ISR omits this leader. The controller then elects a new leader.
   std::optional<IsrProposal> ProposeIsr(Instant now, bool resigns, Effects* out);
   void OnIsrResponse(Instant now, const IsrProposal& proposal, wire::ErrorCode error, Effects* out);
   [[nodiscard]] ReplicaList FollowersToWake() const;
@@ -88,7 +89,8 @@ class Leading {
     Instant began;
     Instant next_check = {};
     absl::Duration check_interval = {};  // the time from the previous check to next_check
-    // True once enough replicas have the records. The timeout for the remaining replicas starts then.
+    // True once EarlyIsrFloor() members of the ISR have the records, or all members of a smaller ISR. The timeout for
+    // the remaining replicas starts then.
     bool others_done = false;
     absl::Duration waited = {};  // time since others_done was set; each check adds to it
     bool found_stall = false;
@@ -133,7 +135,8 @@ class Leading {
   LastRefusal& refusal_;
 
   Followers followers_;
-  // The damaged ranges that followers have reported. Holds only ranges whose first offset is damaged in this log too.
+  // The ranges that followers have asked to repair, but that this leader can't supply: their first offset is damaged in
+  // this log too.
   std::vector<FollowerDamage> shared_damage_;
   Offset first_end_;           // the log end when this role began
   Offset epoch_start_;         // the log end when this leader epoch began

@@ -139,9 +139,9 @@ void LogState::AdvanceLogStart(Offset offset, Effects* out) {
 void LogState::OnStartDurable(Offset start) {
   // The log may have been reset to a lower offset while `start` was being written. Cap `start` at start_ for that case.
   durable_start_ = std::max(durable_start_, std::min(start, start_));
-  // Keep the old epochs until the new log start offset is durable. Until then, followers don't learn the new offset,
-  // and may still serve the records below it. The leader needs the old epochs to detect whether those records diverge
-  // from its own log.
+  // Drop the epochs below the log start offset only now that the offset is durable. Followers learn only durable log
+  // start offsets, so they may have kept the older records until now. The leader needed the older epochs to detect
+  // whether those records diverge from its own log.
   epochs_.AdvanceLogStart(durable_start_);
 }
 

@@ -99,7 +99,7 @@ class LogState {
   [[nodiscard]] Offset SkipDamage(Offset offset) const;
 
   // The producer state is built from the log's batches. The state is "partial" if it lacks some batches because they
-  // were damaged. A partial state becomes "outdated" when any of those batches is repaired.
+  // were damaged. A partial state becomes "outdated" when any of those batches is repaired. It must then be rebuilt.
   [[nodiscard]] bool producers_partial() const { return producers_partial_; }
   [[nodiscard]] bool producers_outdated() const { return producers_outdated_; }
   [[nodiscard]] bool IsStillDamaged(const Producers::Hole& hole) const {

@@ -76,9 +76,9 @@ constexpr uint32_t kFixedMagic = 0x314e5051;    // "QPN1"
 constexpr uint32_t kVarintMagic = 0x324e5051;   // "QPN2"
 constexpr uint32_t kPartialMagic = 0x334e5051;  // "QPN3": adds holes and a summary of the forgotten aborts
 
-// Maps a coordinator epoch to a value below -1, or maps that value back. For example, epoch 0 becomes -3. In a producer
-// snapshot, a value below -1 means that the producer's next batch may skip sequence numbers. The format has no separate
-// field for this flag.
+// A producer snapshot must record whether a producer's next batch may skip sequence numbers. The format has no field
+// for this flag. So if the flag is set, the snapshot stores the producer's coordinator epoch as a value below -1. For
+// example, epoch 0 becomes -3. This function converts in both directions.
 int32_t MirrorEpoch(int32_t epoch) { return static_cast<int32_t>(std::max<int64_t>(-3 - int64_t{epoch}, INT32_MIN)); }
 
 absl::Status Damaged(absl::string_view what) {
@@ -206,7 +206,8 @@ void Producers::EndTransaction(int64_t producer_id, Producer& producer, Offset l
   producer.transaction = kNoOffset;
   if (aborted_.size() <= aborted_max_) return;
   // The list of aborted transactions is too long. Keep the newest entries, because readers near the log end need them.
-  // Forget at least half of the older entries. Choose the transactions that span the fewest offsets.
+  // Forget at least half of the older entries. A reader must search the log for a forgotten transaction's marker. So
+  // forget the transactions that span the fewest offsets, because their search is shortest.
   std::vector<int64_t> lengths(aborted_.size() - aborted_max_ / 4);
   for (size_t i = 0; i < lengths.size(); ++i) lengths[i] = aborted_[i].last - aborted_[i].first;
   const auto median = lengths.begin() + static_cast<std::ptrdiff_t>(lengths.size() / 2);
@@ -244,9 +245,10 @@ void Producers::Expire(int64_t now_ms, int64_t after_ms, size_t producers_max) {
   });
 }
 
-// Drops the oldest producers, down to kProducersMax. Producers with an open transaction stay. The drop is safe, because
-// a leader remembers at most the newest kProducersMax producers. A replica exceeds that limit only while it copies or
-// replays a log.
+// Drops the oldest producers, down to kProducersMax. Producers with an open transaction stay.
+//
+// A leader refuses new producers at the limit, so a replica exceeds the limit only while it copies or replays a log.
+// The drop is safe: the leader that accepted the newer producers must already have expired the older producers.
 void Producers::ForgetOldest() {
   std::vector<std::pair<Offset, int64_t>> by_age;
   by_age.reserve(producers_.size());

@@ -61,9 +61,11 @@ class Producers {
   void OnGap() { ++gaps_; }
 
   // Forgets producers that were idle for `after_ms` and have no open transaction. Idle time normally counts from when
-  // this replica last saw the producer. But while a replica copies an old log, every producer in that log looks active,
-  // and their number could reach `producers_max`. So once half of that limit is reached, idle time counts from the
-  // batches' timestamps, as in Kafka.
+  // this replica last saw the producer.
+  //
+  // A replica that copies an old log sees all of that log's producers within a short time. They all look active, and
+  // their number could reach `producers_max`. So once the replica tracks half that many producers, idle time counts
+  // from the timestamp of each producer's last batch, as in Kafka.
   void Expire(int64_t now_ms, int64_t after_ms, size_t producers_max = kProducersMax);
 
   // ---- Transactions ----
@@ -144,7 +146,7 @@ class Producers {
     int32_t coordinator_epoch = -1;
     int64_t last_seen_ms = 0;
     int64_t timestamp_ms = 0;        // timestamp of its last batch, at most last_seen_ms
-    uint64_t gaps = 0;               // value of gaps_ at its last batch
+    uint64_t gaps = 0;               // gaps_ at its last batch; after a further gap, it may skip sequence numbers
     Offset transaction = kNoOffset;  // first offset of the open transaction
     // When the open transaction began. Snapshots don't store this time, so Decode sets it to last_seen_ms.
     int64_t transaction_ms = 0;

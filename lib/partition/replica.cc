@@ -241,9 +241,9 @@ std::optional<IsrProposal> Replica::ProposeIsr(Instant now, Effects* out) {
     for (const NodeId member : assignment().isr) {
       if (member != options_.self) others.isr.push_back({member, kNoBrokerEpoch});
     }
-    // By proposing an empty ISR, this replica asks the controller to elect one of the eligible leader replicas (ELR).
-    // Don't propose that right after a failure, because this log may reopen in a moment, and may hold acks=1 records
-    // that the eligible replicas lack.
+    // If this replica is the only ISR member, `others` is empty. An empty ISR asks the controller to elect one of the
+    // eligible leader replicas (ELR). That election may lose acks=1 records that only this log holds. So don't propose
+    // an empty ISR right after a failure, because this log may reopen in a moment.
     const bool has_eligible = std::any_of(placement_.peers.begin(), placement_.peers.end(), [this](const Peer& peer) {
       return peer.active && Contains(assignment().elr, peer.id);
     });
@@ -331,9 +331,11 @@ bool Replica::LeadsWithOutdatedProducers() const {
 
 bool Replica::KnowsLatest() const { return leading() == nullptr || leading()->KnowsLatest(); }
 
-// Returns the end of the lost range that starts at `fetch.from`. A record is lost if no replica on a registered broker
-// has the record. The leader knows that a follower lacks a record in two cases: the follower's log ends before the
-// record, or the follower has asked to repair the record.
+// Returns the end of the lost range that starts at `fetch.from`, or `fetch.from` if that record isn't lost. A record is
+// lost if it is damaged on this leader, and no follower on a registered broker has it. The leader knows that a follower
+// lacks a record in two cases:
+// * The follower is outside the ISR, and its log ends before the record.
+// * The follower has asked to repair the record.
 Offset Replica::LostEverywhereUntil(const FollowerFetch& fetch) const {
   Offset end = log_.SkipDamage(fetch.from);
   for (const Peer& peer : placement_.peers) {
@@ -350,8 +352,10 @@ ReadPlan Replica::PlanFollowerRead(const FollowerFetch& fetch) const {
   ReadPlan plan = leading()->PlanFollowerRead(fetch);
   const Offset intact = log_.SkipDamage(fetch.from);
   if (plan.error != wire::kNone || plan.diverging.has_value() || intact == fetch.from) return plan;
-  // A follower that omits its log start offset is only comparing its log with the leader's log, for example before a
-  // repair. Don't skip the damaged range for that fetch, because the follower would mistake the range for a gap left by
+  // The fetch offset lies in a range that is damaged on this leader.
+  //
+  // If the fetch has no log start offset and isn't a repair, the follower is only comparing its log with the leader's
+  // log. Don't skip the damaged range for such a fetch. The follower would mistake the range for a gap left by
   // compaction.
   const bool repairs = fetch.last_epoch == kRepairEpoch;
   if (fetch.start == kNoOffset && !repairs) return {.error = wire::kCorruptMessage};

@@ -58,7 +58,8 @@ class Replica {
   // the owner calls OnOpened.
   //
   // The reopened log must contain every batch that the store accepted before the failure. The reason is that a leader
-  // resumes its epoch if no other replica has taken over.
+  // resumes its epoch if no other replica has taken over. If a batch were missing, the leader would reuse its offsets
+  // in the same epoch. A follower that has the old batch wouldn't notice the difference.
   void OnFailed(Instant now, Effects* out);
   // Reports all damaged ranges that the store knows of. A leader with damage resigns. A follower fetches the damaged
   // ranges again (following.h).
@@ -111,8 +112,8 @@ class Replica {
   // The call needs no open log, and does nothing unless the metadata names this replica as the leader. Calling Forget
   // cancels the resignation.
   void Resign(Instant now, Effects* out);
-  // Takes over an ISR proposal from the time when the partition was dormant. The replica treats the proposal as its
-  // own. Call this function before the log is open.
+  // Takes over an ISR proposal that the broker sent while the partition was dormant. The controller may still accept
+  // that proposal, so the replica treats it as its own. Call this function before the log is open.
   void InheritProposal(IsrProposal proposal) { inherited_ = std::move(proposal); }
   // Returns the unfenced followers that might not have opened the partition yet. These followers haven't fetched from
   // this leader since their broker started. The replica sets Effects::isr when the list grows.
@@ -147,7 +148,7 @@ class Replica {
   // The position to fetch from; nullopt while a write is in flight, or during a backoff.
   [[nodiscard]] std::optional<FetchPosition> NextFetch(Instant now) const;
   [[nodiscard]] Instant backoff_until() const;
-  [[nodiscard]] bool stands_still() const;
+  [[nodiscard]] bool stands_still() const;  // whether fetching is suspended until the next leader epoch
 
   // Handles the leader's response to a fetch. `requested` is the position that NextFetch returned. Returns how many of
   // the response's batches the owner must append. The owner must carry out the effects before it appends the batches.
@@ -175,8 +176,8 @@ class Replica {
   // Whether damage has left the producer state incomplete, and another replica may still restore the missing batches.
   // If so, the caller must not save the producer state as a snapshot.
   [[nodiscard]] bool awaits_producers() const { return log_.producers_partial() && assignment().replicas.size() > 1; }
-  // Whether this leader built its producer state without a damaged range, and that range is readable again. If so, the
-  // owner must reopen the log to rebuild the state.
+  // Whether this leader had to skip a damaged range when it built its producer state, and that range is readable again.
+  // If so, the owner must reopen the log to rebuild the state.
   [[nodiscard]] bool LeadsWithOutdatedProducers() const;
   [[nodiscard]] const Producers& producers() const { return log_.producers(); }
   [[nodiscard]] Producers& producers() { return log_.producers(); }
