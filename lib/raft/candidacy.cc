@@ -8,7 +8,7 @@ uint8_t Candidacy::Priority() const { return apply_stalled_ ? kPriorityNever : s
 
 bool Candidacy::MayLead() const {
   // M-12: an observer never campaigns, even on request. A voter with priority 0 or a stuck state machine campaigns only
-  // as a last resort (see IsLastResort). A sole voter always campaigns at once.
+  // if no other voter takes the lead (see IsLastResort). But a sole voter campaigns at once, whatever its priority.
   const bool willing = Priority() != kPriorityNever || state_.voters_in_force().IsSoleVoter(state_.config.self);
   const bool may = state_.config.may_vote && willing && CountsInQuorum();
   return may && !state_.shutting_down;

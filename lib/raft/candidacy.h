@@ -34,9 +34,9 @@ namespace quorate::raft {
 // Detects a voter that is elected again and again without committing anything. Such a voter yields: for a while, it
 // lets the other voters win the elections.
 //
-// A voter is called faulty here if it can't serve fetch requests. A faulty leader normally resigns and names a
-// successor (M-09). But two faulty voters can take turns as leader, because each wins a new election before the other
-// has resigned. The healthy voters may then never win, for two reasons:
+// A voter is called faulty here if it can win an election but can't serve fetch requests. A faulty leader normally
+// resigns after a timeout, and names a successor (M-09). But a second faulty voter may win a new election before that
+// timeout. The two voters can then take turns as leader. The healthy voters may never win, for two reasons:
 // - Every new leader writes a record, so a faulty voter always has the most up-to-date log.
 // - The faulty voters may have the highest priorities.
 //
@@ -81,8 +81,8 @@ class Candidacy {
 
   uint8_t Priority() const;  // the effective priority
   bool MayLead() const;      // whether this replica may become a candidate
-  // Whether this replica is a last resort. Such a voter must still be able to campaign, because it may hold the only
-  // copy of the last committed record.
+  // Whether this replica is a last resort. Such a voter must still be able to campaign. It may be the only live voter
+  // with the last committed record, and then no other voter can win.
   bool IsLastResort() const;
   // Schedules a pre-vote after `timeouts` election timeouts, unless an earlier pre-vote is already scheduled. This
   // replica cancels the pre-vote when it hears from a leader. The call does nothing unless IsLastResort() is true.
@@ -102,8 +102,8 @@ class Candidacy {
   bool apply_stalled_ = false;
   PastRounds past_rounds_;
   // The time at which this replica will campaign as a last resort. The timer applies only in the Unattached and
-  // Follower roles. It keeps running when this replica becomes a follower. The replica may have learned of the leader
-  // only from a peer, and that leader may be dead.
+  // Follower roles. Becoming a follower doesn't stop the timer, because a peer may have named a leader that is dead. A
+  // message from the leader itself does stop the timer.
   Instant last_resort_at_ = Instant::Infinite();
 };
 

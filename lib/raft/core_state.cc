@@ -69,8 +69,10 @@ void CoreState::AskLeader(uint64_t request_id, MessageBody body) {
 const LeaderInfo& CoreState::LeaderForPeers() const {
   static const auto* const nobody = new LeaderInfo();
   // Report a leader only in the Leader and Follower roles. In other roles `leader` may be stale: a Prospective replica
-  // still has its old leader in that field, and a Resigned replica has its own id. After a failed election, a replica
-  // may follow its old leader again. The replica reports that leader only after receiving a new message from it.
+  // still has its old leader in that field, and a Resigned replica has its own id.
+  //
+  // Even a follower may doubt its leader. After a failed pre-vote, a replica goes back to following the leader that had
+  // timed out. MayBeNamed() is then false until a new message from that leader arrives.
   const bool known = As<Leader>() != nullptr || (As<Follower>() != nullptr && leader.MayBeNamed());
   return known ? leader.info() : *nobody;
 }

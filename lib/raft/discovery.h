@@ -31,8 +31,9 @@ class Discovery {
   LeaderLink& link_;
 
   NodeId leader_hint_ = kNoNode;  // the node that was the leader when this node last stopped
-  // Counts the voters that know no leader, including this replica. The tally exists from startup until this replica
-  // follows a leader, votes or campaigns.
+  // Counts the voters that know no leader, including this replica. Once they are a majority, this replica campaigns
+  // without waiting for the election timeout. The tally exists from startup until this replica follows a leader, votes
+  // or campaigns.
   std::optional<VoteTally> leaderless_;
 };
 

@@ -1,7 +1,8 @@
 // File: raft/epoch_gaps.h
 //
 // Epochs advance by one with each election. So a large gap between a replica's epoch and a message's epoch means
-// corruption or a quorum recovery.
+// corruption or a quorum recovery. In a quorum recovery, an operator forms a new quorum after the old quorum has lost
+// its majority.
 #ifndef QUORATE_RAFT_EPOCH_GAPS_H_
 #define QUORATE_RAFT_EPOCH_GAPS_H_
 

@@ -1,7 +1,8 @@
 // File: raft/leader.h
 //
 // The leader's logic: it appends records, serves fetch sessions and advances the high watermark. It resigns when it
-// loses contact with a majority. docs/internals/replication.md has the details.
+// loses contact with a majority. A follower opens a fetch session with one request. The leader then pushes new records
+// to the follower, without waiting for further requests. docs/internals/replication.md has the details.
 #ifndef QUORATE_RAFT_LEADER_H_
 #define QUORATE_RAFT_LEADER_H_
 

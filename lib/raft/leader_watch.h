@@ -34,9 +34,9 @@ namespace quorate::raft {
 //
 // A follower that has heard nothing for a heartbeat interval sends a fetch, and a healthy leader responds at once. So
 // the gap between two messages is at most that interval plus the delay that the network, schedulers and event loops
-// add. On an idle machine this delay is negligible, so five missed heartbeats mean that the leader has failed. On a
-// busy machine or an unsteady network, even a healthy leader can miss five heartbeats. A fixed timeout must suit the
-// worst case, and so slows down every failover.
+// add. On an idle machine this delay is negligible, so a silence of a few intervals means that the leader has failed.
+// On a busy machine or an unsteady network, even a healthy leader can be silent for that long. A fixed timeout must
+// suit the worst case, and so slows down every failover.
 //
 // This class therefore estimates the delay as TCP estimates round trips (Jacobson 1988; the phi accrual detector of
 // Hayashibara et al., 2004, is similar). The timeout is two intervals, plus the mean delay, plus four mean deviations.

@@ -11,8 +11,9 @@ LostRecords::LostRecords(const RecoveredState& recovered)
     : lost_end_(recovered.lost_end),
       blank_(recovered.log.end.end == Offset(0)),
       ran_before_(recovered.election.has_value() && recovered.election->epoch > Epoch(0)) {
-  // An empty log may mean that the disk was replaced and records were lost. But if the disk holds a vote, this disk was
-  // already in use in the epoch of that vote. Any lost records must then come from earlier epochs.
+  // A replica is blank if it starts with an empty log. Its disk may have been replaced, and records may be lost. But if
+  // the disk holds a vote, this disk was already in use in the epoch of that vote. Any lost records must then come from
+  // earlier epochs.
   const std::optional<ElectionState>& election = recovered.election;
   if (blank_ && election.has_value() && election->voted_for.id != kNoNode) there_since_ = election->epoch;
 }

@@ -13,25 +13,35 @@
 // Case 1: the last batch is corrupt. The replica knows its lost end. Until its log reaches the lost end again, the
 // replica follows two rules:
 // - It refuses every candidate whose log ends before the lost end.
-// - It campaigns only if all other voters grant its pre-vote. A voter with a longer log would refuse, so these grants
-//   show that no voter has the batch. A majority of grants isn't enough: one voter in the majority may have lost the
-//   same batch, while a voter outside the majority still has the batch.
+// - It becomes a candidate only if all other voters grant its pre-vote. A voter that has the batch would refuse,
+//   because its log is longer. So the grants show that no voter has the batch. A majority of grants isn't enough. Some
+//   voters in that majority may have lost the batch after it was committed. A voter outside the majority may then hold
+//   the last copy.
 //
 // Case 2: the disk was replaced, and the new disk was formatted with the old identity. The replica doesn't know what it
 // acknowledged before. It can't even distinguish itself from a member of a new cluster. So every blank replica votes
-// only for candidates with empty logs. A replica stops being blank once it has caught up to a high watermark in its
-// leader's epoch. It also stops being blank if it restarts with a non-empty log.
+// only for candidates with empty logs. This lets a new cluster elect its first leader. In an older cluster, a voter
+// with records refuses such a candidate.
 //
-// Case 2 has two exceptions. First, a founding member may vote for a candidate that has records. The candidate's log
-// must end in the epoch in which the replica became a founding member, or in a later epoch. This is safe, because the
-// replica's disk was already in use before the quorum had any records. The replica has kept every record that it has
-// acknowledged since then.
+// A replica stops being blank once it has caught up to its leader's high watermark. That leader must have committed a
+// record of its own epoch. A replica also stops being blank if it restarts with a non-empty log.
 //
-// Second, a blank replica that has restarted may vote for the voter with the most up-to-date log. The replica must
-// first learn the log ends of all other voters from their vote requests. The vote is then safe, because no other voter
-// has more records. This exception is needed because the disk stores only the vote of the newest epoch. After a
-// restart, a replica may therefore have forgotten that it is a founding member. In a new cluster of two or four voters,
-// its refusal to vote could block every election.
+// Case 2 has two exceptions. Without them, a new cluster could get stuck: its first leader may write a record and then
+// fail, while other voters are still blank.
+//
+// Exception 1: a replica became a founding member in epoch E. It may vote for a candidate whose last record is from
+// epoch E or later. The vote is safe, for these reasons:
+// - The replica cast its vote in epoch E with its present disk. So any records that it lost with an earlier disk are
+//   from epochs before E.
+// - The candidate's last record was written by a leader of epoch E or later. In Raft, a leader has all records that
+//   were committed in earlier epochs.
+// - The candidate's log matches that leader's log up to the last record, so the candidate has those records too.
+//
+// Exception 2: a blank replica has restarted. The disk stores only the vote of the newest epoch, so the replica may
+// have forgotten that it is a founding member. In a new cluster of two or four voters, its refusal to vote could then
+// block every election. So the replica collects the log ends of the other voters from their vote requests. Once it
+// knows them all, it may vote for the voter with the most up-to-date log. The vote is safe, because that voter has
+// every committed record that any voter still has.
 //
 // Single-threaded, like the whole Raft core.
 #ifndef QUORATE_RAFT_LOST_RECORDS_H_
@@ -71,6 +81,7 @@ class LostRecords {
   // Call when the leader of `epoch` has committed up to `high_watermark`. `log` must be a prefix of the leader's log.
   void Followed(const ReplicaLog& log, Epoch epoch, Offset high_watermark);
 
+  // Whether this replica collects the log ends of the other voters, for exception 2.
   [[nodiscard]] bool listens_to_askers() const { return blank_ && ran_before_; }
   // Returns the lost end, or nullopt if no loss is known.
   [[nodiscard]] const std::optional<LogPosition>& lost_end() const { return lost_end_; }

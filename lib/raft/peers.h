@@ -25,7 +25,7 @@ class Peers {
   using Addresses = std::map<NodeId, Endpoint>;
 
   // ---- The peers to reach. ----------------------------------------------------------------------------
-  // Call after an event that may change the set of peers or their addresses.
+  // Notes that the set of peers or their addresses may have changed. The next TakeRecheck then returns true.
   void Recheck() { recheck_ = true; }
   [[nodiscard]] bool TakeRecheck() { return std::exchange(recheck_, false); }
 

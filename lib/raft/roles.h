@@ -41,8 +41,10 @@ class Roles {
   // Halt and HaltWith stop this replica permanently. HaltWith also notifies the driver, which does the replica's I/O.
   void Halt(const absl::Status& cause);
   void HaltWith(Reason reason, absl::string_view what);
-  // Halts this replica and returns true if the quorum has only one voter and that voter's disk was reformatted. The
-  // method assumes a reformatted disk if `voter` has the known voter's node id but a different directory id. A regular
+  // Checks whether the quorum's only voter has reformatted its disk. If so, halts this replica and returns true. The
+  // check does nothing in a quorum with several voters.
+  //
+  // The disk counts as reformatted if `voter` has the known voter's node id, but a different directory id. A regular
   // voter change can also change a directory id, so the caller must first rule out a voter change.
   bool HaltIfFormattedAgain(const ReplicaKey& voter);
 

@@ -25,6 +25,7 @@
 
 namespace quorate::raft {
 
+// The request for the snapshot's next chunk.
 struct PieceQuestion {
   uint64_t request_id = 0;               // 0 if none is in flight
   Instant ask_at = Instant::Infinite();  // when to send or resend the request
@@ -50,6 +51,7 @@ class SnapshotFetch {
 
   // Continues a download after a restart. `bytes` is the size of the part that is already on disk.
   void Resume(const SnapshotInfo& info, uint64_t bytes);
+  // Abandons the download if this replica's own high watermark has reached the snapshot's end.
   void AbandonIfCommitted();
   // Cancels the request for the next chunk. Called when this replica's Raft role changes.
   void ForgetRequest();
@@ -66,7 +68,7 @@ class SnapshotFetch {
 
  private:
   void OnPiece(const SnapshotResponse& response);
-  void OnOtherFile();
+  void OnOtherFile();  // restarts the download, because the partial file doesn't match the leader's file
   void WritePiece(Bytes data);
   void VerifyDownload();
   // Discards the part that was received.

@@ -10,10 +10,12 @@
 // and the uncommitted records that it lacks would then be lost. If the successor stops fetching, or the deadline passes
 // before the leader resigns, the leader simply keeps leading.
 //
-// A successor has nearly caught up once it has all committed records. It also qualifies if it passes the catch-up test
-// for new voters (raft/running_change.h). While the successor is further behind, the leader accepts proposals as usual,
-// so writes don't stop while a successor loads a snapshot. Once the successor qualifies, the leader holds back
-// proposals for at most an election timeout, which is what a failover would cost (thesis, 3.10).
+// A successor has nearly caught up if it has all committed records, or if it passes the catch-up test for new voters
+// (raft/running_change.h). Until then, the leader accepts proposals as usual. So writes don't stop while a successor
+// loads a snapshot.
+//
+// The leader holds back proposals for at most an election timeout. A failover would interrupt writes for just as long
+// (thesis, 3.10).
 #ifndef QUORATE_RAFT_TRANSFER_H_
 #define QUORATE_RAFT_TRANSFER_H_
 
@@ -80,12 +82,13 @@ class Transfers {
       : state_(state), roles_(roles), candidacy_(candidacy) {}
 
   void TransferLeadership(uint64_t id, std::optional<NodeId> to, Instant deadline);
-  bool transferring() const;
+  bool transferring() const;  // whether this leader is holding back proposals for a transfer
   void StepTransfer();
   Instant TransferDeadline() const;
-  // Starts a transfer that no caller requested, because this leader prefers not to lead (candidacy.h).
+  // Starts a transfer that no caller requested. The leader does so if its priority is 0, or if its state machine is
+  // stuck (candidacy.h).
   void SeekRelief(Leader& role);
-  // The other voters, as candidates to succeed this replica.
+  // Returns the other voters, as possible successors. With `only_fetching`, omits voters that haven't fetched recently.
   std::vector<Successor> Successors(const Leader& role, bool only_fetching) const;
   void FailTransfer(Reason reason, absl::string_view why);
   // Valid only while transferring().
