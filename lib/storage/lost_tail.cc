@@ -42,8 +42,9 @@ constexpr CrcTables kCrc;
 constexpr size_t kByteRepairBytesMax = 64 << 10;
 
 // Returns true if the disk sector that contains position `at` was certainly written. The batch occupies [begin, end).
-// At least kFewBytes of the batch must lie in that sector, and those bytes must not all be zero. With fewer bytes, an
-// unwritten sector could look like one corrupt byte.
+// An unwritten sector reads as zeros, so the batch's bytes in that sector must not all be zero. The sector must also
+// hold at least kFewBytes of the batch. If it holds fewer, a torn write could change only one byte, and look like
+// corruption.
 bool IsSectorWritten(absl::string_view file, uint64_t begin, uint64_t end, uint64_t at) {
   constexpr uint64_t kSectorBytes = 512;
   constexpr uint64_t kFewBytes = 8;
@@ -136,7 +137,7 @@ absl::StatusOr<std::optional<LogPosition>> LoadLostEnd(FileSystem* files, const 
   end.epoch = Epoch(reader.Take<int32_t>());
   end.end = Offset(reader.Take<int64_t>());
   if (*text != Encode(directory_id, end)) {
-    return CorruptionError(path, "this file says which records the log has lost, but the file can't be read");
+    return CorruptionError(path, "the file is damaged, so the node can't tell which records its log has lost");
   }
   return std::make_optional(end);
 }

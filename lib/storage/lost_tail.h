@@ -2,10 +2,12 @@
 //
 // Detects whether a log's invalid last batch was written completely and corrupted later.
 //
-// Recovery treats a bad frame at the very end as a torn write, and truncates it, since a torn write was never
-// acknowledged. But the last batch may also have been synced and acknowledged, and corrupted afterwards. The
-// disk may have no record of that sync, because a sync is recorded only by a later write. The kind of damage
-// distinguishes a torn write from later corruption. After a power cut, whole sectors are missing or contain garbage. If
+// The log stores each batch in a frame, which adds a header. Recovery treats a bad frame at the very end as a torn
+// write. It truncates the frame, which is safe because a torn write was never acknowledged. But the last batch
+// may also have been synced and acknowledged, and corrupted afterwards. The disk may have no record of that sync,
+// because a sync is recorded only by a later write.
+//
+// The kind of damage distinguishes the two cases. After a power cut, whole sectors are missing or contain garbage. If
 // only a single byte is wrong, the batch must have been written completely. The batch's CRC shows whether exactly one
 // byte is wrong.
 //
