@@ -29,16 +29,16 @@ class AbortedInResponse {
 
   // Adds the aborted transactions that the replica keeps in memory. `from` is the offset at which the read began.
   void AddKnown(const partition::Replica& replica, Offset from);
-  // Adds the aborted transactions that the replica has dropped from memory. The function searches for their markers,
-  // first in the response and then in the log's later batches. `done` runs once, possibly before the call returns.
-  // `done` must keep this object alive.
+  // A replica keeps only a limited number of aborted transactions in memory. This function adds the aborted
+  // transactions that the replica has dropped. It searches for their markers, first in the response and then in the
+  // log's later batches. `done` runs once, possibly before the call returns. `done` must keep this object alive.
   void AddForgotten(journal::Journal* journal, journal::PartitionKey key, const partition::Replica& replica,
                     journal::Journal::Done done);
   // Returns the aborted transactions that have a batch in the response.
   //
-  // If the log has lost an abort marker, Finish also truncates `slices` before that producer's next transaction.
-  // Otherwise the consumer would skip the next transaction too, because it skips the producer's batches until it sees
-  // an abort marker.
+  // A consumer that meets an aborted transaction skips the producer's batches until it sees an abort marker. If the log
+  // has lost that marker, the consumer would skip the producer's next transaction too. In that case, Finish truncates
+  // `slices` before the next transaction. The consumer then gets the next transaction in a separate response.
   std::vector<wire::FetchResponse::AbortedTransaction> Finish(std::vector<BufferSlice>* slices) const;
 
  private:
@@ -53,18 +53,21 @@ class AbortedInResponse {
 
 [[nodiscard]] int32_t LeaderEpochAt(const partition::Replica& replica, Offset offset);
 
-// Builds a marker for each aborted transaction that ends in `range`. If all replicas have lost that range, the leader
-// sends these markers instead of the lost batches. Without them, a follower would end the aborted transaction at the
-// producer's next marker. That next marker may be a commit, and the aborted records would then count as committed.
+// Builds an abort marker for each aborted transaction that ends in `range`. The leader uses this function when all
+// replicas have lost that range. It sends the rebuilt markers to its followers in place of the lost batches.
+//
+// Without the abort marker, a follower would consider the transaction open until the producer's next marker. That next
+// marker may be a commit, and the aborted records would then count as committed.
 std::vector<BufferSlice> AbortMarkersIn(const partition::Replica& replica, partition::OffsetRange range);
 // Adjusts a repair, so that the repaired log never holds aborted records without their abort marker. `range` is the
 // damaged part of this replica's log, and `batches` are the leader's replacement. Replicas compact their logs
 // independently, so either the leader or this replica may have removed a marker.
 //
 // The function makes two adjustments:
-// - It adds an abort marker to `batches` if the leader has removed that marker.
-// - In a compacted topic, it drops the records of each aborted transaction that ends after `range`. This replica may
-//   have removed the marker of such a transaction.
+// - An aborted transaction may end inside `range`, but the leader has removed its marker. The function then rebuilds
+//   the marker and adds it to `batches`.
+// - In a compacted topic, an aborted transaction may end after `range`. This replica may have removed its marker, and
+//   the repair wouldn't restore it. So the function drops that transaction's records from `batches`.
 void FitRepairToAborted(const partition::Replica& replica, partition::OffsetRange range,
                         std::vector<BufferSlice>* batches);
 

@@ -16,8 +16,8 @@ bool HasReplica(const metadata::PartitionState& partition, NodeId broker) {
   return false;
 }
 
-// Decides which partitions of one metadata image concern this node. No partition is copied. Consecutive partitions
-// usually share a topic, so the last topic lookup is cached.
+// Decides which partitions of one metadata image (an immutable view of the metadata) concern this node. The class reads
+// the image in place, and copies nothing. Consecutive partitions usually share a topic, so it caches the last topic.
 class PartitionSieve {
  public:
   PartitionSieve(const MetadataImage& image, NodeId self, const AffectedPartitions::IsUsed& is_used)
@@ -155,8 +155,8 @@ size_t AffectedPartitions::ContinueSweep(size_t checks, std::vector<PartitionId>
   const metadata::TopicsState& topics = image->state().topics();
   PartitionSieve sieve(*image, self_, is_used_);
   const auto is_concerned = [&](const metadata::PartitionState& partition) {
-    // Only a leader needs to know that another broker has joined or left. If this replica is elected later, it gets the
-    // current state of the other brokers together with its new assignment.
+    // Only a leader needs to know that another broker has joined or left, so skip the partitions that this node
+    // follows. A follower that becomes the leader later is told the other brokers' state at that time.
     if (!sweep.everything && partition.leader() != self_) return false;
     if (!sieve.Matters(partition)) return false;
     // A healthy partition with a single replica has nothing to replicate, so it stays unopened until a request arrives

@@ -12,9 +12,10 @@
 // topics come next. Partitions that are shared with a broker that joined or left are scanned last. A partition may be
 // found more than once.
 //
-// If this node hasn't used a topic (see IsUsed), the scan normally skips the topic's partitions. Skipping a partition
-// takes a few nanoseconds. The scan still reports such a partition in two cases. Either the partition must be opened at
-// once (see MayBeDormant), or this node leads the partition and must add a broker to its ISR.
+// A topic is unused on this node if none of its partitions is open or has a log here. The scan normally skips the
+// partitions of an unused topic, which takes a few nanoseconds each. It reports such a partition in only two cases:
+// * The partition must be opened at once, without waiting for a request (see MayBeDormant).
+// * This node leads the partition, and must add a broker to its ISR.
 //
 // Any thread may call Add and empty(). Only one thread at a time may call Take.
 #ifndef QUORATE_BROKER_AFFECTED_PARTITIONS_H_
@@ -34,8 +35,8 @@
 
 namespace quorate::broker {
 
-// A partition is dormant while no broker has opened it. Once the feature quorate.version reaches this level, a leader
-// tells its followers when to open a dormant partition.
+// A partition is dormant while no broker has opened it. Replicated partitions may be dormant only from this level of
+// the feature quorate.version on. At this level, a leader that opens a partition tells its followers to open it too.
 inline constexpr int16_t kDormancyLevel = 2;
 
 // Whether a replica that has no log on this node can stay closed until a request arrives for it.
@@ -54,7 +55,8 @@ class AffectedPartitions {
   // Queues the change from `before` to `now` for scanning. The call is cheap, because it only copies the lists in
   // `delta`.
   void Add(const MetadataImagePtr& before, const MetadataImagePtr& now, const MetadataDelta& delta);
-  // Checks about `checks` partitions, and appends the affected ones to `found`.
+  // Continues the scan, and appends the affected partitions to `found`. `checks` is roughly the number of partitions
+  // that this call examines.
   void Take(size_t checks, std::vector<PartitionId>* found);
   // Whether nothing is left to scan.
   [[nodiscard]] bool empty() const;

@@ -24,8 +24,8 @@ absl::Status ReadSlice(const BufferSlice& slice, uint64_t at, size_t length, std
   return slice.file->ReadAt(slice.position + at, length, out);
 }
 
-// Replaces the slices with a single in-memory slice, recompressing any batch that some clients couldn't decompress. If
-// a read fails, the slices stay unchanged.
+// Replaces the slices (buffers of record batches) with a single in-memory slice. Kafka's Java client can't decompress
+// LZ4 frames with linked blocks, so such batches are recompressed. If a read fails, the slices stay unchanged.
 void RecompressSlices(std::vector<BufferSlice>* slices) {
   auto all = std::make_shared<std::string>();
   BatchWalk walk(*slices);
@@ -71,8 +71,8 @@ void Step(std::shared_ptr<Walk> walk) {
       if (damaged >= walk->to) return std::move(walk->done)(absl::OkStatus());
       if (damaged == kNoOffset || walk->on_skip == nullptr) return std::move(walk->done)(slices.status());
       const std::vector<journal::OffsetRange> ranges = walk->journal->DamagedRanges(walk->key);
-      // The scrubber (the background check of the log) may have cleared the damaged range since the read failed. In
-      // that case the range is missing from `ranges`, and the read is simply repeated.
+      // The read has failed at a damaged range. Since then, a background check of the log may have found the range
+      // readable again. In that case the range is missing from `ranges`, and the walk simply repeats the read.
       if (const auto* range = journal::NextRange(ranges, damaged); range != nullptr && range->begin <= damaged) {
         walk->on_skip(*range);
         walk->from = range->end;

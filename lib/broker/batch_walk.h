@@ -60,8 +60,8 @@ void TruncateAt(Offset limit, std::vector<BufferSlice>* slices);
 void TruncateForConsumer(Offset limit, std::vector<BufferSlice>* slices);
 
 // WalkLog calls `visit` for each batch that overlaps the offsets [`from`, `to`), until `visit` returns false. Then it
-// calls `done`. By default, a damaged range ends the walk with kCorruption. If `on_skip` is set, the walk instead calls
-// `on_skip` and continues after the range.
+// calls `done`. A damaged range is a range of offsets whose records are corrupt or lost. By default, it ends the walk
+// with kCorruption. If `on_skip` is set, the walk instead calls `on_skip` and continues after the range.
 using Visitor = absl::AnyInvocable<bool(const wire::BatchHeader& header, const BatchWalk& walk)>;
 void WalkLog(journal::Journal* journal, journal::PartitionKey key, Offset from, Offset to, Visitor visit,
              absl::AnyInvocable<void(absl::Status) &&> done,

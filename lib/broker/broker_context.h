@@ -38,12 +38,13 @@ namespace quorate::broker {
 
 class PeerContact {
  public:
-  // A broker is isolated if it reaches neither the controller nor the brokers that it probes.
+  // The failure detector sends probes (empty requests) to other brokers, to see whether they are alive. This broker is
+  // isolated if it can reach neither those brokers nor the controller.
   void SetIsolated(bool isolated) { isolated_.store(isolated, std::memory_order_relaxed); }
   [[nodiscard]] bool isolated() const { return isolated_.load(std::memory_order_relaxed); }
 
   // Sets whether this broker's disk hangs, and returns whether the value changed. While the disk hangs, the broker
-  // delays its responses to the failure detector's probes.
+  // delays its responses to probes, so that the other brokers suspect it of having failed.
   bool SetDiskHangs(bool hangs) { return disk_hangs_.exchange(hangs, std::memory_order_relaxed) != hangs; }
   [[nodiscard]] bool disk_hangs() const { return disk_hangs_.load(std::memory_order_relaxed); }
 
@@ -130,8 +131,8 @@ struct BrokerContext {
   std::shared_ptr<FollowerStalls> stalls = std::make_shared<FollowerStalls>();
   std::shared_ptr<BrokerMetrics> metrics = std::make_shared<BrokerMetrics>();
   std::shared_ptr<Throttle> leader_throttle = std::make_shared<Throttle>();  // shared by all followers' sessions
-  // True once quorate.version has reached kQuorateVersionElr. From that version on, the metadata marks each leader
-  // election that may have lost data.
+  // True once the feature quorate.version has reached the level kQuorateVersionElr. From that level on, the metadata
+  // say which leader elections may have lost committed records.
   std::atomic<bool> knows_lossy_elections{false};
 
   [[nodiscard]] int64_t WallMs() const { return absl::ToUnixMillis(clock->WallNow()); }
@@ -142,8 +143,8 @@ struct BrokerContext {
     return ExponentialBackoff(kMin, std::max(options.fetch_backoff, kMin), std::min(tries, 16));
   }
 
-  // Returns whether an invariant has broken in this thread's current InvariantScope. If so, the function also logs
-  // `where` and tells the node to stop.
+  // Returns whether a QUORATE_INVARIANT check has failed on this thread, within the current InvariantScope. If so, the
+  // function also logs the failure and tells the node to stop. `where` names the component in the log line.
   bool StopIfBroken(absl::string_view where) {
     absl::Status broken = InvariantScope::Take();
     if (broken.ok()) return false;
@@ -158,8 +159,8 @@ struct BrokerContext {
   }
 };
 
-// A scope guard for code that runs outside any strand. If an invariant breaks while the guard exists, its destructor
-// tells the node to stop.
+// A scope guard that tells the node to stop if an invariant breaks while the guard exists. Use it in code that runs
+// outside any strand. Code on a strand needs no guard, because the strand's owner checks for broken invariants.
 class InvariantWatch {
  public:
   InvariantWatch(BrokerContext* context, absl::string_view where) : context_(context), where_(where) {}

@@ -43,17 +43,17 @@ void BrokerMetrics::Collect(int64_t wall_ms, MetricsBuilder* out) const {
   for (size_t i = 0; i < refusals_.size(); ++i) {
     if (refusals_[i].count.value() == 0) continue;
     const int16_t code = i == UINT8_MAX ? int16_t{-1} : static_cast<int16_t>(i);
-    out->Counter("quorate_produce_errors_total", "Produced batches that got an error.", refusals_[i].count,
+    out->Counter("quorate_produce_errors_total", "Produced batches that failed, by error code.", refusals_[i].count,
                  {{"error", std::string(KafkaErrorName(code))}});
   }
-  out->Counter("quorate_log_truncations_total", "Times that a replica dropped records to follow its leader.",
-               truncations);
+  out->Counter("quorate_log_truncations_total", "Log truncations that made a replica match its leader.", truncations);
   out->Counter("quorate_group_rebalances_total", "Rebalances of the groups that this broker coordinates.", rebalances);
-  out->Histogram("quorate_journal_flush_duration_seconds", "Syncs of the journal.", journal_flush);
+  out->Histogram("quorate_journal_flush_duration_seconds", "Duration of each sync of the write-ahead log.",
+                 journal_flush);
   const MutexLock lock(mutex_);
   const int64_t age_ms =
       transactions_since_ms_.empty() ? 0 : std::max<int64_t>(wall_ms - transactions_since_ms_.begin()->first, 0);
-  out->Gauge("quorate_oldest_open_transaction_seconds", "How long a replica's last stable offset has been held back.",
+  out->Gauge("quorate_oldest_open_transaction_seconds", "Age of the oldest open transaction on this broker.",
              static_cast<double>(age_ms) / 1000);
 }
 

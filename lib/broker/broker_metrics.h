@@ -30,8 +30,9 @@ class BrokerMetrics {
   EventCounter rebalances;
   LatencyHistogram journal_flush;
 
-  // Counts a batch that was rejected with `error`. If the caller should log the error, returns the number of batches
-  // rejected with this error since its last log line. Returns 0 if the error was logged recently.
+  // Counts a batch that was rejected with `error`, and decides whether the caller should log the error. Returns 0 if
+  // this error was logged recently. Otherwise returns the number of batches that were rejected with this error since it
+  // was last logged, and the caller logs that number.
   uint64_t CountRefusal(wire::ErrorCode error, Instant now);
 
   // Call it when a partition's oldest open transaction changes. `before_ms` and `now_ms` are the start times of the

@@ -63,14 +63,16 @@ void Housekeeping::Check(const MetadataImage& image, const journal::KnownPartiti
   if (partition != nullptr) ForgetProducers(partition.get(), settings);
   if (partition == nullptr) RaiseSoleWatermark(image, known);
   if (settings.delete_old) Retain(known.key, settings);
-  // A partition that hasn't been opened since the restart may still have records that are due for compaction. Such a
-  // partition has no producer state in memory, so compaction finds the open transactions by reading the segments.
+  // A partition that hasn't been opened since the restart may still have records that are due for compaction.
+  // Compaction must stop before the first open transaction. An unopened partition has no producer state in memory, so
+  // compaction finds the open transactions by reading the segments.
   if (settings.compact && partition == nullptr) Compact(known.key, settings, known.high_watermark);
 }
 
-// Retention and compaction stop at the stored high watermark, which may be too low after a crash. If a partition has
-// only one replica, its whole log is committed. So this function raises the stored value to the log end offset, without
-// the cost of opening the partition. Compaction uses the new value in a later pass, once the value is on disk.
+// Raises the stored high watermark of an unopened partition that has only one replica. Retention and compaction stop at
+// the high watermark that is stored on disk, and after a crash that value may be too low. With only one replica, the
+// whole log is committed. So the function sets the high watermark to the log end offset, without the cost of opening
+// the partition. Compaction uses the new value in a later pass, once the value is on disk.
 void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal::KnownPartition& known) {
   if (known.high_watermark >= known.end) return;
   const std::optional<PartitionInfo> info = image.FindPartition(TopicId(known.key.topic), known.key.partition);
@@ -80,9 +82,9 @@ void Housekeeping::RaiseSoleWatermark(const MetadataImage& image, const journal:
 
 // Expires the partition's idle producers.
 //
-// The partition's log may still be closed, because a refused request can create a Partition object without opening the
-// log. Partition::Do then opens the log. If the partition has only one replica, opening the log also raises the high
-// watermark. That matters because retention and compaction stop at the high watermark.
+// This call has a useful side effect. A refused request can create a Partition object without opening its log. Check()
+// doesn't call RaiseSoleWatermark for such a partition, so its high watermark may still be too low. Partition::Do opens
+// the log, and that raises the high watermark if the partition has only one replica.
 void Housekeeping::ForgetProducers(Partition* partition, const partition::Settings& settings) {
   partition->Do(
       [now_ms = context_->WallMs(), after_ms = absl::ToInt64Milliseconds(ProducerExpiration(settings)),
@@ -142,9 +144,11 @@ void Housekeeping::CompactAll() {
     if (!settings.has_value() || !settings->compact) continue;
     one.partition->Notify([self = shared_from_this(), key = one.partition->key(), settings = *settings](
                               partition::Replica& replica, partition::Effects* /*out*/) {
-      // Compact even if the log is closed. On a full disk a follower's log is closed most of the time, because every
-      // append fails. A closed replica has no last stable offset. Compaction then stops at the stored high watermark,
-      // and finds the open transactions by reading the segments.
+      // Compact even if the replica has closed its log. A failed append closes the log. On a full disk every append
+      // fails, so a follower's log is closed most of the time, just when compaction is needed to free space.
+      //
+      // A closed replica has no last stable offset. Compaction then stops at the stored high watermark, and finds the
+      // open transactions by reading the segments.
       self->Compact(key, settings, replica.open() ? replica.last_stable() : Offset(INT64_MAX));
     });
   }

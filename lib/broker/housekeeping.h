@@ -1,9 +1,9 @@
 // File: broker/housekeeping.h
 //
 // Housekeeping for a node's partitions: retention by age and size (K-L33), compaction (K-L40), and the expiry of idle
-// producers (K-I6). These tasks delete data, so they run only while the MetadataLease proves that the broker's metadata
-// are current. The tasks read topic settings from MetadataLease::CurrentImage. A compaction is cancelled when the lease
-// ends or the topic's settings change.
+// producers (K-I6). These tasks delete data, so they must not act on outdated topic settings. They run only while the
+// broker holds the MetadataLease, a short-lived proof that the broker's metadata are current. A compaction is cancelled
+// when the lease expires, or when a change of the topic's settings forbids the compaction.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_HOUSEKEEPING_H_
@@ -40,8 +40,8 @@ class Housekeeping : public std::enable_shared_from_this<Housekeeping> {
   void ForgetProducers(Partition* partition, const partition::Settings& settings);
   void Retain(const journal::PartitionKey& key, const partition::Settings& settings);
 
-  // Compacts the partitions that are open; CheckAll compacts the unopened partitions. Runs every
-  // compaction_check_interval. If log.cleaner.backoff.ms was changed at run time, its value replaces that interval.
+  // Compacts the open partitions, once per log.cleaner.backoff.ms. That interval is compaction_check_interval, unless
+  // it was changed at run time. The unopened partitions are compacted by CheckAll.
   void CheckCompacted();
   void CompactAll();
   void Compact(const journal::PartitionKey& key, const partition::Settings& settings, Offset last_stable);

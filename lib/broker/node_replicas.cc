@@ -33,9 +33,11 @@ namespace quorate::broker {
 namespace {
 
 // Confirms with the quorum that this broker still leads a partition. A leader that was paused or cut off may have been
-// deposed without knowing it. Some errors make clients give up or reset their position. The broker confirms its
-// leadership before it returns such an error. Holding the MetadataLease doesn't prove the leadership, because the
-// controller can elect a new leader while the old leader's lease is still valid.
+// deposed without knowing it. Its stale log could then cause a false error. Some errors make clients give up or reset
+// their position, so the broker confirms its leadership before it returns such an error.
+//
+// The MetadataLease can't replace this check. It only proves that the broker's metadata were current a few seconds ago,
+// and the controller may have elected a new leader since then.
 //
 // Thread-safe.
 class LeaderCheck {
@@ -68,8 +70,8 @@ void LeaderCheck::Confirm(const PartitionId& id, int32_t leader_epoch, absl::Any
 }
 
 // An executor that stays usable after NodeReplicas is destroyed. A Partition can outlive NodeReplicas, because a
-// pending journal callback keeps the Partition alive. Once End has been called, Post runs each task at once on the
-// caller's thread, and timers never fire.
+// pending callback from the journal (the storage layer) keeps the Partition alive. Once End has been called, Post runs
+// each task at once on the caller's thread, and timers never fire.
 //
 // Thread-safe.
 class LentExecutor final : public Executor {
@@ -169,8 +171,8 @@ class HeldProbes : public std::enable_shared_from_this<HeldProbes> {
     Respond respond = nullptr;
   };
 
-  // Polls the disk's state, and responds to the probe as soon as the disk recovers. A longer delay would make other
-  // brokers suspect a healthy broker.
+  // Polls the disk's state, and responds to the probe when the disk has recovered or `deadline` has passed. If the
+  // probe were held after the recovery, its sender would suspect a healthy broker.
   void ReleaseWhenDue(const std::shared_ptr<BrokerContext>& context, NodeId sender, uint64_t number, Instant deadline) {
     const Instant now = context->clock->Now();
     if (now >= deadline || !context->contact->disk_hangs()) return Release(sender, number);

@@ -26,9 +26,9 @@ constexpr int kOpenRetriesMax = 5;
 constexpr absl::Duration kReportInterval = absl::Minutes(1);
 constexpr size_t kWaitingToOpenMax = 10'000;
 
-// Returns true for errors that depend on the producer state. A deposed leader lacks the batches that the new leader has
-// accepted, so its producer state may be stale. Before a client gets one of these errors, ConfirmError therefore checks
-// that this replica is still the leader.
+// Returns true for errors that depend on the producer state, which holds each producer's epoch and sequence numbers. A
+// deposed leader lacks the batches that the new leader has accepted. Its producer state may be stale, and the error may
+// be false. So before a client gets one of these errors, ConfirmError checks that this replica is still the leader.
 bool FollowsFromProducerState(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kInvalidTxnState || error == wire::kPolicyViolation;
@@ -44,17 +44,19 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
   switch (incident.kind) {
     case Kind::kTruncationRefused:
       return line("truncation_refused", "leader",
-                  "the leader lacks committed records from this offset on; this replica keeps them and doesn't follow");
+                  "the leader lacks committed records from this offset on; this replica keeps them and stops fetching "
+                  "from this leader");
     case Kind::kFollowerAhead:
       return line("leader_lacks_records", "follower",
                   "this replica stops leading, because it lacks committed records from this offset on. The follower "
                   "has them. If no other replica takes over, stop this broker and run an unclean election. That "
                   "election discards any other records that this replica has from this offset on");
     case Kind::kRepairStarted:
-      return line("replica_repair_started", "leader", "this replica fetches its damaged ranges, and keeps the rest");
+      return line("replica_repair_started", "leader",
+                  "this replica fetches its damaged records from the leader, and keeps the rest of its log");
     case Kind::kRepairImpossible:
       return line("replica_repair_postponed", "leader",
-                  "the leader's log is damaged at this offset, too; this range waits for the next leader");
+                  "the leader's log is damaged at this offset, too; the repair is retried when the leader changes");
     case Kind::kGapCopied:
       return line("gap_copied", "follower",
                   "no registered replica has the damaged records at this offset; they are lost, and the follower's log "
@@ -184,8 +186,8 @@ void Partition::CarryOut() {
   }
 }
 
-// After a broken invariant the state machine can't be trusted, so its pending effects are dropped. A fresh, closed
-// state machine replaces it and refuses all further requests.
+// `replica_` is the partition's state machine. After a broken invariant, it can't be trusted. So the function drops its
+// pending effects (writes and responses), resets it, and closes it. The closed replica refuses all further requests.
 bool Partition::StopIfBroken() {
   absl::Status broken = InvariantScope::Take();
   if (broken.ok()) return false;
@@ -448,8 +450,8 @@ void Partition::OnLogRead(absl::StatusOr<partition::StoredLog> log) {
 
 // ---- Failures ----
 
-// Reopens the log after a backoff. The state machine's log end offset may include batches that the journal failed to
-// write, so the state must be read from the log again.
+// Reopens the log after a backoff. The log end offset in memory may include batches that the journal (the storage
+// layer) failed to write. So the replica's state must be read from the disk again.
 void Partition::Fail(const absl::Status& why) {
   if (closed_) return;
   ReportFailure(why);

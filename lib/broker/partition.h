@@ -63,8 +63,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] journal::PartitionKey key() const { return {id_.topic.value(), id_.partition}; }
 
   // Sets the partition's metadata. Call it before other threads can see this object, so that no request finds the
-  // partition without metadata. `proposed` is an ISR change that this broker sent to the controller before it opened
-  // the partition.
+  // partition without metadata. This broker may have sent an ISR change to the controller before it opened the
+  // partition. If that change is still pending, pass it in `proposed`, and the replica takes it over.
   void Prepare(const PartitionInfo& partition, std::vector<partition::Peer> peers,
                std::optional<partition::IsrProposal> proposed = std::nullopt);
 
@@ -93,9 +93,11 @@ class Partition : public std::enable_shared_from_this<Partition> {
   }
   [[nodiscard]] int64_t leader_rate() const { return leader_rate_.load(std::memory_order_relaxed); }
   [[nodiscard]] int64_t follower_rate() const { return follower_rate_.load(std::memory_order_relaxed); }
-  // Call it when a follower's backoff has ended. The replica then reports its fetch position again.
+  // Call it when this follower may fetch again, for example after a backoff. The replica then passes its fetch position
+  // to the replica fetcher again.
   void ResumeFetching();
-  // Call it when the journal's list of this log's damaged ranges has changed.
+  // Call it when this log's damaged ranges have changed. A damaged range is a range of offsets whose records are
+  // corrupt or lost. The journal keeps the list of these ranges.
   void OnDamage();
   // Call it when a read from the disk has failed. The replica stays open, because the rest of its log may be readable.
   void OnReadFailed(absl::Status why);
@@ -120,8 +122,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // thread.
   void ConfirmError(wire::ErrorCode error, absl::AnyInvocable<void(wire::ErrorCode) &&> done);
 
-  // Call these inside an action. Each method registers a callback and returns a token that identifies it. `finish` runs
-  // when the state machine reports the token as finished. `wake` runs when there are records to read.
+  // Call these inside an action. WaitForFinish and WaitForData each register a callback, and return a token that
+  // identifies it. Pass the token from WaitForFinish to an operation of the state machine, such as DeleteRecords.
+  // `finish` runs when that operation ends. `wake` runs when there are records to read beyond the offset `after`.
+  // ForgetWait cancels a WaitForData.
   uint64_t WaitForFinish(Finish finish);
   uint64_t WaitForData(partition::ReadLimit limit, Offset after, Task wake);
   void ForgetWait(uint64_t token);

@@ -43,7 +43,7 @@ journal::SegmentLimits LimitsOf(const partition::Settings& settings, const Parti
   journal::SegmentLimits limits;
   limits.segment_bytes = static_cast<uint64_t>(settings.segment_bytes);
   limits.index_interval_bytes = static_cast<uint32_t>(settings.index_interval_bytes);
-  // The active segment isn't compacted, so records mustn't stay in it for longer than max.compaction.lag.ms.
+  // Compaction skips the active segment. So a compacted topic must start a new segment within max.compaction.lag.ms.
   limits.segment_age = settings.compact ? std::min(settings.segment_age, settings.max_compaction_lag)  //
                                         : settings.segment_age;
   limits.segment_age -= JitterOf(id, std::min(settings.segment_jitter, limits.segment_age));
@@ -324,14 +324,15 @@ bool PartitionTable::StaysDormant(const PartitionId& id, const PartitionInfo& in
          !context_->journal->Has({id.topic.value(), id.partition});
 }
 
-// After a start, the broker must not lead until the image shows the broker's new registration (K-R6). Earlier images
-// may name this broker as the leader in an outdated epoch. If the broker led in that epoch again, it could acknowledge
-// writes based on an outdated, smaller ISR.
+// After a start, the broker must not lead until the image shows the broker's new registration (K-R6). While the broker
+// replays the metadata log, an old image may name it as the leader in an outdated leader epoch. The ISR may have grown
+// since that image. If the broker acted as the leader, it could acknowledge writes that the newer ISR members lack.
 //
-// The replica's own log doesn't always reveal that an epoch is outdated, because a dormant partition writes no epochs.
+// An open replica records each leader epoch in its log, and so it can recognize an outdated epoch. That isn't enough,
+// because a dormant partition records no epochs.
 //
-// A partition with only one replica is normally exempt. It waits only if it may have been reassigned while this broker
-// was down.
+// A partition with only one replica normally needn't wait, because it can't have another leader. It waits only if it
+// may have been reassigned while this broker was down.
 bool PartitionTable::MustWaitToLead(const PartitionInfo& info) {
   const bool may_have_moved = level_ >= metadata::kQuorateVersionReassignments && image_->broker_count() > 1;
   const bool waits = !registered_ && level_ >= kDormancyLevel && info.leader == context_->options.self &&
@@ -392,8 +393,9 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
     std::vector<TopicId> deleted = delta.topics_transient;
     // Drop deleted topics from names_ at once: a new topic may have the name already.
     for (const MetadataDelta::Topic& gone : delta.topics_deleted) {
-      // While this broker may still have strays, let RemoveStoredOf search the logs for the topic's partitions. A
-      // comparison of the old and the new image would miss the topic's strays.
+      // A deleted topic's partitions are normally found in the old image. But the old image doesn't assign the topic's
+      // strays to this broker, so they would be missed. While this broker may still have strays, RemoveStoredOf
+      // therefore looks for the topic's partitions in the journal.
       if (!stored_names_.empty()) {
         deleted.push_back(gone.id);
       } else if (stored_topics_.contains(gone.id)) {
@@ -419,8 +421,8 @@ void PartitionTable::OnMetadata(MetadataImagePtr image, const MetadataDelta& del
 
 // Takes a list of deleted topics, and queues their stored partitions for removal.
 //
-// The function searches the logs, because a topic may be "transient": it appears in no image. That happens when a
-// single metadata update both creates and deletes the topic, for example during the replay at startup.
+// The function gets the partitions from the journal, not from an image, because a topic may appear in no image. Such a
+// "transient" topic is both created and deleted by a single metadata update, for example during the replay at startup.
 void PartitionTable::RemoveStoredOf(const std::vector<TopicId>& transient) {
   std::set<TopicId> stored;
   for (const TopicId& topic : transient) {
@@ -503,8 +505,9 @@ bool PartitionTable::UpdateSome() {
   return true;
 }
 
-// Adds partitions to to_update_ if a metadata change has affected them. The function normally adds nothing while that
-// queue is long. Otherwise a partition with a new leader could end up behind many less urgent updates.
+// Finds partitions that a metadata change has affected, and adds them to the queue to_update_. While that queue is
+// long, the function normally adds nothing. The queue is first in, first out, whereas `affected_` returns the most
+// urgent partitions first. With a long queue, a partition with a new leader would wait behind many less urgent updates.
 void PartitionTable::TakeAffected() {
   bool check_all_partitions = false;
   {
@@ -554,9 +557,10 @@ void PartitionTable::Update(const PartitionId& id) {
       peers = PeersOf(*info);
     }
   }
-  // Apply the topic's settings before the new assignment, because min.insync.replicas may have risen. The high
-  // watermark must not advance while the ISR is below that minimum. If it did, the eligible leader replicas (ELR) could
-  // lack committed records. Electing one of those replicas would then lose data.
+  // The eligible leader replicas (ELR) have left the ISR, but the controller may still elect them. That is safe only if
+  // the high watermark doesn't advance while the ISR is below min.insync.replicas. That setting may just have risen, so
+  // apply the topic's settings before the new assignment. With the old minimum, the leader could commit records that
+  // the ELR lack. Electing one of those replicas would then lose the records.
   if (is_ours && !info->elr.empty()) UpdateSettings(id.topic);
   if (is_ours) return partition->Assign(*info, std::move(peers));
   if (partition != nullptr) {

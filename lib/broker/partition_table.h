@@ -1,12 +1,15 @@
 // File: broker/partition_table.h
 //
 // The partitions that this node holds according to the metadata. Request handlers look up a partition's Partition
-// object and its topic's settings here.
+// object and its topic's settings here. The table follows the image, an immutable view of the cluster's metadata. The
+// partitions' logs are kept by the journal, this broker's storage layer.
 //
 // A partition is dormant, and costs nothing, until the first request for it creates its Partition object. That request
 // may come from a client, from a follower, or from the leader (wakeups.h). There is one exception. A replicated
-// partition that already has a log here must lead or follow, so it is opened as soon as it appears in the metadata. A
-// background task opens these partitions and removes deleted ones, a few at a time. Lookups don't wait for that task:
+// partition may already have a log here, and that log must be kept in sync with the other replicas. So this partition
+// is opened as soon as it appears in the metadata.
+//
+// A background task opens these partitions and removes deleted ones, a few at a time. Lookups don't wait for that task:
 // they always find exactly the topics of the newest metadata.
 //
 // Thread-safe. Partitions are called without the lock held.
@@ -44,9 +47,10 @@ namespace quorate::broker {
 // log is empty, so every active replica is in sync and can join the ISR without fetching. This lets a returning broker
 // rejoin these ISRs without opening any partition.
 //
-// A partition may wake (be opened) while its proposal is in flight. Its high watermark must then wait for the proposed
-// members (K-R22). So each proposal is kept until newer metadata supersede it. If the partition wakes earlier, its
-// replica takes over the proposal.
+// A proposal is a request to the controller for a new ISR. A partition may wake (be opened) while its proposal is in
+// flight. The controller may already have accepted the proposal, so the high watermark must wait for the proposed
+// members (K-R22). This class therefore keeps each proposal until newer metadata supersede it. If the partition wakes
+// before then, its replica takes over the proposal.
 //
 // Not thread-safe. PartitionTable calls this class with the table's mutex held. The same mutex is held when a Partition
 // is created.
@@ -141,8 +145,8 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   }
   [[nodiscard]] std::shared_ptr<const TopicRules> RulesOf(const TopicId& topic);
 
-  // The settings that `image` gives the topic; RulesOf may lag behind them. Returns nullopt if `image` has no such
-  // topic.
+  // Computes the topic's settings from `image`. In contrast, RulesOf returns cached settings, which may be older.
+  // Returns nullopt if `image` has no such topic.
   [[nodiscard]] std::optional<partition::Settings> SettingsIn(const MetadataImage& image, const TopicId& topic) const;
   // The newest image, if it shows this broker as unfenced in its current broker epoch; otherwise null.
   [[nodiscard]] MetadataImagePtr ImageIfUnfenced() const;
@@ -151,8 +155,9 @@ class PartitionTable : public std::enable_shared_from_this<PartitionTable> {
   // stored here but unused, and this broker never saw its topic being deleted. The caller then moves that log aside. A
   // claimed partition can't be opened until ReleaseStrays, even if it is assigned to this broker again.
   [[nodiscard]] bool ClaimStray(const journal::PartitionKey& key);
-  // Releases the partitions that ClaimStray claimed. `are_set_aside` means that their logs have been moved. A new topic
-  // with the same name as a stray's topic needs the same directory names, so it can't be opened before that move.
+  // Releases the partitions that ClaimStray claimed. Set `are_set_aside` if their logs have been moved. A new topic may
+  // have the same name as a stray's topic, and so need the same directories. The table opens such a topic only after a
+  // call with `are_set_aside`.
   void ReleaseStrays(bool are_set_aside);
 
   // Whether a reassignment has removed this broker's replica, but the replica's log still exists (lifecycle/strays.h).

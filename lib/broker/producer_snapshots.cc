@@ -18,8 +18,9 @@ constexpr uint64_t kSnapshotIntervalBytes = 1 << 20;
 // at most an eighth to the bytes written.
 constexpr uint64_t kLogBytesPerSnapshotByte = 8;
 
-// A hole is a range of offsets that was corrupt when the producer state was built, so the snapshot omits its batches.
-// If a hole has since been repaired, the snapshot is incomplete and can't be used.
+// A producer snapshot is a saved copy of the producer state. A hole is a range of offsets that was corrupt when that
+// state was built, so the snapshot doesn't reflect the hole's batches. If a hole has since been repaired, the log has
+// batches that the snapshot has missed. The snapshot can't be used then.
 bool HolesAreStillDamaged(const partition::Producers& producers, const journal::PartitionState& state) {
   return std::ranges::all_of(producers.holes(), [&](const partition::Producers::Hole& hole) {
     Offset from = std::max(hole.begin, state.start);
@@ -107,8 +108,8 @@ class ProducerReplay : public std::enable_shared_from_this<ProducerReplay> {
   }
 
   // Ends each transaction that is open in the snapshot but has no batch left in the log. Retention or compaction may
-  // have removed the transaction's batches and its marker. Without this function, such a transaction would stay open
-  // for ever.
+  // have removed the transaction's batches and its commit or abort marker. Without this function, such a transaction
+  // would stay open for ever. It is ended as committed. The outcome doesn't matter, because it has no records left.
   void EndVanishedTransactions() {
     Offset from = snapshot_offset_;
     for (const auto& [id, producer] : unseen_) from = std::min(from, producer.transaction);

@@ -1,8 +1,8 @@
 // File: broker/producer_snapshots.h
 //
 // A partition's producer state tracks its idempotent and transactional producers. A producer snapshot is a copy of that
-// state at one offset (docs/internals/formats/producer-note.md). The journal is the storage layer with the shared
-// write-ahead log. It stores the snapshots beside the partition's log.
+// state at one offset (docs/internals/formats/producer-note.md). The journal, which is the broker's storage layer,
+// stores the snapshots beside the partition's log.
 //
 // When the broker opens a log, ReadStoredLog loads the newest snapshot and replays all later batches. ProducerSnapshots
 // saves snapshots periodically as the log grows, so that this replay stays short. It does so even if the partition has
@@ -22,7 +22,8 @@
 
 namespace quorate::broker {
 
-// Saves one partition's snapshots. Pass all of the replica's batches to the journal before calling any method.
+// Saves one partition's snapshots. A snapshot is taken at the replica's log end offset, and the journal must have the
+// batches up to that offset. So pass all of the replica's batches to the journal before calling any method.
 class ProducerSnapshots {
  public:
   ProducerSnapshots(journal::Journal* journal, journal::PartitionKey key) : journal_(journal), key_(key) {}

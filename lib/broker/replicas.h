@@ -14,10 +14,12 @@
 // serves them all.
 //
 // Threads: every method may be called from any thread. The calling thread does the request's work until the request has
-// to wait. If the request doesn't wait, the ResponseCallback runs on the calling thread. Otherwise the callback runs on
-// the thread that completes the request. The callback runs exactly once, with no lock held, possibly before the call
-// returns. It must not block. If one thread makes several calls for the same partition, the calls take effect in order,
-// so a connection's records stay in order.
+// to wait. If one thread makes several calls for the same partition, the calls take effect in order. So a connection's
+// records stay in order.
+//
+// The ResponseCallback runs exactly once, with no lock held, and must not block. If the request doesn't wait, the
+// callback runs on the calling thread, before the call returns. Otherwise it runs on the thread that completes the
+// request.
 #ifndef QUORATE_BROKER_REPLICAS_H_
 #define QUORATE_BROKER_REPLICAS_H_
 
@@ -123,7 +125,7 @@ struct ReplicasDependencies {
   journal::Journal* journal = nullptr;
   ControllerChannel* controller = nullptr;
   ProducerIdSource* producer_ids = nullptr;
-  ReplicaChannel* channel = nullptr;  // if null, partitions with several replicas take no records
+  ReplicaChannel* channel = nullptr;  // if null, partitions with several replicas refuse writes
   std::shared_ptr<LogSink> log_sink;
   std::shared_ptr<DamageRelay> damage;     // if null, replicas learn of damage only when they are opened or read
   std::shared_ptr<PeerContact> contact;    // null if there is no failure detector
@@ -225,9 +227,9 @@ class PendingResponse {
 
 // ---- Damage relay ---------------------------------------------------------------------------------------------------
 //
-// Carries the journal's reports of damage to the replicas. The journal starts before the replicas and outlives them, so
-// it can't call them directly. Reports are dropped while no receiver is connected. That is safe, because a replica asks
-// the journal for its damaged ranges when the replica opens.
+// Notifies the replicas when the journal finds damage, that is, corrupt or lost records. The journal starts before the
+// replicas and outlives them, so it can't call them directly. The relay drops a report while no receiver is connected.
+// That is safe, because each replica asks the journal for its log's damaged ranges when the replica opens.
 //
 // Thread-safe. The receiver is called without the lock held.
 

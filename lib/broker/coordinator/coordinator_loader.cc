@@ -45,8 +45,8 @@ struct CoordinatorLoad {
 template <typename Coordinator>
 void CoordinatorLoad<Coordinator>::ReplayRecord(int64_t offset, std::optional<absl::string_view> key,
                                                 std::optional<absl::string_view> value) {
-  // An open transaction may hold an older record with the same key. Drop the older record. Otherwise it would overwrite
-  // this newer record when the transaction commits.
+  // An open transaction may hold an older record with the same key. Drop the older record. If it were kept, the loader
+  // would apply it when the transaction commits, and it would overwrite this newer record.
   for (auto transaction = open.begin(); key.has_value() && transaction != open.end(); ++transaction) {
     const auto older = transaction->second.find(*key);
     if (older != transaction->second.end() && older->second.offset < offset) transaction->second.erase(older);

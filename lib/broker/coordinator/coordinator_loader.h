@@ -3,8 +3,9 @@
 // Loads a partition of __consumer_offsets or __transaction_state into a new coordinator. The loader replays all records
 // from the log start offset to a given end offset. It holds back a transaction's records until it reaches the commit
 // marker. If a transaction is still open at the end, a group coordinator gets its records as pending offset commits.
-// Each chunk of the log is read in a separate task on the journal's reading thread, so that a long load doesn't block
-// other reads.
+//
+// The loader reads the log from the journal, the broker's storage layer. It reads one chunk at a time, so that other
+// reads can run between the chunks of a long load.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_LOADER_H_
@@ -35,8 +36,8 @@ struct Loaded {
 
 // Replays the offsets from `start` to `end` into `coordinator`, which must be empty. `done` runs once, on one of the
 // journal's threads. `done` gets an error if the log can't be read, or if `cancelled` was set during the load. A
-// damaged range also fails the load, unless `skips_damage` is set. The template is instantiated for the group
-// coordinator and the transaction coordinator.
+// damaged range (offsets whose records are corrupt or lost) also fails the load, unless `skips_damage` is set. The
+// template is instantiated for the group coordinator and the transaction coordinator.
 template <typename Coordinator>
 void LoadCoordinator(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset end,
                      std::unique_ptr<Coordinator> coordinator, std::shared_ptr<const std::atomic<bool>> cancelled,

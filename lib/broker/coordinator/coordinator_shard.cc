@@ -25,7 +25,7 @@ namespace {
 using partition::ReadLimit;
 using partition::Replica;
 
-constexpr size_t kHeldMax = 10'000;
+constexpr size_t kHeldMax = 10'000;       // limits the requests that wait for the coordinator to load
 constexpr size_t kRequestsMax = 100'000;  // limits active requests, such as JoinGroups that wait for other members
 constexpr size_t kUncommittedBytesMax = 32 << 20;
 // A request waits this long for the coordinator to load, and then fails with COORDINATOR_LOAD_IN_PROGRESS.
@@ -86,8 +86,9 @@ groups::Request OfGroups::OutlineOf(const groups::Request& request) {
 
 groups::Response OfGroups::Refuse(const groups::Request& request, int16_t version, wire::ErrorCode error) {
   if (error == wire::kCoordinatorLoadInProgress) {
-    // A rebalance in progress doesn't survive a reload of the coordinator, so the SyncGroup response tells the member
-    // to rejoin. A Heartbeat gets no error, so that the member stays in its group.
+    // Some clients don't expect COORDINATOR_LOAD_IN_PROGRESS for SyncGroup or Heartbeat. SyncGroup gets
+    // REBALANCE_IN_PROGRESS instead, which makes the member rejoin. The member has to rejoin anyway, because loading
+    // doesn't restore an unfinished rebalance. Heartbeat gets no error, so that the member stays in its group.
     if (std::holds_alternative<wire::SyncGroupRequest>(request)) error = wire::kRebalanceInProgress;
     if (std::holds_alternative<wire::HeartbeatRequest>(request)) error = wire::kNone;
   }
@@ -320,8 +321,8 @@ void CoordinatorShard<OfGroups>::CarryOutEffects(groups::Effects effects, const 
   }
   if (effects.marker.has_value()) Append(MakeMarkerBatch(*effects.marker, context_->broker->WallMs()), std::nullopt);
   for (groups::Reply& reply : effects.responses) {
-    // Before fencing a static member, confirm that this broker is still the leader. A deposed coordinator doesn't know
-    // the member ids that its successor has assigned, so it could fence a valid member.
+    // Before fencing a static member, confirm that this broker is still the leader. Another broker may have become the
+    // coordinator and given the member a new id. This broker wouldn't know that id, so it would fence a valid member.
     const bool needs_leader_check = OfGroups::FencesInstance(reply.response);
     if (reply.after_log) {
       SendAfterLog(reply.token, std::move(reply.response), needs_leader_check);
@@ -425,15 +426,16 @@ void CoordinatorShard<Kind>::CheckLog() {
     if (leads && replica.high_watermark() >= replica.end()) {
       return read(replica.start(), replica.end(), replica.assignment().replicas.size() == 1);
     }
-    // WaitForData also calls `again` when the replica's role changes. A replica that doesn't lead yet waits only for
-    // that change, so it passes an offset that is never reached.
+    // WaitForData calls `again` when the high watermark passes `after`, or when the replica's role changes. If the
+    // replica doesn't lead yet, only the change of role matters. In that case `after` is an offset that is never
+    // reached.
     const Offset after = leads ? replica.end() - 1 : Offset(INT64_MAX);
     partition->WaitForData(ReadLimit::kHighWatermark, after, std::move(again));
   });
 }
 
-// The load skips damaged ranges only if the partition has a single replica. Otherwise damage fails the load, because
-// another replica may still have the records.
+// The log may have corrupt or lost records. If the partition has a single replica (`is_sole`), the load skips them,
+// because no other copy exists. Otherwise the load fails, because another replica may still have the records.
 template <typename Kind>
 void CoordinatorShard<Kind>::ReadLog(Offset start, Offset end, bool is_sole) {
   cancelled_ = std::make_shared<std::atomic<bool>>(false);
@@ -606,7 +608,8 @@ void CoordinatorShard<Kind>::OnTime() {
   while (!due_.empty() && due_.front().deadline <= now) {
     const uint64_t token = due_.front().token;
     due_.pop_front();
-    // The commit timed out. The record stays in the log and may still commit, so the error is a retriable one.
+    // The request's records weren't committed in time. They stay in the log and may still be committed, so the client
+    // gets a retriable error.
     RefuseActive(token, wire::kCoordinatorNotAvailable);
   }
   if (Kind::kAlwaysLoaded && state_ == State::kIdle && now >= backoff_until_) BeginLoading();

@@ -9,16 +9,16 @@
 //        → active: requests, time and metadata changes go to the coordinator
 //        → idle: an append has failed, so the state in memory is ahead of the log and must be loaded again
 //
-// The shard also reloads a coordinator that breaks an invariant (base/invariant.h). The records and responses from the
-// coordinator's last event are dropped, so the log stays correct. The node keeps running. If the node stopped, clients
-// would send the same requests to the coordinator on the next broker. One bug would then take down every broker in
-// turn.
+// The shard also reloads a coordinator that breaks an invariant (base/invariant.h). It drops the records and responses
+// that the coordinator has just produced, so the log stays correct. Unlike other broken invariants, this one doesn't
+// stop the node. If the node stopped, another broker would become the coordinator, and clients would send it the same
+// requests. One bug would then take down every broker in turn.
 //
 // Requests that arrive during loading wait briefly.
 //
-// The shard appends the coordinator's records even while too few replicas are in sync. So the log always matches the
-// coordinator's state, and a slow follower doesn't force a reload. The records are committed once enough replicas are
-// in sync again. The requests that wait for those records may time out before then.
+// The shard appends the coordinator's records even while the ISR is below min.insync.replicas. The coordinator has
+// already changed its state in memory, so refusing the append would force a reload. The records are committed once
+// enough replicas are in sync again. The requests that wait for those records may time out before then.
 //
 // Thread-safe. Response callbacks run on the strand, and may send further requests.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARD_H_
@@ -66,11 +66,14 @@ struct OfGroups {
   static constexpr absl::string_view kTopic = kGroupsTopic;
   static constexpr absl::string_view kLogComponent = "groups";
   static constexpr absl::string_view kLostEvent = "group_records_lost";
-  static constexpr absl::string_view kLostEffect = "groups may resume from an earlier commit, or from none";
-  // Whether to load the coordinator before any request arrives. This is needed if the coordinator has urgent timeouts.
+  static constexpr absl::string_view kLostEffect =
+      "groups may resume from earlier offsets, or have no committed offsets";
+  // Whether to keep the coordinator loaded even if no request arrives. A coordinator's timeouts fire only while it is
+  // loaded, so set this if they must fire promptly.
   static constexpr bool kAlwaysLoaded = false;
 
-  // Copies the parts of a request that Refuse needs. The copy omits subscriptions and assignments, which may be large.
+  // Returns a copy of the request that is just complete enough for Refuse to build an error response. The copy omits
+  // subscriptions and assignments, which may be large.
   static Request OutlineOf(const Request& request);
   // Builds an error response, like groups::Refuse. As in Kafka, SyncGroup and Heartbeat never get
   // COORDINATOR_LOAD_IN_PROGRESS, because some clients don't expect that error for these requests.
@@ -101,7 +104,8 @@ struct OfTransactions {
   static constexpr absl::string_view kTopic = kTransactionsTopic;
   static constexpr absl::string_view kLogComponent = "transactions";
   static constexpr absl::string_view kLostEvent = "transaction_records_lost";
-  static constexpr absl::string_view kLostEffect = "transactions may hang, or end on some of their partitions only";
+  static constexpr absl::string_view kLostEffect =
+      "transactions may stay open, or end on only some of their partitions";
   static constexpr bool kAlwaysLoaded = true;  // open transactions block consumers, so they must time out
 
   static Request OutlineOf(const Request& request) { return request; }
@@ -193,7 +197,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
     int16_t version = 0;
     ResponseCallback<Response> respond;
   };
-  // A response that waits for its batch to be committed.
+  // A response that waits until the batch with the number `batch` is committed (see CoordinatorBatches).
   struct Due {
     uint64_t batch = 0;
     uint64_t token = 0;
@@ -207,9 +211,9 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ki
     const std::shared_ptr<CoordinatorShard> self = this->shared_from_this();
     strand_.Enter(std::move(task));
   }
-  // Wraps `run` in a callback that executes it on the strand. The callback does nothing if the current coordinator has
-  // been dropped by then. `run` gets the shard as an argument and must not capture it, because the callback may outlive
-  // the shard.
+  // Wraps `run` in a callback that executes it on the strand. A new generation begins whenever the shard loads or drops
+  // a coordinator. The callback does nothing if the generation has changed since this call. `run` gets the shard as an
+  // argument and must not capture it, because the callback may outlive the shard.
   template <typename F>
   auto InThisGeneration(F run) {
     return [weak = this->weak_from_this(), generation = generation_, run = std::move(run)](auto... arguments) mutable {

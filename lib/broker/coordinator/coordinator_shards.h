@@ -1,10 +1,15 @@
 // File: broker/coordinator/coordinator_shards.h
 //
-// Manages the CoordinatorShards of one internal topic: one shard for each partition that this broker leads. The shards
-// run independently of each other. A transaction coordinator is always loaded at once. A group coordinator is loaded at
-// once if its partition has followers, because the clients of a previous leader may be about to arrive here. Any other
-// group coordinator is loaded when its first request arrives, or when a periodic timer fires. The timer is needed
-// because old offsets must expire even if no request arrives.
+// Manages this broker's coordinators for one internal topic, __consumer_offsets or __transaction_state. There is one
+// shard (a CoordinatorShard) for each partition that this broker leads. Each shard runs one coordinator, independently
+// of the other shards.
+//
+// A shard must load its partition's log before it can serve requests:
+// * A transaction coordinator is loaded as soon as this broker becomes the leader.
+// * A group coordinator is loaded equally early if its partition has followers. The leadership may have moved here from
+//   another broker, and that broker's clients are then about to arrive.
+// * Any other group coordinator is loaded when its first request arrives, or when a periodic timer fires. The timer is
+//   needed because old offsets must expire even if no request arrives.
 //
 // Thread-safe. The mutex is never held during a call to a CoordinatorShard.
 #ifndef QUORATE_BROKER_COORDINATOR_COORDINATOR_SHARDS_H_
@@ -42,7 +47,8 @@ class CoordinatorShards : public std::enable_shared_from_this<CoordinatorShards<
   // Call this after the PartitionTable has received the same `delta`.
   void OnMetadata(const MetadataDelta& delta);
   // Sets the epoch of this broker's registration. No shard starts before the broker is unfenced in that epoch. Until
-  // then, the broker's metadata may be incomplete, and a coordinator would mistake a missing topic for a deleted topic.
+  // then, the broker's metadata may be incomplete. A coordinator would mistake a missing topic for a deleted topic,
+  // and would drop the topic's committed offsets.
   void SetBrokerEpoch(BrokerEpoch epoch);
   // Pending and later requests fail with NOT_COORDINATOR.
   void Stop();

@@ -41,10 +41,11 @@ class GroupCoordinators {
 
 // ---- Transaction coordinators ---------------------------------------------------------------------------------------
 //
-// This interface covers all that a broker does for transactions (docs/internals/transactions.md). Each transactional id
-// belongs to a partition of __transaction_state, and that partition's leader is the id's coordinator. This broker
-// may also lead a partition that a transaction writes to. In that role, the broker appends the transaction's markers
-// and offset commits.
+// This interface covers a broker's two roles in transactions (docs/internals/transactions.md):
+// * The broker coordinates transactions. Each transactional id belongs to a partition of __transaction_state, and that
+//   partition's leader is the id's coordinator.
+// * The broker leads partitions that transactions write to. It appends the transactions' commit and abort markers to
+//   those partitions. In __consumer_offsets, it also appends their offset commits.
 //
 // If this broker can't act as a transactional id's coordinator, the error is NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE
 // or COORDINATOR_LOAD_IN_PROGRESS. If the feature quorate.version is below level 4, the error is UNSUPPORTED_VERSION.

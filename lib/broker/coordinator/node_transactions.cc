@@ -65,7 +65,8 @@ void NodeTransactions::Handle(transactions::Caller caller, transactions::Request
   shards_->Handle(index, caller, std::move(request), std::move(respond));
 }
 
-// An error in one partition fails the whole response, so that no client mistakes a partial list for a complete one.
+// Merges the lists of all partitions of __transaction_state that this broker leads. An error in one partition fails the
+// whole response, so that no client mistakes a partial list for a complete one.
 void NodeTransactions::List(const wire::ListTransactionsRequest& request,
                             ResponseCallback<transactions::Response> respond) {
   using Parts = std::vector<wire::ListTransactionsResponse>;
@@ -175,9 +176,10 @@ void NodeTransactions::DescribeProducers(const wire::DescribeProducersRequest& r
 
 namespace {
 
-// Markers are sent in rounds until all are written. The timeout of the first round is about as long as a leader
-// failover takes. Every retry appends another marker, so retries at a fixed interval could add markers faster than a
-// slow disk writes them. Each further round therefore doubles the timeout.
+// The coordinator sends a transaction's commit or abort markers in rounds, until every partition has its marker. The
+// timeout of the first round is about as long as a leader failover takes. Each further round doubles the timeout. The
+// reason is that every retry appends another marker to the partition. With a fixed timeout, the retries could add
+// markers faster than a slow disk writes them.
 constexpr absl::Duration kFirstMarkerTimeout = absl::Seconds(2);
 constexpr int kMarkerTimeoutDoublingsMax = 4;
 constexpr absl::Duration kMarkersLateAfter = absl::Minutes(1);
@@ -224,9 +226,9 @@ void MarkerWriter::SendRound(const std::shared_ptr<Job>& job) {
         markers.commit,         {},
         job->coordinator_epoch, static_cast<int8_t>(markers.bumps_epoch ? transactions::kBumpsEpochs : 0)};
     for (auto& [name, indexes] : markers.partitions) {
-      // The partition existed when a coordinator added it to the transaction. This broker's metadata are at least as
-      // new as that coordinator's were. So if the partition is missing from the metadata, it has been deleted and needs
-      // no marker.
+      // Skip the partitions that are missing from the metadata. Each partition existed when it was added to the
+      // transaction, by this broker or by an earlier coordinator. This broker's metadata are at least as new as the
+      // metadata that were used then. So a missing partition has been deleted, and needs no marker.
       const std::optional<TopicInfo> topic = image->FindTopic(name);
       indexes.erase(indexes.lower_bound(topic.has_value() ? topic->partition_count : INT32_MIN), indexes.end());
       for (const int32_t index : indexes) {
@@ -273,7 +275,8 @@ void MarkerWriter::EndCall(const std::shared_ptr<Job>& job, const wire::WriteTxn
     if (response != nullptr && !response->markers.empty()) {
       for (const auto& topic : response->markers.front().topics) {
         for (const auto& [index, error] : topic.partitions) {
-          // INVALID_PRODUCER_EPOCH counts as success, because the transaction has already ended on that partition.
+          // INVALID_PRODUCER_EPOCH counts as success. It means that the partition has seen a newer epoch of the
+          // producer, so this transaction has already ended there.
           if (error == wire::kNone || error == wire::kInvalidProducerEpoch) {
             left[topic.name].erase(index);
           } else {

@@ -25,8 +25,10 @@ namespace quorate::broker {
 //
 // This class implements both ends of WriteTxnMarkers. On the transaction coordinator's broker, the class sends a
 // transaction's commit or abort markers to the leaders of the transaction's partitions. On a leader's broker, the class
-// appends the markers to the log. A marker for __consumer_offsets is appended by that partition's group coordinator,
-// because the group coordinator must apply markers and offset commits in the order in which they appear in the log.
+// appends the markers to the log.
+//
+// A marker for __consumer_offsets isn't appended directly. The class passes it to the partition's group coordinator,
+// which appends it. This way, the group coordinator applies markers and offset commits in the order of the log.
 //
 // Thread-safe.
 
@@ -37,8 +39,8 @@ class MarkerWriter : public std::enable_shared_from_this<MarkerWriter> {
                std::shared_ptr<CoordinatorShards<OfGroups>> groups, ReplicaChannel* channel)
       : context_(std::move(context)), table_(std::move(table)), groups_(std::move(groups)), channel_(channel) {}
 
-  // Retries until each partition has committed its marker or is deleted (K-T7). Then `done` runs, on any thread. After
-  // `cancelled` is set, `done` might not run at all.
+  // Sends the markers to the partitions' leaders. Retries until each partition has committed its marker or is deleted
+  // (K-T7). Then `done` runs, on any thread. After `cancelled` is set, `done` might not run at all.
   void Send(transactions::Markers markers, int32_t coordinator_epoch,
             std::shared_ptr<const std::atomic<bool>> cancelled, Task done);
   // Appends the request's markers to the partitions that this broker leads (K-T24).

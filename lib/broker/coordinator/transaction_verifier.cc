@@ -7,8 +7,9 @@
 namespace quorate::broker {
 namespace {
 
-// The timeout for a request to the transaction coordinator. It is short, because another broker may have become the
-// coordinator. After the timeout the producer retries, and the new coordinator verifies the retry.
+// The timeout for a request to the transaction coordinator. It is short, because the coordinator may have failed and
+// been replaced by another broker. After the timeout, the producer sends its batch again. This broker then asks the new
+// coordinator to verify the batch.
 constexpr absl::Duration kVerificationTimeout = absl::Seconds(3);
 
 wire::ErrorCode AsProduceError(wire::ErrorCode error, bool knows_abortable) {

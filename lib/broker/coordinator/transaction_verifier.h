@@ -1,9 +1,11 @@
 // File: broker/coordinator/transaction_verifier.h
 //
-// Checks with the transaction coordinator before a partition appends a transaction's first batch (KIP-890). Without
-// this check, a late batch could open a transaction that no marker ever ends. Below transaction.version 2, the
-// coordinator confirms that the producer has added the partition to the transaction (K-T10). With transaction.version
-// 2, the coordinator adds the partition to the transaction during this check (K-T11).
+// Checks with the transaction coordinator before a partition appends a transaction's first batch (KIP-890). A delayed
+// batch may arrive after its transaction has ended. Without this check, that batch would open a new transaction on the
+// partition. The coordinator wouldn't know of the new transaction, so no commit or abort marker would ever end it.
+//
+// Below transaction.version 2, the coordinator confirms that the producer has added the partition to the transaction
+// (K-T10). With transaction.version 2, the coordinator adds the partition to the transaction during this check (K-T11).
 //
 // The producer's later batches wait behind the first batch, so they keep their order. The number of waiting batches is
 // bounded, because each connection can have only a limited number of requests in flight.
@@ -30,7 +32,7 @@ struct TransactionClaim {
   std::string transactional_id;
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
-  bool adds_partition = false;
+  bool adds_partition = false;   // the check adds the partition to the transaction (transaction.version 2)
   bool knows_abortable = false;  // the client understands TRANSACTION_ABORTABLE
 };
 

@@ -56,9 +56,11 @@ void MetadataLease::OnBarrier(Grant grant, const absl::StatusOr<Offset>& barrier
     }
   }
   if (barrier.ok() && CurrentImage() != nullptr) return RunWaiting();
-  // The lease isn't valid yet, so retry later. The barrier is a request to the quorum for the committed offset of the
-  // metadata log. If that request succeeded, this broker usually only needs time to apply the log up to that offset.
-  // Retry after half of kRenewInterval in that case, so that Renew can still reuse the barrier's result.
+  // The lease, which proves that this broker's metadata are current, isn't valid yet. So retry later.
+  //
+  // `barrier` is the quorum's response to a request for the committed offset of the metadata log. If that request
+  // succeeded, this broker usually only needs time to apply the log up to that offset. Retry after half of
+  // kRenewInterval in that case. The response is then still recent enough, so Renew needn't ask the quorum again.
   const absl::Duration backoff = barrier.ok() ? kRenewInterval / 2 : kRenewInterval;
   context_->executor->PostAt(context_->clock->Now() + backoff, [weak = weak_from_this()] {
     if (const std::shared_ptr<MetadataLease> self = weak.lock()) self->Renew();

@@ -6,8 +6,9 @@
 // loses contact with the quorum, or wakes from a pause.
 //
 // To get the lease, the broker sends a read barrier, which asks the quorum for the committed offset of the metadata
-// log. The lease becomes valid when this broker's metadata image reaches that offset. The image must also show this
-// broker as unfenced in its current broker epoch. The lease expires a few seconds after the barrier was sent.
+// log. The lease becomes valid when this broker's image (its view of the metadata) reaches that offset. The image must
+// also show this broker as unfenced in its current broker epoch. The lease expires a few seconds after the barrier was
+// sent.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_LIFECYCLE_METADATA_LEASE_H_

@@ -160,7 +160,8 @@ void RemovedReplicas::DeleteUnlessLastCopy(const PartitionId& id, const Partitio
     context_->log_sink->Write(
         LogLevel::kWarning, "broker",
         absl::StrCat("event=removed_replica_kept ", name,
-                     " cause=\"this log may hold the last copy of some records; the next start sets the log aside\""));
+                     " cause=\"this log may hold the last copy of some records; the broker moves it to a stray "
+                     "directory at its next start\""));
   } else if (table_->DeleteRemoved(id, info.partition_epoch)) {
     due_at_.erase(id);
     context_->log_sink->Write(LogLevel::kInfo, "broker", absl::StrCat("event=removed_replica_deleted ", name));

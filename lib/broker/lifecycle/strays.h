@@ -1,9 +1,11 @@
 // File: broker/lifecycle/strays.h
 //
 // A broker may store a partition that the metadata don't assign to it. If the broker never saw that partition being
-// deleted, the partition is called a stray. The topic may have been deleted during a long outage of the broker, or
-// the metadata log may have been reformatted. The broker can't tell these cases apart. So it logs a warning, moves the
-// records to a separate directory, and deletes them only after a delay.
+// deleted, the partition is called a stray. The topic may have been deleted during a long outage of the broker, and
+// then the records are garbage. Or the metadata log may have been reformatted, and then the records may still be
+// needed. The broker can't tell these cases apart. So it logs a warning, and sets the stray aside: it moves the records
+// to a separate directory. A periodic sweep deletes that directory after quorate.stray.delete.delay.ms, which is
+// infinite by default.
 //
 // The delay is measured in this process's running time, so a jump of the wall clock can't cause an early deletion.
 //
@@ -54,14 +56,15 @@ class Strays : public std::enable_shared_from_this<Strays> {
 
 // ---- Removed replicas -----------------------------------------------------------------------------------------------
 //
-// Deletes the logs of replicas that a reassignment has removed from this broker. The log isn't deleted at once, because
-// one of the remaining replicas may have lost its disk just before the reassignment completed. The controller needs up
-// to a broker session timeout to notice that loss. So the log is kept for kDelay, which is longer than the default
-// session timeout. After that delay, the log is deleted only when current metadata show all of the partition's replicas
-// in sync.
+// Deletes the logs of replicas that a reassignment has removed from this broker. Such a log isn't deleted at once. One
+// of the remaining replicas may have lost its disk just before the reassignment completed, and this log may then be the
+// last copy. The controller needs up to a broker session timeout to notice that loss. So the log is kept for kDelay,
+// which is longer than the default session timeout. After that delay, the log is deleted only when current metadata
+// show all of the partition's replicas in sync.
 //
-// If an election may have lost records, the removed replica's log may hold the last copy of those records. That log
-// isn't deleted. At its next startup, the broker treats the log as a stray.
+// There is one exception. The partition may have had a leader election that could lose committed records, such as an
+// unclean election. If the removed replica's log ends before that election, it may hold the last copy of those records.
+// So the log isn't deleted. At its next startup, the broker treats the log as a stray.
 //
 // All methods run on the context's executor.
 

@@ -9,8 +9,9 @@
 namespace quorate::broker {
 namespace {
 
-// Whether both positions request the same records. A follower omits its log start offset while it checks or repairs its
-// log, which makes the fetch a different request. So the presence of that offset is compared, but not its value.
+// Whether both positions request the same records. `start` is the follower's log start offset. Its value doesn't affect
+// which records the leader returns, so it isn't compared. But a follower omits `start` while it checks or repairs its
+// log, and such a fetch is a different kind of request. So the function compares whether `start` is set.
 bool SameRecords(const FetchSessionClient::Position& a, const FetchSessionClient::Position& b) {
   return a.leader_epoch == b.leader_epoch && a.last_epoch == b.last_epoch && a.from == b.from &&
          (a.start == kNoOffset) == (b.start == kNoOffset);

@@ -4,10 +4,10 @@
 // fetch offset. Each later request lists only the changes. So a request's cost depends on the changes, not on the
 // number of partitions.
 //
-//   session.Set(id, position, high_watermark);            // as often as it changes
+//   session.Set(id, position, high_watermark);            // whenever the position changes
 //   const FetchSessionClient::NumberedRequest request = session.Next(limits);
-//   … the response: session.OnResponse(request.number, error, session_id), and for each partition in it
-//   session.PositionIn(id, request.number)                 // the position that this request fetched from
+//   session.OnResponse(request.number, error, session_id);  // when the response arrives
+//   session.PositionIn(id, request.number);                 // for each partition of the response
 //
 // One request may supersede another. While the leader holds a request to wait for data, the follower can send a second
 // request that adds partitions. The new request then waits for data on any of the session's partitions, and the older
@@ -68,8 +68,8 @@ class FetchSessionClient {
   // Whether a partition has an unsent change while this follower is in that partition's ISR. Producers may be waiting
   // until the leader gets that change.
   [[nodiscard]] bool has_urgent_changes() const { return is_urgent_; }
-  // The number of partitions that the requests in flight have listed. If a new request supersedes those requests, the
-  // leader may have to read all these partitions again.
+  // The total number of partitions listed in the requests that are in flight. It measures the cost of sending another
+  // request now: that request would supersede the others, and the leader might have to read these partitions again.
   [[nodiscard]] size_t partitions_in_flight() const { return partitions_in_flight_; }
   [[nodiscard]] size_t size() const { return partitions_.size(); }
   // Whether the next request is incremental.
@@ -79,8 +79,8 @@ class FetchSessionClient {
 
   NumberedRequest Next(const Limits& limits);
   Verdict OnResponse(uint64_t number, wire::ErrorCode error, int32_t session_id);
-  // The request or its response was lost. A lost response may have carried changes that the leader won't repeat, so the
-  // next request is a full fetch.
+  // Call it when request `number` or its response was lost. The next request is then a full fetch, because a lost
+  // response may have carried changes that the leader won't repeat.
   void OnLost(uint64_t number);
 
   // Returns the position from which request `number` fetched the partition. Returns nullopt if the position has changed

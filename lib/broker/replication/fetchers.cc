@@ -1,9 +1,10 @@
 // Fetchers sends the Fetch requests of this broker's follower replicas. All replicas with the same leader share one
-// fetch session. The leader parks a request until it has data. Within a session, a new request supersedes the parked
-// request.
+// fetch session. The leader parks (holds) a request until it has data. Within a session, a new request supersedes the
+// parked request, which then gets an empty response.
 //
-// The replicas store the fetched records in the journal, which is the write-ahead log that partitions share. A replica
-// can be in three special states:
+// The replicas store the fetched records in the journal, which is the write-ahead log that partitions share.
+//
+// A replica can be in three special states:
 // * A lost replica has a fetch offset that is out of range. It must look up the leader's log start and end offsets.
 // * A replica under repair fetches the damaged ranges of its own log again.
 // * A throttled replica needs the throttle's permission for each fetch. That permission is called a turn.
@@ -43,19 +44,21 @@ using partition::Replica;
 // two, and 64 times as long with three.
 constexpr int kInFlightMax = 4;
 constexpr absl::Duration kGatherMin = absl::Milliseconds(1);
-// Each partition in an in-flight request adds this duration to the minimum delay before the next request. The delay
-// protects the leader while a follower is catching up. The leader discards the records that it has read for a
-// superseded request. Without the delay, it could read the same backlog over and over.
+// The delay before the next request is also at least this duration times the number of partitions in the requests in
+// flight. This protects the leader while a follower is catching up. When a new request supersedes an earlier one, the
+// leader discards the records that it has read for the earlier request. Without the delay, the leader could read the
+// same records over and over.
 constexpr absl::Duration kGatherPerPartitionInFlight = absl::Microseconds(20);
-// Each partition of a session adds this duration to the minimum backoff after a failed request. A retry lists every
-// partition, so it is costly to build. The longer backoff limits the CPU time that a follower spends on a dead leader.
+// The backoff after a failed request is at least this duration times the number of partitions in the session. A retry
+// lists every partition, so it is costly to build. The longer backoff limits the CPU time that a follower spends on a
+// dead leader.
 constexpr absl::Duration kBackoffPerPartition = absl::Microseconds(2);
 // While a replica is being repaired, a request without a session waits at the leader for at most this long.
 constexpr int32_t kRepairWaitMs = 20;
 
-// The throttle charges a deposit when it grants a turn, because the size of the response isn't known yet. The deposit
-// is the number of bytes that the throttled rate allows in this duration. Without a deposit, all waiting followers
-// would get a turn before the first response arrives.
+// The throttle learns the size of a fetch only from the response. If it counted no bytes until then, all waiting
+// replicas would get a turn before the first response arrives. So the throttle counts some bytes in advance, called a
+// deposit, when it grants a turn. The deposit is the number of bytes that the throttled rate allows in this duration.
 constexpr absl::Duration kTurnDeposit = absl::Milliseconds(10);
 
 int64_t DepositOf(int64_t rate, const ReplicasOptions& options) {
@@ -448,9 +451,9 @@ void Fetchers::SendDue(NodeId id) {
       if (!context_->journal->HasQueueSpace()) return WaitForSpace();
       QUORATE_INVARIANT(!leader.sending && leader.in_flight < kInFlightMax, "in_flight=", leader.in_flight);
       FetchSessionClient::Limits limits = LimitsOf(context_->options);
-      // Shorten the wait at the leader if a replica is under repair and no session is open. A repair needs many
-      // fetches. Without a session, a new request can't supersede the parked request, so each fetch would have to wait
-      // for the parked request to return.
+      // A repair needs many fetches in a row. Without a session, a new request can't supersede the parked request. Each
+      // fetch of the repair would then have to wait until the parked request returns. So shorten the wait at the leader
+      // if a replica is under repair and no session is open.
       const auto repairs = [id](const auto& entry) { return entry.second.leader == id && entry.second.repairs; };
       if (!leader.session.is_open() && std::any_of(followers_.begin(), followers_.end(), repairs)) {
         limits.wait_ms = std::min(limits.wait_ms, kRepairWaitMs);
@@ -579,9 +582,10 @@ std::vector<Fetchers::Delivery> Fetchers::Sort(NodeId id, Leader& leader, uint64
       const auto follower = followers_.find(partition);
       if (!requested.has_value() || follower == followers_.end() || follower->second.leader != id) continue;
       Follower& to = follower->second;
-      // `errors` determines the backoff. It counts consecutive non-empty responses for the same fetch offset, even
-      // those without an error code. Such responses repeat when the replica rejects the records or refuses to truncate.
-      // The follower must then back off, just as after an error.
+      // `errors` determines the backoff. Despite its name, it counts more than error codes. It counts each consecutive
+      // response for the same fetch offset that has an error, records or a diverging epoch. The leader sends the same
+      // records or diverging epoch again if the replica has rejected the records or has refused to truncate. The
+      // follower must then back off, just as after an error.
       const bool is_quiet =
           data.error_code == wire::kNone && !HasBytes(data.records) && data.diverging_epoch.end_offset < 0;
       if (std::exchange(to.responded_from, requested->from) != requested->from) to.errors = 0;

@@ -6,19 +6,23 @@
 //
 //   auto fetchers = Fetchers::Make(context, channel);
 //   context->hooks.on_fetch = …                    // OnChange
-//   fetchers->SetBrokerEpoch(epoch);         // nothing is fetched before this incarnation's first registration
+//   fetchers->SetBrokerEpoch(epoch);         // nothing is fetched until this broker has registered
 //
-// The leader parks a request until it has data. The follower writes a response's records to disk before it sends the
-// next request, because the next request's fetch offsets acknowledge those records. One flush of the journal (the
-// shared write-ahead log) covers all partitions of a response. A new follower replica doesn't wait for a parked request
-// to return. Instead, a new request adds its partition and supersedes the parked request (fetch_session_client.h).
+// The follower writes a response's records to disk before it sends the next request, because the next request's fetch
+// offsets acknowledge those records. One flush of the journal (the shared write-ahead log) covers all partitions of a
+// response.
+//
+// The leader parks (holds) a request until it has data. A replica that starts to follow doesn't wait for the parked
+// request to return. Instead, this class sends a new request that adds the replica's partition to the session. The new
+// request supersedes the parked one (fetch_session_client.h).
 //
 // A request's cost depends on how many partitions have changed since the previous request. Responses are bounded in
-// bytes, and nothing is fetched while the journal's queue is full. After an error, only the affected partition backs
-// off. The backoff doubles from 2 ms up to replica.fetch.backoff.ms (K-R36). The backoff starts low, because a broker
-// often needs only a moment to learn of an election. If a leader is unreachable, the whole session backs off in the
-// same way. The session's backoff ends early if the metadata show that the unreachable broker has just been elected for
-// some partition, which proves that it is alive.
+// bytes, and nothing is fetched while the journal's write queue is full.
+//
+// After an error, only the affected partition backs off. The backoff doubles from 2 ms up to replica.fetch.backoff.ms
+// (K-R36). It starts low, because a new leader often needs only a moment to learn of its election. If a leader is
+// unreachable, the whole session backs off in the same way. The controller may then elect the unreachable broker as the
+// leader of some partition. That shows that the broker is alive, so the session's backoff ends at once.
 //
 // A throttled replica outside the ISR needs permission from the throttle, called a turn, for each fetch. All such
 // replicas wait for their turns in one queue, even if they follow different leaders. A waiting replica is
@@ -64,10 +68,10 @@ class Fetchers : public std::enable_shared_from_this<Fetchers> {
     std::shared_ptr<Partition> partition;
     NodeId leader = kNoNode;
     bool writing = false;  // the fetched records are being written to disk
-    bool repairs = false;  // damaged ranges are being fetched or written
+    bool repairs = false;  // the replica is replacing its corrupt records with the leader's
     int32_t leader_epoch = -1;
     Offset responded_from = kNoOffset;  // the fetch offset of the last response
-    int errors = 0;                     // consecutive responses that failed to advance the fetch offset
+    int errors = 0;                     // consecutive non-empty or failed responses for that offset
     Instant backoff_until;
     Turn turn = Turn::kNone;              // the throttle's permission to fetch
     Offset leader_watermark = kNoOffset;  // the high watermark in the last response

@@ -22,9 +22,10 @@ constexpr absl::Duration kRequestTimeoutMax = absl::Seconds(5);
 constexpr absl::Duration kMetadataWaitPerLeader = absl::Microseconds(500);
 constexpr absl::Duration kMetadataWaitMax = absl::Seconds(15);
 
-// Returns how long to wait for the metadata to show an ISR change before proposing it again. The wait grows with the
-// number of partitions that this broker leads, because more changes take longer to apply. Repeating a proposal early
-// would only add to that work.
+// A proposal is a leader's request to the controller for a new ISR. After the controller has accepted it, the leader
+// waits for the metadata to show the change. This function returns how long to wait before sending the proposal again.
+// The wait grows with `leaders`, the number of partitions that this broker leads, because more changes take longer to
+// apply. Repeating a proposal early would only add to that work.
 absl::Duration MetadataWait(size_t leaders) {
   return std::clamp(kMetadataWaitPerLeader * leaders, kResendBackoffMax, kMetadataWaitMax);
 }
@@ -64,7 +65,7 @@ struct IsrProposals::Round {
   };
   std::vector<Entry> entries;
   std::vector<DormantIsrs::Entry> dormant;  // proposals for unopened partitions, sent after `entries`
-  std::atomic<size_t> pending{0};           // entries whose partition hasn't been polled yet
+  std::atomic<size_t> pending{0};           // how many entries haven't reported their proposal yet
   BrokerEpoch epoch;
   Instant sent_at;
 
@@ -220,8 +221,8 @@ void IsrProposals::Send(const std::shared_ptr<Round>& round) {
     std::erase_if(round->entries, [&](const Round::Entry& entry) {
       mutex_.AssertHeld();
       const PartitionId& id = entry.partition->id();
-      // Forget a replica that isn't a leader. But keep a replica that was added to due_ again after it was polled,
-      // because it may have become the leader in the meantime.
+      // Stop tracking a replica that has reported that it isn't a leader. But the replica may have become the leader
+      // since that report. In that case OnChange has added it to due_ again, so keep it.
       if (!entry.leads && !due_.contains(id)) leaders_.erase(id);
       return !entry.proposal.has_value() || !MayPropose(id, *entry.proposal, round->sent_at);
     });

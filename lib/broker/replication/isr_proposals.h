@@ -22,9 +22,10 @@
 // * The request is lost, or there is no controller. IsrProposals retries after a backoff, or as soon as a new
 //   controller is known.
 //
-// IsrProposals normally reports a refusal to the leader. It withholds the refusal while an earlier request without a
-// response may still be in flight. That request could still add a follower to the ISR, so the leader's high watermark
-// must keep waiting for the follower.
+// While a proposal is pending, the leader's high watermark waits for the proposed members too. IsrProposals normally
+// reports a refusal to the leader, which then stops waiting for them. But an earlier request with the same proposal may
+// have got no response, and may still reach the controller. That request could add a follower to the ISR after all. So
+// IsrProposals withholds the refusal as long as such a request may be in flight.
 //
 // IsrProposals also polls every leader twice per replica.lag.time.max.ms. These polls detect followers that have
 // stopped fetching, because such followers trigger no call to OnChange.
@@ -119,9 +120,9 @@ class IsrProposals : public std::enable_shared_from_this<IsrProposals> {
   int failures_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive failed requests
   Instant dormant_not_before_ QUORATE_GUARDED_BY(mutex_);
   int dormant_refusals_ QUORATE_GUARDED_BY(mutex_) = 0;  // consecutive requests with refusals
-  // Until this time, a request for dormant partitions may still be in flight, although it got no response. IsrProposals
-  // also withholds refusals from all open leaders until this time, because a dormant partition keeps its pending
-  // proposal when it opens.
+  // A request for dormant partitions that got no response may still reach the controller until this time. Any of those
+  // partitions may have been opened since, and its leader has then taken over the proposal. So IsrProposals withholds
+  // refusals from all leaders until this time.
   Instant dormant_uncertain_until_ QUORATE_GUARDED_BY(mutex_);
   bool stopped_ QUORATE_GUARDED_BY(mutex_) = false;
 };

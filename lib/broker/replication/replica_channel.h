@@ -101,17 +101,17 @@ class ReplicaChannel {
 
 // ---- Consumer channel -----------------------------------------------------------------------------------------------
 //
-// The requests that an in-process consumer sends to other brokers. The consumer fetches the partitions that have no
-// replica on this broker, and manages its offsets and group membership at the coordinator. Errors are reported as in
-// ReplicaChannel.
+// The requests that an in-process consumer, which runs inside this broker's process, sends to other brokers. If a
+// partition has no replica on this broker, the consumer fetches it from its leader. The consumer also sends its offset
+// and membership requests to the group's coordinator. Errors are reported as in ReplicaChannel.
 //
 // Implementations are thread-safe. `done` runs exactly once, on any thread, possibly before the call returns.
 
 class ConsumerChannel {
  public:
   virtual ~ConsumerChannel() = default;
-  // The leader may park the request until it has data. Other calls don't wait behind a parked request. Fails with
-  // kOverloaded if too many requests are parked. Topics are named by id.
+  // Sends a Fetch that names topics by id. The leader may park (hold) the request until it has data. Other calls don't
+  // wait behind a parked request. The call fails with kOverloaded if too many requests are parked.
   virtual void Read(NodeId leader, std::shared_ptr<const wire::FetchRequest> request, absl::Duration timeout,
                     ReplicaChannel::Done<wire::FetchResponse> done) = 0;
   // Commit sends OffsetCommit, and Committed sends OffsetFetch. Each request covers one group, and uses version 9

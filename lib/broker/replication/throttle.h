@@ -1,9 +1,11 @@
 // File: broker/replication/throttle.h
 //
-// Limits the byte rate of a broker's throttled replication, either as leader or as follower (KIP-73). The size of a
-// transfer is known only afterwards, so its bytes become a debt that is paid off at the throttle's rate. The next
-// transfer may begin once the debt is paid. The caller passes the rate in each call, so a new rate applies to the
-// existing debt, too.
+// Limits the byte rate of throttled replication (KIP-73). A broker has one Throttle for the records that it sends as a
+// leader, and one for the records that it fetches as a follower.
+//
+// The size of a transfer is known only after the transfer. So the caller then charges its bytes to the throttle, as a
+// debt. The debt shrinks over time, at the throttle's rate. The next transfer may begin once the debt is zero. The
+// caller passes the rate in each call, so a new rate applies to the existing debt, too.
 //
 // Thread-safe. The caller supplies the current time.
 #ifndef QUORATE_BROKER_REPLICATION_THROTTLE_H_

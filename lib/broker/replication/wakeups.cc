@@ -9,8 +9,8 @@ namespace {
 
 constexpr size_t kWakeupsPerRequest = 1000;
 // A wake-up is a request that makes a follower open a partition and start fetching. Opening one partition takes about
-// this long. The delay before the leader repeats a wake-up is therefore this time multiplied by the number of wake-ups
-// that are pending at that follower. An earlier repetition would only slow the follower down.
+// this long. Before the leader repeats a wake-up, it gives the follower this much time for each pending wake-up. An
+// earlier repetition would only slow the follower down.
 constexpr absl::Duration kTimeToWake = absl::Microseconds(100);
 constexpr absl::Duration kTimeToWakeAllMax = absl::Seconds(5);
 

@@ -3,7 +3,7 @@
 // Lets a leader wake up its followers. A follower's replica may be dormant (not opened yet), and a dormant replica
 // doesn't fetch (docs/internals/data-path.md). A broker opens a dormant replica when any request for that partition
 // arrives, and the replica then starts to fetch. So the leader wakes a follower by sending it an ordinary ListOffsets
-// request, which is the cheapest kind.
+// request. Any request would do, but ListOffsets is the cheapest.
 //
 // A response doesn't prove that the replica is open. The follower may not know the topic yet, or may know an older
 // topic of that name. So the leader repeats the wake-up until it sees a fetch. The backoff starts at 2 ms and doubles

@@ -44,17 +44,18 @@ Offset EndOfSlices(const std::vector<BufferSlice>& slices) {
   return end;
 }
 
-// Builds an empty batch that ends at `end`. The leader sends this batch if the last records of its log are lost, so
-// that a follower can move past the lost records. Normally the next batch from a producer would move the follower
-// forward. But while the ISR is below min.insync.replicas, producers can't write until this follower has caught up.
+// Builds an empty batch that ends at `end`. If the last records of the leader's log are lost, the leader sends this
+// batch to move a follower past them. The leader can't wait for a producer's next batch to do that. The ISR may be
+// below min.insync.replicas, and then producers can't write until this follower has caught up.
 BufferSlice EmptyBatchBelow(Offset end, const partition::Replica& replica) {
   const auto batch =
       std::make_shared<const std::string>(wire::EmptyBatch(end.value() - 1, LeaderEpochAt(replica, end - 1)));
   return {batch, *batch};
 }
 
-// A slice that refers to a file keeps that file open until the slice is sent. `budget` limits the number of these open
-// files. At the limit, this function reads the slice into memory instead.
+// A slice is a range of record batches, either in memory or in a file. A slice in a file keeps that file open until the
+// response is sent. `budget` limits the number of these open files. At the limit, this function reads the slice into
+// memory instead.
 absl::Status PinOrReadFiles(ResponseBudget* budget, std::vector<BufferSlice>* slices) {
   for (BufferSlice& slice : *slices) {
     if (budget == nullptr || slice.file == nullptr) continue;
@@ -94,7 +95,8 @@ NodeId SelectReadReplica(const MetadataImage& image, const partition::Replica& r
 }  // namespace
 
 void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested, bool from_follower) {
-  // A follower may have dropped the last response, so trust the offsets in its request over the last_sent_ fields.
+  // The last_sent_ fields hold the offsets that the client is believed to know. A follower may have dropped the last
+  // response, so replace them with the offsets that its request reports.
   if (requested.high_watermark != INT64_MAX) last_sent_watermark_ = requested.high_watermark;
   if (from_follower) last_sent_start_ = requested.log_start_offset;
   requested_ = requested;
@@ -103,9 +105,9 @@ void FetchPartition::Update(const wire::FetchRequest::FetchPartition& requested,
 }
 
 bool FetchPartition::HasHigherOffsets() const {
-  // A throttled follower that gets no records can't advance its offsets, so they stay below the leader's offsets. Don't
-  // count that difference as a change. Otherwise every fetch without a session would return at once, and the follower
-  // would fetch in a busy loop.
+  // A throttled follower that gets no records can't advance its high watermark or its log start offset. Both may stay
+  // below the leader's values. Don't count that difference as a change, because a change ends the wait of a fetch. A
+  // follower without a session reports the same low values in every request, so it would fetch in a busy loop.
   if (throttle_rate_ != partition::kUnthrottled && bytes_ == 0) return false;
   return result_.high_watermark > last_sent_watermark_ || result_.log_start_offset > last_sent_start_;
 }
@@ -175,8 +177,8 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
   Offset from(requested_.fetch_offset);
   partition::ReadPlan plan;
   throttle_rate_ = partition::kUnthrottled;
-  // The last read may have reached a damaged range without finding any batch before it. If so, plan this read as if it
-  // began at the damaged range.
+  // The last read may have run into a damaged range (corrupt or lost records) before it found any batch. If so,
+  // `gap_end` is the first offset of that range. Plan this read as if the client had fetched from `gap_end`.
   const Offset gap_end = std::exchange(gap_end_, kNoOffset);
   const auto meets_damage = [&] { return gap_end > from && plan.error == wire::kNone && !plan.diverging.has_value(); };
   if (params.follower != kNoNode) {
@@ -189,9 +191,9 @@ void FetchPartition::ReadHere(const OwnerPtr& owner, Budget budget, partition::R
     if (requested_.high_watermark != INT64_MAX) fetch.high_watermark = Offset(requested_.high_watermark);
     if (named_) replica.OnFollowerFetch(owner->context().clock->Now(), fetch, out);
     plan = replica.PlanFollowerRead(fetch);
-    // named_ means that the leader has yet to accept the follower's fetch position. After an error it stays set, so
-    // that the next read reports the position again. The follower itself might never resend the position. For example,
-    // a newer request may supersede this request, so that the follower never sees the error.
+    // named_ means that the replica has yet to record the follower's fetch position. After an error it stays set, so
+    // that the next read passes the position to the replica again. The follower can't be relied on to resend the
+    // position, because it may never see the error. For example, a newer request may supersede this request.
     named_ = named_ && plan.error != wire::kNone;
     if (meets_damage()) {
       fetch.from = gap_end;
@@ -299,8 +301,8 @@ bool FetchPartition::PassThrottle(const OwnerPtr& owner, const partition::Replic
     return true;
   }
   if (!owner->params().waits || throttle_wake_at_ > now) return false;
-  // Wait for at least half of kBurst. All throttled partitions wake up, but the throttle admits only a few of them, so
-  // shorter waits would waste CPU.
+  // Wait for at least half of Throttle::kBurst. After each wait, all throttled partitions try again, but the throttle
+  // admits only a few of them. Shorter waits would mostly add useless attempts.
   throttle_wake_at_ = now + std::max(wait, Throttle::kBurst / 2);
   context.executor->PostAt(throttle_wake_at_, [weak_owner = std::weak_ptr<Owner>(owner), weak = weak_from_this()] {
     const OwnerPtr session = weak_owner.lock();

@@ -28,9 +28,9 @@ namespace quorate::broker {
 struct FetchParams {
   NodeId follower = kNoNode;
   BrokerEpoch follower_epoch = kNoBrokerEpoch;
-  bool stable_only = false;
-  bool may_follow = false;  // a follower may serve this consumer (K-F20)
-  bool waits = false;
+  bool stable_only = false;  // the isolation level is read_committed
+  bool may_follow = false;   // a follower may serve this consumer (K-F20)
+  bool waits = false;        // a read that finds no records registers a wait
   bool accumulates = false;  // the request may go on waiting after it has found records
   std::string client_rack;
   MetadataImagePtr image;  // set if the consumer may be sent to a replica in its rack
@@ -80,8 +80,8 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   [[nodiscard]] const wire::FetchResponse::PartitionData& result() const { return result_; }
   // The size of the result's records.
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
-  // Returns the bytes that count toward min_bytes. Normally these are the records' bytes. If some records didn't fit,
-  // the whole budget counts.
+  // Returns the bytes that count toward the request's min_bytes. Normally this is the size of the result's records. If
+  // some records didn't fit into the read's budget, it is the whole budget.
   [[nodiscard]] uint64_t available() const { return available_; }
   // Whether the read left records behind for lack of space. If so, waiting can't make the result larger. The value is
   // reliable only if FetchParams::accumulates is set.
@@ -115,8 +115,9 @@ class FetchPartition : public std::enable_shared_from_this<FetchPartition> {
   void TakeSlices(const FetchParams& params, Budget budget, Offset limit, std::vector<BufferSlice> slices);
   // `has_aborted` is set for a read_committed consumer if aborted records may lie at or after the fetch offset.
   void ReadFromDisk(const OwnerPtr& owner, Budget budget, Offset limit, bool has_aborted);
-  // Puts the slices into the result, and lists their aborted transactions. Use this method if the slices come from
-  // disk, or if the replica may have dropped some aborted transactions from memory. Any thread may call it.
+  // Puts the slices (buffers of record batches) into the result, and lists their aborted transactions. Use this method
+  // if the slices come from disk. Also use it if the replica may have dropped some aborted transactions from memory, so
+  // that the log must be searched for them. Any thread may call it.
   void TakeSlicesWithAborted(const OwnerPtr& owner, Budget budget, Offset limit, std::vector<BufferSlice> slices);
 
   // Reports a failed read to the Partition. Returns true if the read hit a damaged range. The caller should then plan

@@ -84,9 +84,10 @@ void FetchSession::Begin(Call call) {
   const bool selects = context_->options.rack_aware_reads && params_.follower == kNoNode && !request.rack_id.empty();
   params_.image = selects ? table_->image() : nullptr;
   params_.client_rack = std::move(request.rack_id);
-  // Reread every partition if the ACLs, the isolation level or the kind of client (follower or consumer) has changed.
-  // Normally a partition that had no new records is reread only when it wakes the session. But each partition has
-  // registered its wake-up under the old settings, so the wake-up may never come.
+  // Normally the session doesn't reread a partition that had no new records. It registers a wake-up, a callback that
+  // runs when records arrive for this client. The ACLs, the isolation level and the kind of client (follower or
+  // consumer) determine which records those are. If one of them has changed, the old wake-ups may never run. So reread
+  // every partition.
   //
   // Also reread every partition if the request can't wait. Such a request must see records that were just acknowledged,
   // even if the wake-up for those records hasn't arrived yet.
@@ -156,8 +157,8 @@ bool FetchSession::IsComplete() const {
   const wire::FetchRequest& request = request_->request;
   const auto enough = static_cast<uint64_t>(std::max(std::min(request.min_bytes, request.max_bytes), 0));
   if (urgent_ || unknown_ + full_ >= entries_.size() || available_ >= enough) return true;
-  // Respond early when memory is short. The broker can free the memory of these records only after the response has
-  // been handed to a connection. That can't happen while the request waits here.
+  // Respond early when memory is short. The records that this request has gathered occupy memory until the response is
+  // sent, so waiting longer would keep that memory from other requests.
   if (response_bytes_ > 0 && response_budget() != nullptr && response_budget()->IsUnderPressure()) return true;
   return context_->clock->Now() >= request_->deadline;
 }
@@ -189,9 +190,10 @@ void FetchSession::SendResponse() {
   std::move(request.respond)(std::move(response));
 }
 
-// Ends the current request. Each partition that had records or changes is queued again for the next request, even if
-// the response included the partition. The reason is that the client may miss the response. An incremental request
-// lists only the partitions whose fetch position has changed, so the client wouldn't request this partition again.
+// Ends the current request. Each partition that had records or changes is queued to be read again for the next request,
+// even if this response included it. The reason is that the client may miss the response. The client's fetch position
+// then stays the same. An incremental request lists only the positions that have changed, so the client would never ask
+// for this partition again.
 FetchSession::Call FetchSession::EndRequest() {
   if (timer_ != Executor::kNoTimer) context_->executor->Cancel(std::exchange(timer_, Executor::kNoTimer));
   // Partitions whose records didn't fit go first next time (K-F1).
@@ -308,8 +310,9 @@ void FetchSession::OnRead(const EntryPtr& entry) {
   if (response_budget() != nullptr) charge_.Set(response_bytes_);
   if ((entry->is_full() && throttled_) || entry->result().preferred_read_replica >= 0) urgent_ = true;
   // Respond to a follower as soon as the high watermark rises, because consumers that read from the follower need the
-  // new value (KIP-392). The high watermark and the log start offset count as changed only if they exceed the values
-  // that the follower knows. Otherwise a follower without a session would fetch in a busy loop.
+  // new value (KIP-392). The same goes for the log start offset. Only a value above the follower's own value counts as
+  // a change. The follower's value may stay above the leader's for a long time. If that counted too, a follower without
+  // a session would get every response at once, and would fetch in a busy loop.
   const bool has_changes = params_.follower != kNoNode && entry->HasHigherOffsets();
   if (has_changes || entry->result().error_code != wire::kNone || entry->result().diverging_epoch.end_offset >= 0)
     urgent_ = true;
@@ -438,9 +441,9 @@ int32_t FetchSessionCache::Begin(const std::string& principal, bool by_id, NodeI
   return id;
 }
 
-// A follower has at most one session. Otherwise a delayed request in an abandoned session could overwrite the
-// follower's fetch position with an older one. No later request would correct that, because the follower sends each
-// position only once.
+// A follower may have only one session. The leader records the follower's fetch position from each request. If the
+// follower's abandoned session stayed open, a delayed request in that session could replace the recorded position with
+// an older one. No later request would correct that, because the follower sends each position only once.
 void FetchSessionCache::EvictSessionOf(NodeId follower) {
   const auto found = std::find_if(sessions_.begin(), sessions_.end(),
                                   [follower](const auto& entry) { return entry.second.follower == follower; });

@@ -8,9 +8,9 @@
 // takes partitions from the queue until its response is full, and leaves the rest for the next request. A partition
 // that was served moves to the end of the queue, so that every partition gets its turn (K-F1).
 //
-// A request that finds fewer than min_bytes is parked. It completes when there are enough bytes, at its deadline, or
-// when the same client sends its next request. In the last case the parked request gets an empty response, because the
-// new request's fetch offsets replace the old ones.
+// A request that finds fewer than min_bytes is parked: the session holds it without responding. The request completes
+// when there are enough bytes, at its deadline, or when the same client sends its next request. In the last case the
+// parked request gets an empty response, because the new request's fetch offsets replace the old ones.
 //
 // The session runs on its own strand (a serial executor). Partitions are read one after the other, because they share
 // the response's byte limit.
@@ -105,8 +105,8 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   void Read(const EntryPtr& entry);
   void OnRead(const EntryPtr& entry);
   void DropResult(FetchPartition* entry);
-  // Returns null for a follower. Followers are exempt from the memory budget, because they are few and producers wait
-  // for their progress.
+  // Returns the broker-wide memory budget for fetch responses, or null for a follower. Followers are exempt from the
+  // budget, because they are few and producers wait for their progress.
   [[nodiscard]] ResponseBudget* response_budget() const;
 
   // ---- FetchPartition::Owner ----
@@ -130,10 +130,10 @@ class FetchSession final : public FetchPartition::Owner, public std::enable_shar
   std::vector<EntryPtr> read_;     // the partitions read for the current request, in order
   uint64_t response_bytes_ = 0;    // the record bytes gathered for the current request
   uint64_t available_ = 0;         // the sum of FetchPartition::available over `read_`
-  size_t full_ = 0;                // how many partitions in `read_` can add nothing more
+  size_t full_ = 0;                // how many partitions in `read_` have reached their byte limit
   bool throttled_ = false;         // response_budget() has lowered the current read's byte limit
   ResponseBudget::Charge charge_;  // memory reserved for `response_bytes_` plus the current read's byte limit
-  size_t unknown_ = 0;             // how many partitions in `read_` don't exist
+  size_t unknown_ = 0;             // how many partitions in `read_` are unknown or unauthorized
   bool urgent_ = false;            // the response must go out at once
   EntryPtr reading_;               // the partition being read, or null
   bool closed_ = false;
@@ -176,7 +176,8 @@ class FetchSessionCache : public std::enable_shared_from_this<FetchSessionCache>
   // Finds the session of an incremental request, or returns the error.
   wire::ErrorCode Continue(const std::string& principal, int16_t version, const wire::FetchRequest& request,
                            std::shared_ptr<FetchSession>* session) QUORATE_REQUIRES(mutex_);
-  // Returns the new session's id, or 0 if the cache is full.
+  // Creates a session and returns its id. Returns 0 if the client gets no session, for example because the cache is
+  // full.
   int32_t Begin(const std::string& principal, bool by_id, NodeId follower, size_t partitions,
                 std::shared_ptr<FetchSession>* session) QUORATE_REQUIRES(mutex_);
   void EvictSessionOf(NodeId follower) QUORATE_REQUIRES(mutex_);

@@ -119,8 +119,8 @@ void SearchTime(journal::Journal* journal, journal::PartitionKey key, Offset sta
   SearchNextPart(std::move(search));
 }
 
-// Finds the largest timestamp by reading every batch header. This slow path is needed if the journal doesn't know a
-// segment's newest timestamp, or if the record with that timestamp has been deleted.
+// Finds the largest timestamp by reading every batch header. This slow path is needed in two cases. The journal may not
+// know the newest timestamp of some part of the log. Or the record with the newest timestamp may have been deleted.
 void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
                      const OnSkip& on_skip, Done done) {
   auto largest = std::make_shared<int64_t>(-1);
@@ -139,8 +139,8 @@ void ReadLargestTime(journal::Journal* journal, journal::PartitionKey key, Offse
 }
 
 // Finds the first record in [`start`, `limit`) whose timestamp is `time` or later (K-O2). Without a `time`, finds the
-// first record with the largest timestamp (K-O3). `done` runs once, on a thread of the journal. A damaged range fails
-// the search, unless `skips_damage` is set.
+// first record with the largest timestamp (K-O3). `done` runs once, on a thread of the journal. The search fails if it
+// meets corrupt or lost records, unless `skips_damage` is set.
 void SearchOffset(journal::Journal* journal, journal::PartitionKey key, Offset start, Offset limit,
                   std::optional<int64_t> time, bool skips_damage, Done done) {
   const OnSkip on_skip = skips_damage ? OnSkip([](journal::OffsetRange /*range*/) {}) : nullptr;

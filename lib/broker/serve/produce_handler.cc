@@ -19,8 +19,8 @@
 namespace quorate::broker {
 namespace {
 
-// How long a refused batch is remembered. If the producer's later batches arrive within this time, they can be refused
-// too, so that they don't overtake the retry of the refused batch.
+// How long a refused batch is remembered. The producer will retry that batch, but its later batches may already be in
+// flight. If they arrive within this time, they can be refused too, so that they aren't appended before the retry.
 constexpr absl::Duration kRefusalMemory = absl::Seconds(5);
 constexpr size_t kRefusalsMax = 10'000;
 constexpr absl::Duration kHeldCheckInterval = absl::Milliseconds(250);
@@ -128,8 +128,8 @@ void RefusedBatches::Add(Instant now, size_t partition, const wire::BatchHeader&
   active_.store(true, std::memory_order_release);
   const Key key{partition, batch.producer_id, batch.producer_epoch};
   if (refusals_.size() >= kRefusalsMax) {
-    // There are too many refusals to track individually, so drop all entries. Until overflow_until_, HasPredecessor
-    // instead assumes that every producer has had a batch refused.
+    // There are too many refusals to track individually, so drop all entries. Until the dropped entries would have
+    // expired (overflow_until_), HasPredecessor assumes that every producer has had a batch refused.
     overflow_until_ = until_;
     refusals_.clear();
   }
@@ -211,7 +211,8 @@ void ProduceHandler::Part::Finish(wire::ErrorCode error, Offset base) {
   }
   if (error == wire::kPolicyViolation) {
     slot->error_message =
-        "the partition has as many idempotent producers as quorate.partition.producers.max allows; reuse producers, "
+        "the partition has reached its limit of idempotent producers (quorate.partition.producers.max); reuse "
+        "producers, "
         "or lower producer.id.expiration.ms";
   }
   if (error == wire::kTransactionAbortable || error == wire::kInvalidTxnState) {

@@ -4,8 +4,9 @@
 // before handing it to the partition's serial executor. So the producers of one partition don't wait for each other's
 // CRC checks. A batch isn't copied out of the request's frame; its offset and leader epoch are set in place.
 //
-// While the disk can't keep up, requests wait here, in order. The number of waiting requests is bounded, because each
-// connection can have only a limited number of requests in flight.
+// Batches are written through the journal, the write-ahead log that partitions share. While the disk can't keep up, the
+// journal's write queue is full, and requests wait here, in order. The number of waiting requests is bounded, because
+// each connection can have only a limited number of requests in flight.
 //
 // Thread-safe.
 #ifndef QUORATE_BROKER_SERVE_PRODUCE_HANDLER_H_
@@ -82,12 +83,13 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   struct Call {
     std::string listener;
     Instant deadline;
-    Instant flush_deadline;  // a write that waits only for the local disk doesn't time out before this
+    // A write that waits only for the local disk doesn't time out before this time, even if `deadline` is earlier.
+    Instant flush_deadline;
     int16_t version = 0;
     wire::ProduceRequest request;
     std::shared_ptr<const void> frame;
     ResponseCallback<wire::ProduceResponse> respond;
-    bool is_overdue = false;  // the request stopped waiting for the journal's queue before the queue had space
+    bool is_overdue = false;  // the request has given up waiting for space in the journal's queue
   };
   struct Pending;
   struct Part;
