@@ -44,7 +44,9 @@ class CommittedOffsets {
   [[nodiscard]] bool empty() const { return topics_.empty() && pending_.empty(); }
   [[nodiscard]] size_t size() const { return size_ + pending_.size(); }
 
-  // These functions handle one request each. They append records for the changes that they accept.
+  // These functions handle one request each. For each change that they accept, they add a record to `event`, which
+  // collects the records to append to __consumer_offsets. A commit may add offsets for at most `new_offsets_max`
+  // partitions that have none yet.
   wire::OffsetCommitResponse Commit(Event* event, const Caller& caller, Group* group,
                                     const wire::OffsetCommitRequest& request, size_t new_offsets_max);
   wire::TxnOffsetCommitResponse CommitPending(Event* event, const Caller& caller, Group* group,

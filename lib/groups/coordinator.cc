@@ -122,7 +122,7 @@ class GroupTable final : public Coordinator {
   Event Begin(Now now, Effects* out) { return {options_, random_, now, image_, *out}; }
   Entries::iterator Enter(const std::string& id);
   // Must be called after a group has handled a request or a timer. Removes the group if it isn't needed any more.
-  // Otherwise schedules the group's timer, at least `backoff` from now. Returns the next entry.
+  // Otherwise schedules the group's timer, at least `backoff` from now. Returns the entry that follows in entries_.
   Entries::iterator Reschedule(Now now, Entries::iterator entry, absl::Duration backoff = absl::ZeroDuration());
 
   absl::Status ReplayOffset(absl::string_view key, std::optional<absl::string_view> value);
@@ -364,7 +364,8 @@ void GroupTable::Route(Event* event, const Caller& caller, uint64_t token, const
 }
 
 // Switches the group between the classic and the consumer protocol (KIP-848) when a member joins. An empty group takes
-// the new member's protocol. A classic group of consumers is converted as soon as a KIP-848 member joins (K-G9).
+// the new member's protocol. If a classic group has members, and they are consumers, the group is converted as soon as
+// a KIP-848 member joins (K-G9). Its members stay in the converted group.
 void GroupTable::SwitchKindOnJoin(Event* event, const Request& request, Entry* entry) {
   GroupKind kind = entry->group->kind();
   const auto* join = std::get_if<wire::JoinGroupRequest>(&request);

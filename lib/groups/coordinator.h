@@ -60,7 +60,7 @@ struct TransactionalProducer {
   int16_t epoch = -1;
 };
 
-// The actions that a coordinator's owner must carry out after an event.
+// The actions that a coordinator's owner must carry out after an event, that is, after one call to the coordinator.
 struct Effects {
   std::vector<Record> append;  // the records to append, atomically as one batch
   std::vector<Reply> responses;
@@ -109,9 +109,9 @@ class Coordinator {
   virtual absl::Status Replay(absl::string_view key, std::optional<absl::string_view> value) = 0;
   // After the last Replay, call ReplayPending for each record that belongs to an open transaction, in log order.
   virtual absl::Status ReplayPending(int64_t producer_id, absl::string_view key, absl::string_view value) = 0;
-  // Gives each member a full session timeout to send a heartbeat. `image` must be at least as new as the metadata that
-  // made this broker the leader. An older image may lack topics that have offsets, and the coordinator would treat
-  // those topics as deleted.
+  // Starts the groups' timers. Each member gets a full session timeout to send a heartbeat. `image` is a view of the
+  // cluster's metadata, and must be at least as new as the metadata that made this broker the leader. An older image
+  // may lack topics that have offsets. The coordinator would treat those topics as deleted, and drop their offsets.
   virtual void Start(Now now, MetadataImagePtr image, Effects* out) = 0;
 
   // ---- After Start ----

@@ -42,9 +42,10 @@ struct Event {
   Effects& out;
   size_t appended_bytes = 0;
 
-  // All records of one event go into one batch. The batch's size limit is split into two budgets: SliceBytes() for all
-  // small records together, and RecordBytesMax() for one large record. Code that appends several records must check
-  // `appended_bytes`, so that the batch doesn't overflow.
+  // All records of one event go into one batch, whose size is limited. The limit is split into two parts. SliceBytes()
+  // is the space for all small records together. RecordBytesMax() is the rest, and is the space for one large record.
+  // IsNearlyFull() means that the first part is used up. Append doesn't enforce the limit, so code that appends several
+  // records must check `appended_bytes` itself.
   [[nodiscard]] size_t RecordBytesMax() const { return options.batch_bytes_max - SliceBytes(); }
   [[nodiscard]] bool IsNearlyFull() const { return appended_bytes >= SliceBytes(); }
   [[nodiscard]] size_t SliceBytes() const { return std::min<size_t>(options.batch_bytes_max / 10, 100'000); }
@@ -53,6 +54,7 @@ struct Event {
     appended_bytes += RecordBytes(key.size(), value.has_value() ? value->size() : 0);
     out.append.push_back({.key = std::move(key), .value = std::move(value)});
   }
+  // If `after_log` is set, the response is sent only after all records appended so far are committed.
   void Respond(uint64_t token, Response response, bool after_log = false) {
     out.responses.push_back({.token = token, .response = std::move(response), .after_log = after_log});
   }

@@ -56,7 +56,7 @@ absl::StatusOr<Struct> DecodeKey(absl::string_view key) {
   Struct fields;
   wire::ReadFields(wire::ValueOf(fields), 0, false, &in);
   if (in.ok()) return fields;
-  return absl::DataLossError(absl::StrCat("a key of type ", type, " in __consumer_offsets ends early"));
+  return absl::DataLossError(absl::StrCat("a key of type ", type, " in __consumer_offsets is truncated"));
 }
 
 template <typename Struct>
@@ -71,7 +71,7 @@ absl::StatusOr<Struct> DecodeValue(absl::string_view value, ValueVersions known)
   const char* const failed = wire::ReadFields(wire::ValueOf(fields), version, version >= known.flexible_since, &in);
   if (in.ok()) return fields;
   return absl::DataLossError(
-      absl::StrCat("a value of version ", version, " in __consumer_offsets ends early, in the field ", failed));
+      absl::StrCat("a value of version ", version, " in __consumer_offsets is truncated in the field ", failed));
 }
 
 }  // namespace quorate::groups

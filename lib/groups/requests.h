@@ -20,7 +20,8 @@
 
 namespace quorate::groups {
 
-// Ends a producer's transaction for all groups of the coordinator, and writes the COMMIT or ABORT marker (K-T8).
+// Asks the coordinator to end a producer's transaction (K-T8). The coordinator applies or discards the offsets that the
+// transaction has committed for any of its groups, and appends the COMMIT or ABORT marker.
 struct MarkerRequest {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;

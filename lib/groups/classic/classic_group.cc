@@ -114,9 +114,9 @@ wire::ErrorCode ClassicJoin::CheckJoin(const Event& event, const wire::JoinGroup
   if (!HasCapacity(event, known)) return wire::kGroupMaxSizeReached;
   if (!HasCommonProtocol(request, known)) return wire::kInconsistentGroupProtocol;
   if (const wire::ErrorCode error = CheckSizes(event, request); error != wire::kNone) return error;
-  // Refuse new members once the group is too large to store in one record. metadata_bytes() overestimates the record's
-  // size: it counts every protocol that a member lists, but the record stores only the chosen protocol. The limit is
-  // multiplied by 4 to compensate.
+  // Refuse new members once the group is too large to store in one record of __consumer_offsets. That record stores
+  // only the metadata for the chosen protocol. But metadata_bytes() counts the metadata for every protocol that a
+  // member lists, so it overestimates the record's size. The limit is multiplied by 4 to compensate.
   const bool too_much = known == nullptr && members_.metadata_bytes() > 4 * event.RecordBytesMax();
   return too_much ? wire::kGroupMaxSizeReached : wire::kNone;
 }
@@ -160,7 +160,7 @@ void ClassicJoin::JoinAgain(Event* event, const Joining& joining, ClassicMember*
   }
   Update(joining, member);
   members_.WaitForJoin(event, joining.token, member);
-  rebalance_.OnChange(event, same ? "the leader asked for it" : "a member changed its subscription");
+  rebalance_.OnChange(event, same ? "the group leader rejoined" : "a member changed its subscription");
 }
 
 // Handles the JoinGroup of a static member that has restarted. The member gets a new member id, and requests with the

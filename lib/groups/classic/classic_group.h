@@ -7,10 +7,12 @@
 // This class handles the requests. The members are in classic_members.h, and the rebalance state machine is in
 // classic_rebalance.h.
 //
-// No member can block a group for ever. The join phase lasts at most as long as the largest rebalance timeout of any
-// member. After the join phase, that timeout starts again, and a member is removed if it doesn't send SyncGroup in
-// time. A member is also removed when its session times out. A member id that was issued with MEMBER_ID_REQUIRED
-// expires if it isn't used within the session timeout.
+// No member can block a group for ever, because every wait has a deadline:
+// * A rebalance begins with the join phase, in which the group waits for each member's JoinGroup. The phase lasts at
+//   most as long as the largest rebalance timeout of any member.
+// * After the join phase, the same timeout starts again. A member is removed if it doesn't send SyncGroup in time.
+// * A member is removed when its session times out.
+// * A member id that was issued with MEMBER_ID_REQUIRED expires if it isn't used within the session timeout.
 //
 // Rules: K-C1 to K-C37. Calls must come from one thread at a time.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_GROUP_H_

@@ -15,8 +15,8 @@ namespace {
 // The limit on the number of pending member ids in a group. An id is pending if the coordinator has sent it in a
 // MEMBER_ID_REQUIRED response, and the client hasn't joined with it yet.
 constexpr size_t kPendingMax = 10'000;
-// How long a new member may wait for the join phase to end. Without this limit, clients that time out and rejoin as new
-// members would fill the group.
+// How long a new member may wait for its first JoinGroup response. A client may time out during that wait, and join
+// again with a new member id. Without this limit, the members that such clients leave behind would fill the group.
 constexpr absl::Duration kNewcomerTimeout = absl::Minutes(5);
 
 // Returns the time at which the member's session expires. A member that waits for a JoinGroup or SyncGroup response

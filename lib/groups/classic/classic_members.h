@@ -53,7 +53,8 @@ class ClassicMembers {
   // ---- Joining and leaving ----
   // Replaces all members with the members in `group`, which was read from __consumer_offsets.
   void Load(const GroupValue& group);
-  // Reserves an issued member id until the deadline. The join phase doesn't end early while an id is reserved.
+  // Reserves an issued member id until the deadline. While an id is reserved, a rebalance waits for that client's
+  // JoinGroup, even if all members have already rejoined.
   void Reserve(const std::string& id, Instant until);
   // Returns false if the id wasn't reserved.
   bool Release(const std::string& id) { return pending_.erase(id) > 0; }
@@ -80,8 +81,8 @@ class ClassicMembers {
   void ChooseLeader();
   [[nodiscard]] std::string ChooseProtocol() const;
   [[nodiscard]] absl::Duration RebalanceTimeout() const;
-  // Returns true if `protocols` contains a protocol that every member supports. The member `known` is left out of the
-  // check. `known` may be null.
+  // Returns true if `protocols` contains a protocol that all other members support. `known` is the member that sent
+  // `protocols`, and is left out of the check. It is null for a new member.
   [[nodiscard]] bool OthersKnowOneOf(const ClassicMember::Protocols& protocols, const ClassicMember* known) const;
 
   // ---- Looking up ----

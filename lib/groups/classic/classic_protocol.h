@@ -1,6 +1,7 @@
 // File: groups/classic/classic_protocol.h
 //
-// The parts of JoinGroup and LeaveGroup that are the same in classic groups and in KIP-848 groups.
+// Helpers for members that use the classic protocol (JoinGroup, SyncGroup). Such a member can belong to a classic group
+// or to a KIP-848 group, so both kinds of groups use these helpers.
 //
 // The functions keep no state, so any thread may call them.
 #ifndef QUORATE_GROUPS_CLASSIC_CLASSIC_PROTOCOL_H_

@@ -84,7 +84,7 @@ class ClassicRebalance {
   // ---- Preparing ----
   Instant join_ends_;
   // When members join an empty group, the join phase is extended as long as more new members keep arriving. This field
-  // holds the time beyond which the phase isn't extended.
+  // holds the latest time at which the extended phase may end. It is nullopt if the group wasn't empty.
   std::optional<Instant> gather_until_;
   bool member_joined_ = false;
   // ---- Completing and Stable ----

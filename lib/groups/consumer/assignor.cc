@@ -236,7 +236,7 @@ class Balance {
 
   AssignorBoard board_;
   std::vector<uint32_t> load_;                  // how many partitions each subscriber reads
-  std::vector<uint32_t> at_;                    // each subscriber's index among the subscribers of the current topic
+  std::vector<uint32_t> at_;                    // each subscriber's index in readers_[topic], during Even(topic)
   std::vector<uint32_t> before_;                // each partition's owner at the start
   std::vector<std::vector<uint32_t>> readers_;  // each topic's subscribers
 };

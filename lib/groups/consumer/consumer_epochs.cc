@@ -107,8 +107,9 @@ void ConsumerEpochs::BeginAssigned(Event* event, int32_t epoch) {
 }
 
 // Bumps the group epoch. The target epoch (the epoch of the target assignment) normally catches up when the assignor
-// runs. An empty group needs no assignment, so this function bumps its target epoch right away. The timestamp in that
-// target epoch's record starts the retention period of the empty group's offsets.
+// runs. An empty group needs no assignment, so this function bumps its target epoch right away. The record of the new
+// target epoch has a timestamp, which shows when the group became empty. The retention period of the group's offsets
+// starts at that time.
 void ConsumerEpochs::BeginEpoch(Event* event, const char* reason) {
   event->out.rebalances.push_back({members_.group_id(), reason});
   ++epoch_.epoch;
@@ -242,8 +243,9 @@ void ConsumerEpochs::AssignIfDue(Event* event) {
       bytes += RecordBytes(members_.group_id().size() + member_id.size(), 32 + target.size() * (sizeof(int32_t) + 1));
     }
   }
-  // All target assignments must go into the same record batch. If the current batch lacks space, OnTime retries with a
-  // new batch. If the targets are too large even for an empty batch, every member keeps its assignment.
+  // All target assignments must be appended to __consumer_offsets in one batch, so that they are committed together. If
+  // the current batch lacks space, OnTime retries with a new batch. If the targets are too large even for an empty
+  // batch, every member keeps its assignment.
   const bool fits = event->appended_bytes + bytes <= event->RecordBytesMax();
   retries_assignment_ = !fits && event->appended_bytes > 0;
   if (retries_assignment_) return alarm_->WakeAt(event->now.time);

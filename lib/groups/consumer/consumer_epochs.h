@@ -60,7 +60,7 @@ class ConsumerEpochs {
   ConsumerEpochs(ConsumerMembers* members, ConsumerTopics* topics, Alarm* alarm)
       : members_(*members), topics_(*topics), alarm_(alarm) {}
 
-  // Receives every record of the group, whatever its type.
+  // Call it for every record of the group in __consumer_offsets, even for the types that hold no epoch.
   absl::Status Replay(RecordType type, std::optional<absl::string_view> value);
   // Begins the first epoch after a conversion from a classic group. The members must already have their targets.
   void BeginAssigned(Event* event, int32_t epoch);
@@ -93,7 +93,7 @@ class ConsumerEpochs {
   TargetEpochValue target_epoch_{.epoch = 1};
   bool logged_ = false;
   Instant next_target_;              // the earliest time for the assignor's next run
-  bool retries_assignment_ = false;  // the new targets didn't fit into the last batch, so OnTime must retry
+  bool retries_assignment_ = false;  // the new targets didn't fit into the last record batch; OnTime retries
 };
 
 }  // namespace quorate::groups

@@ -54,8 +54,9 @@ ConsumerMember* ConsumerMembers::Join(Event* event, const Newcomer& newcomer, Re
     ConsumerMember* const old = &members_.at(*owner);
     const bool is_away = old->has.epoch == kEpochOfAbsence;
     if (old->id == newcomer.id && !is_away) return old;  // the member is retrying after a lost response
-    // A static member on the classic protocol doesn't announce that it is leaving. So if either the old or the new
-    // member uses the classic protocol, the new member may take over the instance id at any time.
+    // Normally a new member may take over an instance id only after the old member has announced that it is leaving.
+    // The classic protocol has no such announcement. So if either of the two members uses the classic protocol, the new
+    // member may take over the instance id at any time.
     if (is_away || old->info.classic.has_value() || newcomer.is_classic) return TakeOver(event, old, newcomer.id);
     *refusal = {wire::kUnreleasedInstanceId,
                 absl::StrCat("Static member ", newcomer.id, " with instance id ", *newcomer.instance_id,

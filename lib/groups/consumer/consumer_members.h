@@ -31,10 +31,10 @@ inline constexpr int32_t kEpochOfAbsence = -2;  // a static member leaves tempor
 
 struct ConsumerMember {
   std::string id;
-  MemberValue info;
-  MemberAssignmentValue has;
-  Partitions target;
-  Instant alive_until;
+  MemberValue info;           // the subscription and settings
+  MemberAssignmentValue has;  // the current assignment and the member epoch
+  Partitions target;          // the target assignment
+  Instant alive_until;        // the end of the session
   // The end of the member's rebalance timeout. By this deadline, the member must have revoked the partitions that it
   // has to give up. A member on the classic protocol must instead have sent its next JoinGroup or SyncGroup.
   Instant done_by = Instant::Infinite();

@@ -64,7 +64,7 @@ struct TargetEpochValue {
   friend bool operator==(const TargetEpochValue&, const TargetEpochValue&) = default;
 };
 
-// The values are those that Kafka writes.
+// A member's progress towards its target assignment. The numeric values are the same as in Kafka's records.
 enum class MemberState : int8_t {
   kStable = 0,      // the member has its whole assignment for its epoch
   kUnrevoked = 1,   // the member has yet to revoke some partitions

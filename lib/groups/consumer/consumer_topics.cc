@@ -15,9 +15,9 @@ namespace {
 
 // RE2's memory limit for one compiled regex. It is enough for a regex that lists a thousand topics, as in "a|b|c".
 constexpr int64_t kMemoryMax = 1 << 20;
-// The search for the topics that match a regex runs in short slices. This constant limits the steps in one slice. The
-// number of steps is the regex's instruction count times the characters scanned. A slice takes about 1 ms, or 20 ms for
-// a deliberately slow regex.
+// The search for the topics that match a regex is split into short runs, called slices. This constant limits the work
+// in one slice. The work is counted in steps: the compiled regex's instruction count times the characters scanned. A
+// slice takes about 1 ms, or 20 ms for a deliberately slow regex.
 constexpr int kStepsMax = 10'000'000;
 constexpr int kNameMax = 249;
 
@@ -196,9 +196,9 @@ void ConsumerTopics::Search(Event* event, const std::string& text, Regex* regex)
   regex->logged = fits;
 }
 
-// After a metadata change, the group's regular expressions must be resolved again. This function runs one slice of the
-// first search right away, which is usually enough, because most groups have at most one regex. The group's timer does
-// any remaining work later, through ContinueSearches.
+// After a metadata change, each of the group's regular expressions needs a new search. This function runs only one
+// slice, for the first regex. That usually finishes the job, because most groups have at most one regex, and most
+// searches need only one slice. The group's timer does any remaining work later, through ContinueSearches.
 bool ConsumerTopics::TopicsChanged(Event* event, int64_t hash) {
   const MetadataProvenance& newest = event->image->provenance();
   if (checked_at_ == newest || event->now.time < next_check_) return false;

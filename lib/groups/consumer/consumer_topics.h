@@ -76,8 +76,8 @@ class ConsumerTopics {
   void SetFilter(std::shared_ptr<const TopicFilter> filter) { filter_ = std::move(filter); }
   void Subscribe(Event* event, const MemberValue& info);
   void Unsubscribe(Event* event, const MemberValue& info);
-  // Returns true if the hash of the subscribed topics differs from `hash`. The check is rate-limited, and a call that
-  // comes too early returns false.
+  // Returns true if the subscribed topics or their partition counts have changed. `hash` is an earlier result of
+  // HashTopics. The check is rate-limited, and a call that comes too early returns false.
   bool TopicsChanged(Event* event, int64_t hash);
   void ContinueSearches(Event* event);  // runs one slice, which takes a few milliseconds
   [[nodiscard]] bool IsSearching() const;
