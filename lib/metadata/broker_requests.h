@@ -27,8 +27,8 @@ struct BrokerRegistrationRequest {
   std::optional<std::string> rack;
   // Tells the controller whether the broker may have lost data. The broker promises that it still has every write that
   // it acknowledged in broker epoch `previous_epoch` or earlier. Kafka's brokers can make that promise only after a
-  // clean shutdown. But if a broker syncs before each acknowledgement, a crash loses no acknowledged write. Such a
-  // broker may set this field to the largest possible epoch.
+  // clean shutdown. A quorate broker syncs before each acknowledgement, so it can make the promise after a crash too.
+  // A broker that is sure to have lost nothing may set this field to the largest possible epoch.
   BrokerEpoch previous_epoch = kNoBrokerEpoch;
 };
 struct BrokerRegistrationResponse {

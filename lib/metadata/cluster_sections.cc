@@ -19,9 +19,10 @@ void FeaturesSection::Changes::Describe(const ImageState&, MetadataDelta* delta)
 absl::Status FeaturesSection::Apply(const FeatureLevelRecord& record, const ImageState&, Changes* changes) {
   if (record.name.empty() || record.level < 0) return Contradiction("a feature has no name or a negative level");
   if (record.name == kQuorateVersionFeature && record.level > kQuorateVersionMax) {
-    return MakeError(Reason::kUnsupportedVersion, Outcome::kUnknown,
-                     absl::StrCat("this cluster is at level ", record.level, " of ", record.name,
-                                  ", and this release knows levels up to ", kQuorateVersionMax, ": run a newer one"));
+    return MakeError(
+        Reason::kUnsupportedVersion, Outcome::kUnknown,
+        absl::StrCat("this cluster is at level ", record.level, " of ", record.name,
+                     ", but this release supports only levels up to ", kQuorateVersionMax, ": run a newer one"));
   }
   if (changes != nullptr) changes->any = true;
   if (const int16_t* old = levels_.Find(record.name)) TakeFrom(digest_, HashFeature(record.name, *old));
@@ -64,11 +65,11 @@ void BrokersSection::Changes::Describe(const ImageState&, MetadataDelta* delta) 
 absl::StatusOr<BrokerInfo> BrokersSection::FindRegistration(NodeId broker, BrokerEpoch epoch) const {
   const auto* registered = registrations_.Find(broker);
   if (registered == nullptr) {
-    return Contradiction(absl::StrCat("broker ", broker.value(), " is changed, but isn't registered"));
+    return Contradiction(absl::StrCat("a record changes broker ", broker.value(), ", which isn't registered"));
   }
   if ((*registered)->epoch != epoch) {
-    return Contradiction(absl::StrCat("broker ", broker.value(), " is changed in epoch ", epoch.value(),
-                                      ", but is registered in epoch ", (*registered)->epoch.value()));
+    return Contradiction(absl::StrCat("a record changes broker ", broker.value(), " in broker epoch ", epoch.value(),
+                                      ", but the broker is registered in epoch ", (*registered)->epoch.value()));
   }
   return **registered;
 }
@@ -94,8 +95,9 @@ void BrokersSection::Erase(NodeId id, Changes* changes) {
 absl::Status BrokersSection::Apply(const RegisterBrokerRecord& record, const ImageState&, Changes* changes) {
   const auto* registered = registrations_.Find(record.broker.id);
   if (registered != nullptr && record.broker.epoch < (*registered)->epoch) {
-    return Contradiction(absl::StrCat("broker ", record.broker.id.value(), " is registered in epoch ",
-                                      record.broker.epoch.value(), " after epoch ", (*registered)->epoch.value()));
+    return Contradiction(absl::StrCat("a record registers broker ", record.broker.id.value(), " in epoch ",
+                                      record.broker.epoch.value(), ", but the broker already has the newer epoch ",
+                                      (*registered)->epoch.value()));
   }
   Put(record.broker, changes);
   return absl::OkStatus();
@@ -176,8 +178,8 @@ std::optional<Record> ProducerIdsSection::Cursor::Next(const ImageState& image) 
   return ProducerIdsRecord{kNoNode, kNoBrokerEpoch, next};
 }
 
-// Until the first producer id is allocated, this section adds nothing to the metadata's digest (checksum). Release 0.1
-// has no producer ids, and its nodes must compute the same digest.
+// The digest is a checksum of the metadata, and must be equal on all nodes. Nodes that run release 0.1 don't know
+// producer ids. So this section adds nothing to the digest until the first producer id is allocated.
 MetadataDigest ProducerIdsSection::digest() const {
   if (next_ == 0) return {};
   return EntryHash(EntryKind::kProducerIds).Add(static_cast<uint64_t>(next_)).Finish();

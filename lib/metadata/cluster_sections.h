@@ -1,7 +1,8 @@
 // File: metadata/cluster_sections.h
 //
-// The parts of the metadata image that describe the cluster as a whole: features, brokers and producer ids. Each class
-// implements the interface in section.h.
+// The metadata image is an immutable view of the metadata at one offset, and consists of sections. This file has the
+// sections that describe the cluster as a whole: features, brokers and producer ids. Each class implements the
+// interface in section.h. Its Cursor returns the section's contents as records, one at a time, for a snapshot.
 #ifndef QUORATE_METADATA_CLUSTER_SECTIONS_H_
 #define QUORATE_METADATA_CLUSTER_SECTIONS_H_
 

@@ -37,8 +37,9 @@ class ConfigsSection {
     void Describe(const ImageState& after, MetadataDelta* delta) const;
   };
 
-  // Returns the topics' configs in id order, then the defaults for all brokers, then the brokers' configs in id order.
-  // Each resource's configs are ordered by key.
+  // Returns the records of a snapshot, one at a time. The topics' configs come first, in the order of the topic ids.
+  // The defaults for all brokers come next, and then the brokers' configs, in the order of the broker ids. The configs
+  // of one topic or broker are ordered by key.
   class Cursor {
    public:
     std::optional<Record> Next(const ImageState& image);

@@ -7,11 +7,11 @@
 //   apply     `Applied` lists the record types that the section handles. Each type has an overload of Apply.
 //   snapshot  `Written` lists the record types that the section writes to snapshots. A Cursor returns these records.
 //   digest    digest() returns a checksum of the section: the sum of the hashes of its entries.
-//   delta     Apply records each change in a `Changes` object. Changes::Describe fills a MetadataDelta from it.
+//   delta     Apply notes each change in a `Changes` object. Changes::Describe copies the changes into a MetadataDelta,
+//             which lists the differences between two images.
 //
-// image_state.h lists the sections. That header fails to compile if there is a record type that no section applies. So
-// every new record type must belong to a section. That section then handles the type in snapshots, the digest and
-// deltas.
+// Every record type must belong to a section, which then handles the type in snapshots, the digest and deltas. The
+// compiler enforces this: image_state.h lists the sections, and fails to compile if no section applies some type.
 //
 // A section may read the other sections of its image, but changes only itself. A record may concern several sections:
 // both the topics section and the configs section apply a topic's deletion.

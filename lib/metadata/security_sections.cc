@@ -91,7 +91,7 @@ void AclsSection::Changes::Describe(const ImageState&, MetadataDelta* delta) con
 
 absl::Status AclsSection::Apply(const AclRecord& record, const ImageState&, Changes* changes) {
   if (table_->Contains(record.binding) != record.removed) {
-    return Contradiction(absl::StrCat("an ACL of ", QuotedText(record.binding.principal),
+    return Contradiction(absl::StrCat("an ACL for the principal ", QuotedText(record.binding.principal),
                                       record.removed ? " is removed, but doesn't exist" : " is created twice"));
   }
   if (changes != nullptr) changes->any = true;
@@ -190,7 +190,8 @@ absl::Status ScramSection::Apply(const ScramCredentialRecord& record, const Imag
   const ScramTable::Key key(record.name, record.mechanism);
   const std::shared_ptr<const ScramUser>* old = table_->users_.Find(key);
   if (old == nullptr && !record.credential.has_value()) {
-    return Contradiction(absl::StrCat("a credential of ", QuotedText(record.name), " is removed, but doesn't exist"));
+    return Contradiction(
+        absl::StrCat("a SCRAM credential of the user ", QuotedText(record.name), " is removed, but doesn't exist"));
   }
   if (old != nullptr) TakeFrom(digest_, HashScramUser(**old));
   if (record.credential.has_value()) {

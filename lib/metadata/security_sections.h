@@ -1,8 +1,9 @@
 // File: metadata/security_sections.h
 //
-// The metadata image's sections for ACLs, client quotas and SCRAM credentials. They are used once quorate.version
-// reaches kQuorateVersionSecurity. Each section holds one reference-counted table, which a reader may keep after it
-// releases the image:
+// The metadata image is an immutable view of the metadata at one offset, and consists of sections (section.h). This
+// file has the sections for ACLs, client quotas and SCRAM credentials. They are used once the feature quorate.version
+// reaches the level kQuorateVersionSecurity. Each section holds one reference-counted table, which a reader may keep
+// after it releases the image:
 //
 //   Ref<AclTable> acls = image.state().acls().table();  // never null
 //   if (acls.get() != cached.get()) cached = acls;      // a new address means that the table has changed
@@ -49,8 +50,8 @@ class AclTable : public RefCounted {
 
   bool ForEach(Visitor visit) const;
   // Visits the bindings that apply to this resource. A binding applies if its pattern is the resource's name, a prefix
-  // of that name, or the wildcard. If `principal` is given, visits only that principal's bindings. Finding them costs
-  // O(log n) per pattern, regardless of the number of principals.
+  // of that name, or the wildcard. If `principal` is given, visits only that principal's bindings. The method finds
+  // them with one O(log n) lookup per matching pattern, and doesn't scan the bindings of other principals.
   bool ForEachCovering(AclResourceType type, absl::string_view name, Visitor visit,
                        std::optional<absl::string_view> principal = std::nullopt) const;
   // Visits the bindings that match `filter`. Unless the filter names a resource, this scans the whole table.
@@ -203,8 +204,9 @@ class ScramSection {
 
 MetadataDigest HashAcl(const AclBinding& binding);
 MetadataDigest HashQuota(const ClientQuotaEntity& entity, absl::string_view key, double value);
-// Leaves the stored key and the server key out of the hash. The hash goes into the metadata's digest, which is public.
-// If the keys were included, an attacker could use the digest to test guessed passwords.
+// Leaves SCRAM's StoredKey and ServerKey out of the hash. The hash goes into the digest, a public checksum of the
+// metadata. Both keys are derived from the password. If they were included, an attacker could use the digest to test
+// guessed passwords.
 MetadataDigest HashScramUser(const ScramUser& user);
 
 }  // namespace quorate::metadata

@@ -65,7 +65,8 @@ absl::Status TopicsSection::Apply(const TopicRecord& record, const ImageState&, 
   return status;
 }
 
-// If a topic is created and deleted within one delta, it is listed in `transient`, and not in `created` or `deleted`.
+// `changes` collects the changes between two versions of the metadata. If a topic is both created and deleted between
+// them, it is listed in `transient`, and not in `created` or `deleted`.
 absl::Status TopicsSection::Apply(const RemoveTopicRecord& record, const ImageState&, Changes* changes) {
   std::optional<Slot> slot = FindTopicSlot(record.id);
   last_topic_ = TopicId();

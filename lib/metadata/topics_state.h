@@ -1,19 +1,19 @@
 // File: metadata/topics_state.h
 //
-// All topics and partitions of a metadata image, their indexes, and the operations that change them. Copies of a
+// All topics and partitions in the metadata, their indexes, and the operations that change them. Copies of a
 // TopicsState share their data, so making a copy only increments a few reference counts. The cost of changing a copy
 // depends on the size of the change, not on the size of the state.
 //
 // Topics and partitions live in two vectors. A slot is a 4-byte position in one of them, and the indexes refer to
 // entries by slot. Partitions that are created together get consecutive slots (an Extent). The slots of deleted
 // topics are reused, lowest first. Two nodes with equal metadata may number their slots differently. So slot numbers
-// are never sent to another node, and no decision, listing or digest depends on them.
+// are never sent to another node, and no decision, listing or digest (checksum) depends on them.
 //
 // Each broker has one index, `replicates`, which lists the partitions that have a replica on that broker. There is no
 // index of a broker's leaderships or ISR memberships. A query finds them by filtering `replicates`, which takes
-// nanoseconds per partition. Separate indexes for leaders and ISRs would triple the memory without noticeably speeding
-// up fencing. The state does count each broker's leaderships and ISR memberships, because every heartbeat needs these
-// counts.
+// nanoseconds per partition. The controller makes such a query when it fences a broker. Separate indexes for leaders
+// and ISRs would triple the memory for the indexes, and wouldn't make fencing noticeably faster. The state does count
+// each broker's leaderships and ISR memberships, because the controller needs these counts for every broker heartbeat.
 //
 // Thread contract: any thread may call the const methods.
 #ifndef QUORATE_METADATA_TOPICS_STATE_H_
@@ -57,9 +57,9 @@ struct TopicState {
 
 // The partitions of one broker. The broker may be unregistered, since replica lists can still name it.
 struct Holdings {
-  SlotSet replicates;
-  uint32_t in_isr = 0;
-  uint32_t leads = 0;
+  SlotSet replicates;   // the partitions that have a replica on the broker
+  uint32_t in_isr = 0;  // how many of those partitions have the broker in their ISR
+  uint32_t leads = 0;   // how many of those partitions the broker leads
 };
 
 struct NameLess {

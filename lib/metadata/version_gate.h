@@ -1,7 +1,8 @@
 // File: metadata/version_gate.h
 //
-// Keeps a cluster from using a new feature while some of its nodes may still run the previous release. Before code uses
-// a record, message or request that the previous release doesn't know, it must check the cluster's quorate.version:
+// Keeps a cluster from using a new feature while some of its nodes may still run the previous release. quorate.version
+// is a cluster-wide feature level, like Kafka's metadata.version. It rises only when all nodes support the new level.
+// Before code uses a record, message or request that the previous release doesn't know, it must check that level:
 //
 //   absl::Status status = metadata::RequireQuorateVersion(image, 1, "changing configs");
 //   if (!status.ok()) return status;
@@ -35,7 +36,7 @@ inline absl::Status RequireQuorateVersion(const MetadataImage& image, int16_t le
       kafka_errors::kUnsupportedVersion,
       absl::StrCat(what, " needs level ", level, " of ", kQuorateVersionFeature, ", and this cluster is at level ",
                    present, ". The level rises once all nodes support it, unless a controller's ",
-                   "quorate.version.max holds it back."));
+                   "quorate.version.max is set lower."));
 }
 
 }  // namespace quorate::metadata
