@@ -10,14 +10,15 @@
 namespace quorate::transactions {
 namespace {
 
-// The highest epoch is reserved for markers. Fencing a producer means bumping its epoch, and this must work even for a
-// producer at its last usable epoch.
+// No producer may use the highest epoch. The coordinator fences a producer by bumping its epoch, and writes the abort
+// markers with the bumped epoch. Reserving the highest epoch makes this possible even at a producer's last usable
+// epoch.
 constexpr int16_t kEpochMax = INT16_MAX;
 constexpr int16_t kEndVersionWithEpochBump = 5;
-// OnTime stops after appending this many bytes of records, and continues in the next event.
+// OnTime stops after appending this many bytes of records. Its next call does the remaining work.
 constexpr size_t kSliceBytes = 50'000;
 constexpr absl::Duration kExpiryCheckMin = absl::Milliseconds(10);
-// Expiry is checked at least this often, because the wall clock may jump.
+// The expiry of transactional ids is checked at least this often, because it depends on the wall clock, which may jump.
 constexpr absl::Duration kExpiryCheckMax = absl::Minutes(10);
 
 bool IsPreparing(const Transaction& t) { return t.state == State::kPrepareCommit || t.state == State::kPrepareAbort; }
@@ -288,9 +289,9 @@ void Coordinator::EndTransaction(Now now, Call call, Effects* out) {
   }
   if (!bumps && has_ended) return EndAgain(now, at, std::move(call), out);
   if (IsPreparing(transaction)) return WaitForMarkers(&at->second, std::move(call), out);
-  // EndTxn needs an ongoing transaction, except for an abort under transaction.version 2. In that version the first
-  // produced batch begins the transaction. If that batch fails, the producer can't know whether a transaction has
-  // begun, so it aborts anyway.
+  // EndTxn normally needs an ongoing transaction. The exception is an abort under transaction.version 2. In that
+  // version, the producer's first batch begins the transaction. If that batch fails, the producer can't know whether a
+  // transaction has begun. So it may abort a transaction that never began.
   if (transaction.state != State::kOngoing && (!bumps || request.committed)) {
     return RespondWithError(call, wire::kInvalidTxnState, out);
   }

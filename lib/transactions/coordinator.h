@@ -2,8 +2,9 @@
 //
 // Coordinates the transactional ids of one partition of __transaction_state (KIP-98, KIP-890). Like the group
 // coordinator (groups/coordinator.h), it does no I/O: each call returns Effects for the caller to carry out. The
-// coordinator changes its state in memory before the records for that change are committed. The caller must therefore
-// hold back each response and marker until all earlier records are committed.
+// coordinator changes its state in memory before the records for that change are committed, so the change can still be
+// lost. The caller must therefore hold back each response, and each commit or abort marker, until all earlier records
+// are committed.
 //
 //   Empty, Complete… → Ongoing     the first partition is added
 //   Ongoing → Prepare…             EndTxn arrives, the transaction times out, or a new producer takes over the id
@@ -11,7 +12,7 @@
 //
 // If a request arrives while a transaction's markers are being written, the request waits briefly for the markers.
 // Kafka instead refuses the request at once with CONCURRENT_TRANSACTIONS, and the client retries after a backoff.
-// Waiting is faster, because the client's backoff is longer than a whole transaction.
+// Waiting is faster, because writing the markers usually takes much less time than the client's backoff.
 //
 // Calls must come from one thread at a time.
 #ifndef QUORATE_TRANSACTIONS_COORDINATOR_H_
@@ -126,8 +127,8 @@ class Coordinator {
   void EndTransaction(Now now, Call call, Effects* out);
   void EndAgain(Now now, Entries::iterator at, Call call, Effects* out);
   static void WaitForMarkers(Entry* entry, Call call, Effects* out);
-  // Returns the spare producer id that OnProducerId has supplied. If there is no spare id, the function returns
-  // nullopt, and `call` waits until OnProducerId supplies an id.
+  // Returns the unused producer id that OnProducerId has supplied. If there is none, the function asks the caller for
+  // an id, queues `call`, and returns nullopt. OnProducerId later handles `call` again from the start.
   std::optional<int64_t> TakeProducerId(Call* call, Effects* out);
   static void RespondWithError(const Call& call, wire::ErrorCode error, Effects* out);
 

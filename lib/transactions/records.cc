@@ -103,7 +103,7 @@ absl::StatusOr<std::string> DecodeKey(absl::string_view key) {
   if (in.ok() && type != kKeyType) return Unreadable(absl::StrCat("a key has the unknown type ", type));
   StoredKey fields;
   wire::ReadFields(wire::ValueOf(fields), 0, false, &in);
-  if (!in.ok()) return Unreadable("a key ends early");
+  if (!in.ok()) return Unreadable("a key is truncated");
   return std::move(fields.transactional_id);
 }
 
@@ -114,7 +114,7 @@ absl::StatusOr<Transaction> DecodeValue(absl::string_view value) {
     return Unreadable(absl::StrCat("a value has the unknown version ", version));
   StoredValue fields;
   wire::ReadFields(wire::ValueOf(fields), version, version == kValueVersion, &in);
-  if (!in.ok()) return Unreadable("a value ends early");
+  if (!in.ok()) return Unreadable("a value is truncated");
   if (fields.status < 0 || fields.status > static_cast<int8_t>(State::kCompleteAbort)) {
     return Unreadable(absl::StrCat("a value has the unknown state ", fields.status));
   }

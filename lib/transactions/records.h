@@ -41,8 +41,9 @@ struct Transaction {
   int16_t producer_epoch = -1;
   int64_t previous_producer_id = -1;  // the former producer_id, replaced because its epochs ran out
   int64_t next_producer_id = -1;      // replaces producer_id once the markers are written
-  // The value of producer_epoch before it was last bumped, or -1 if that bump fenced the producer. A producer that
-  // still sends this old epoch may have missed a response, so the coordinator lets it request its current epoch again.
+  // The value of producer_epoch before it was last bumped. A producer that still sends this old epoch may have missed
+  // the response with the new epoch. So the coordinator doesn't fence it, and lets it request the new epoch again. The
+  // value is -1 if the purpose of the bump was to fence the producer.
   int16_t last_producer_epoch = -1;
   int32_t timeout_ms = 0;
   State state = State::kEmpty;
