@@ -44,7 +44,7 @@ std::string DescribeIncident(absl::string_view topic, int32_t partition, const p
   switch (incident.kind) {
     case Kind::kTruncationRefused:
       return line("truncation_refused", "leader",
-                  "the leader lacks committed records from this offset on; this replica keeps them and stops fetching "
+                  "the leader lacks committed records from this offset on; this replica keeps them and copies nothing "
                   "from this leader");
     case Kind::kFollowerAhead:
       return line("leader_lacks_records", "follower",
