@@ -29,6 +29,8 @@ struct BrokerOptions {
   absl::Duration producer_id_expiration = absl::Hours(24);  // producer.id.expiration.ms
 
   // ---- Data ---------------------------------------------------------------------------------------
+  // `journal_bytes` limits the size of each data directory's journal (its write-ahead log). `tail_bytes` is the memory
+  // for caching the newest batches. The broker refuses records when a disk has less than `reserve_bytes` free.
   DataFlush flush = DataFlush::kJournal;                         // quorate.data.flush
   uint64_t journal_bytes = 1u << 30;                             // quorate.data.journal.bytes
   uint64_t tail_bytes = 64u << 20;                               // quorate.data.tail.bytes
@@ -69,6 +71,7 @@ struct BrokerOptions {
   absl::Duration transaction_timeout_check_interval = absl::Seconds(10);
 
   // ---- Scrubbing ----------------------------------------------------------------------------------
+  // Scrubbing reads the stored segments in the background to detect corruption.
   uint64_t scrub_bytes_per_second = 8u << 20;  // quorate.data.scrub.bytes.per.second; 0 disables scrubbing
 };
 

@@ -98,8 +98,8 @@ struct FetchedRecords {
   // The next offset to read, usually the last record's offset plus one. It is higher if the read skipped transaction
   // markers, aborted records, or gaps left by compaction.
   Offset next = kNoOffset;
-  Offset high_watermark = kNoOffset;  // the end of the committed records, as this replica knows it
-  std::vector<std::shared_ptr<const void>> memory = {};
+  Offset high_watermark = kNoOffset;                     // the end of the committed records, as this replica knows it
+  std::vector<std::shared_ptr<const void>> memory = {};  // owns the bytes that `records` point to
 };
 
 // The next offset to read in each partition. Use FetchedRecords::next, or the offset of the last handled record plus
@@ -166,7 +166,8 @@ class Consumer {
   // kShuttingDown before the destructor returns. No callback runs afterwards.
   virtual ~Consumer() = default;
 
-  // Reads once. An offset outside the log fails with OFFSET_OUT_OF_RANGE.
+  // Fetches records of one partition, starting at `from`, and passes them to `done`. An offset outside the log fails
+  // with OFFSET_OUT_OF_RANGE.
   virtual void Read(const TopicPartition& partition, ReadFrom from, ReadOptions options, ReadDone done) = 0;
 
   // Replaces the set of partitions that Poll reads. A partition that was already assigned also seeks to `from`.

@@ -33,7 +33,7 @@ struct AssignedMember {
   std::string instance_id;  // group.instance.id; empty unless the member is static
   std::string client_id;
   std::string host;
-  int32_t epoch = 0;
+  int32_t epoch = 0;                  // the member epoch
   std::vector<Partition> assignment;  // sorted by topic and partition
   std::vector<Partition> target;      // the assignment that the member is converging to
 };
@@ -43,8 +43,8 @@ struct AssignedGroup {
   std::string group;
   std::string state;
   std::string assignor;
-  int32_t epoch = 0;
-  int32_t assignment_epoch = 0;
+  int32_t epoch = 0;             // the group epoch
+  int32_t assignment_epoch = 0;  // the group epoch for which the target assignment was computed
   std::vector<AssignedMember> members;
 };
 

@@ -38,7 +38,8 @@ struct PartitionImport {
   std::string directory;  // the partition's directory in the Kafka broker's log.dirs
   std::string topic;      // the destination in this cluster
   int32_t partition = 0;
-  std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};  // called periodically, on the calling thread
+  // Called periodically on the calling thread, with the number of bytes copied so far and the total number to copy.
+  std::function<void(uint64_t bytes, uint64_t all)> on_progress = {};
 
   FileSystem* files = nullptr;             // null means PosixFileSystem()
   std::shared_ptr<LogSink> log_sink = {};  // null means NullLogSink()
@@ -49,7 +50,7 @@ struct ImportedPartition {
   Offset end;
   uint64_t batches = 0;
   uint64_t bytes = 0;
-  std::vector<NodeId> other_replicas;
+  std::vector<NodeId> other_replicas;      // the partition's other brokers, which need the same import
   std::vector<std::string> warnings = {};  // reasons why the records may differ from those that Kafka served
 };
 

@@ -79,8 +79,9 @@ struct TransactionOffsets {
   std::string group_id = {};
   std::vector<std::pair<TopicPartition, Offset>> positions = {};  // the next offset to read
   // The result of Consumer::CurrentMembership, taken after the Poll that returned the input records. If the group has
-  // rebalanced since then, the transaction is aborted. If you leave this field unset, give the same transactional id to
-  // all producers that process the same input partition.
+  // rebalanced since then, the transaction is aborted. If you leave this field unset, only the transactional id can
+  // fence an outdated producer. In that case, give the same transactional id to all producers that process the same
+  // input partition.
   GroupMembership member = {};
 };
 
@@ -109,7 +110,8 @@ class Producer {
   // `node` must be a broker, but needn't be started yet. Fails with kInvalidArgument if the node or an option is
   // unsuitable.
   static absl::StatusOr<std::unique_ptr<Producer>> Create(Node* node, ProducerOptions options);
-  // Fails pending records with kShuttingDown before it returns. No callback runs afterwards. Call Flush first.
+  // The destructor fails all pending records with kShuttingDown before it returns. No callback runs afterwards. To let
+  // pending records complete, call Flush first.
   virtual ~Producer() = default;
 
   // Copies the record. `done` may be null. A later record may be stored even if this one is refused with kOverloaded.

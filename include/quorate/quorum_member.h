@@ -37,8 +37,9 @@ namespace quorate {
 struct QuorumMemberOptions {
   FileStorageOptions storage = {};
   // The identity with which Open formats an unformatted directory. Without this identity, Open fails with
-  // kNotFormatted. Set the field only for experiments, because a member that lost its disk must not return under its
-  // old identity.
+  // kNotFormatted. Set the field only for experiments. If a member lost its disk, Open would give the empty disk the
+  // old identity. The member would count as the same voter, although it has forgotten its votes and its log. The quorum
+  // could then lose committed records.
   std::optional<DirectoryIdentity> format_if_empty = {};
   // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. Without
   // `listener.serve_tcp`, they use only gRPC.
@@ -46,8 +47,9 @@ struct QuorumMemberOptions {
   // Open fills in cluster_id and self from the directory. It also fills in initial_voters if you leave that list empty.
   QuorumOptions quorum = {};
   StateMachine* state_machine = nullptr;  // must outlive the member
-  // Called before the port opens, so that the application can add services to the port. Examples are a ProposalService,
-  // a QuorumAdmin and the application's own RPC methods. Stop everything that uses the node before you stop the member.
+  // Open calls this function before the port opens, so that the application can add services to the port. Examples are
+  // a ProposalService, a QuorumAdmin and the application's own RPC methods. Stop everything that uses the node before
+  // you stop the member.
   std::function<absl::Status(QuorumNode* node, GrpcListener* listener)> attach = {};
   absl::AnyInvocable<void(absl::Status)> on_fault = {};  // QuorumDependencies::on_fault
   std::shared_ptr<LogSink> log_sink = {};                // used by every component whose options set no log sink

@@ -14,8 +14,8 @@
 //   service.TakeOrder(…);
 //
 // By default the cluster keeps its files in a temporary directory, and deletes them in its destructor. It doesn't sync
-// the files, so data survives a node's crash but not a crash of the machine. Some defaults differ too (see
-// TestClusterOptions::configure). Otherwise the nodes behave as in production.
+// the files, so data survives a node's crash but not a crash of the machine. A few node options also have defaults that
+// suit tests (see TestClusterOptions::configure). In all other respects, the nodes behave as in production.
 //
 // All methods are thread-safe. Kill, Stop, WipeDisk and the destructor invalidate the pointer that node() returned.
 #ifndef QUORATE_TEST_CLUSTER_H_
@@ -41,8 +41,8 @@ namespace quorate {
 struct TestClusterOptions {
   int nodes = 1;  // ids 1 to `nodes`; each node is both controller and broker
   // Runs before each start of a node. It may change any option except the node's identity and listeners. By default, a
-  // topic has one partition, and one replica per node, but at most three. Consumer groups have no initial rebalance
-  // delay.
+  // topic has one partition. Its replication factor is the number of nodes, but at most three. Consumer groups have no
+  // initial rebalance delay.
   std::function<void(NodeOptions&)> configure = {};
   std::shared_ptr<LogSink> log_sink = {};            // shared by all nodes; null means no logging
   absl::Duration start_timeout = absl::Seconds(30);  // the time limit of each call that waits
@@ -128,8 +128,8 @@ class TestCluster {
   // Shuts the node down gracefully: it hands its leaderships over first. No-op while the node is down.
   virtual absl::Status Stop(int /*id*/) { return Unimplemented(); }
   // Kills the node and deletes its data. After Start, the node copies its replicas from the other nodes and becomes a
-  // voter again. A majority of the nodes must keep their disks, or the call is refused. A cluster of one node is the
-  // exception, and restarts empty.
+  // voter again. The call is refused unless a majority of the nodes keep their disks. A cluster of one node is an
+  // exception: its disk can be wiped, and the cluster then restarts empty.
   virtual absl::Status WipeDisk(int /*id*/) { return Unimplemented(); }
   // Cuts a running node off from the other nodes and from clients, until you call Reconnect or the node stops. The
   // node's ports stay open, but each connection breaks at its next request. The other nodes therefore notice only after

@@ -38,7 +38,7 @@ struct TlsOptions {
   // ssl.keystore.location, ssl.keystore.password: a PEM, PKCS12 or JKS file. The format is detected from the content.
   std::string key_store_file = {};
   std::string key_store_password = {};
-  // Two PEM files.
+  // The private key and the certificate chain, as two PEM files.
   std::string key_file = {};
   std::string certificate_file = {};
   // ssl.keystore.key, ssl.keystore.certificate.chain: PEM text, with or without its line breaks.
