@@ -172,8 +172,9 @@ std::string AclsMisuse(const AclsArgs& args) {
   if (!args.deny_hosts.empty() && args.deny_principals.empty()) return "--deny-host requires --deny-principal";
   if (args.idempotent && !args.producer) return "The --idempotent option is only available if --producer is set";
   if (args.list) {
-    return has_principal || has_role || !args.operations.empty() ? "--list selects by resource and by --principal only"
-                                                                 : "";
+    return has_principal || has_role || !args.operations.empty()
+               ? "--list can filter only by resource and by --principal"
+               : "";
   }
   if (!args.listed_principals.empty()) return "The --principal option is only available if --list is set";
   if (has_role && (!args.operations.empty() || !args.deny_principals.empty())) {
@@ -335,7 +336,7 @@ absl::Status ChangeAcls(const AclsArgs& args, const AclsByPattern& wanted, Admin
 
 int RunAcls(const AclsArgs& args, const Context& context) {
   constexpr absl::string_view kHelp = "See quorate acls --help";
-  if (SkipsCluster(args)) Warn(context, "the cluster is left out, because --resource-pattern-type isn't literal");
+  if (SkipsCluster(args)) Warn(context, "--cluster is ignored, because --resource-pattern-type isn't literal");
   if (const std::string misuse = AclsMisuse(args); !misuse.empty()) return Fail(context, misuse, kHelp);
   const absl::StatusOr<AclsByPattern> wanted = WantedAcls(args);
   if (!wanted.ok()) return Fail(context, wanted.status().message(), kHelp);

@@ -30,9 +30,9 @@ struct BrokersArgs {
 };
 
 struct Work {
-  int leads = 0;
-  int follows = 0;
-  int behind = 0;  // the number of the broker's replicas that are outside the ISR
+  int leads = 0;    // the number of partitions that the broker leads
+  int follows = 0;  // the number of partitions in which it is a follower
+  int behind = 0;   // the number of the broker's replicas that are outside the ISR
 };
 
 std::string StateOf(const BrokerDescription& broker) {
@@ -122,7 +122,7 @@ int RunBrokers(const BrokersArgs& args, const Context& context) {
 }  // namespace
 
 void AddBrokersCommand(CLI::App* app, Context* context) {
-  CLI::App* command = app->add_subcommand("brokers", "Show the brokers of a cluster, and what they are doing");
+  CLI::App* command = app->add_subcommand("brokers", "Show a cluster's brokers, with their state and replica counts");
   auto args = std::make_shared<BrokersArgs>();
   AddConnectionOptions(command, &args->connection);
   AddOutputOption(command, &args->format);

@@ -65,7 +65,7 @@ std::string ResolveEntities(const CLI::App& command, const EntityOptions& typed,
     if (type != "topics" && type != "brokers") {
       return absl::StrCat("--entity-type: '", typed.types[i], "' isn't one of topics, brokers, users, clients, ips");
     }
-    if (args->type) return "only users and clients may be named together";
+    if (args->type) return "select only one entity, or one user together with one client id";
     args->type = type == "topics" ? ConfigResource::Type::kTopic : ConfigResource::Type::kBroker;
     args->entity_default = names[i].kind == QuotaName::Kind::kDefault;
     if (names[i].kind == QuotaName::Kind::kNamed) args->name = names[i].name;
@@ -79,7 +79,7 @@ std::string ResolveEntities(const CLI::App& command, const EntityOptions& typed,
   const auto& all = args->clients;
   const bool is_pair =
       all.size() == 2 && all[0].first != all[1].first && all[0].first != "ips" && all[1].first != "ips";
-  return all.size() < 2 || is_pair ? "" : "only users and clients may be named together, each once";
+  return all.size() < 2 || is_pair ? "" : "select only one entity, or one user together with one client id";
 }
 
 int FailConfigs(const Context& context, const absl::Status& status) {
@@ -96,7 +96,7 @@ std::string Misuse(const ConfigsArgs& args) {
   const int types = (args.type ? 1 : 0) + (args.topic ? 1 : 0) + (args.broker ? 1 : 0) +
                     (args.broker_defaults ? 1 : 0) + (args.clients.empty() ? 0 : 1);
   if (types == 0) return "select an entity: --topic NAME, --broker ID, --broker-defaults or --user NAME";
-  if (types > 1) return "only users and clients may be named together";
+  if (types > 1) return "select only one entity, or one user together with one client id";
   if (args.entity_default && args.type == ConfigResource::Type::kTopic) {
     return "topics have no default entity; use --broker-defaults, whose settings apply unless a topic overrides them";
   }
@@ -263,7 +263,8 @@ void AddEntityOptions(CLI::App* command, ConfigsArgs* args, EntityOptions* entit
   command->add_flag("--broker-defaults", args->broker_defaults,
                     "The default for brokers without a setting of their own");
   command->add_option("--user", entities->user, "A user's quotas and SCRAM credentials")->type_name("NAME");
-  command->add_option("--client", entities->client, "A client id's quotas; may go with a user")->type_name("ID");
+  command->add_option("--client", entities->client, "A client id's quotas; can be combined with --user")
+      ->type_name("ID");
   command->add_option("--ip", entities->ip, "An IP address's connection rate")->type_name("ADDRESS");
   command->add_flag("--user-defaults", entities->user_defaults, "The default quotas for users without their own");
   command->add_flag("--client-defaults", entities->client_defaults,

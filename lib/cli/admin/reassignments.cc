@@ -41,7 +41,8 @@ absl::Status ReadBrokers(AdminClient& admin, Cordons cordons, ClusterPlacement* 
   absl::StatusOr<ClusterDescription> cluster = admin.DescribeCluster();
   if (!cluster.ok()) return cluster.status();
   if (cluster->stale) {
-    return MakeError(Reason::kNoLeader, Outcome::kNotApplied, "the cluster's present state can't be read");
+    return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
+                     "the node can't reach a majority of the controllers, so its metadata may be outdated");
   }
   std::ranges::sort(cluster->brokers, {}, &BrokerDescription::id);
   std::vector<ConfigResource> resources;
@@ -82,8 +83,8 @@ absl::StatusOr<std::vector<ConfigResource>> ChangeThrottles(AdminClient& admin, 
 }
 
 // Returns the config change that sets `key` to the list of throttled replicas. If the list is too long for a config
-// value, the change uses "*", which means all replicas. That is safe, because a throttle slows only replicas outside
-// the ISR.
+// value, the change uses "*", which means all replicas. Listing all replicas is safe, because a throttle slows only
+// replicas outside the ISR.
 ConfigChange ThrottledReplicas(const char* key, const std::set<std::string>& replicas) {
   const std::string list = absl::StrJoin(replicas, ",");
   return {key, ConfigChange::Operation::kSet, list.size() > limits::kConfigValueBytesMax ? "*" : list};

@@ -22,7 +22,7 @@ using ReplicaAssignments = std::map<PartitionName, std::vector<NodeId>>;
 
 struct ClusterPlacement {
   Layout layout;
-  std::set<NodeId> running;
+  std::set<NodeId> running;    // the brokers that are neither fenced nor shutting down
   ReplicaAssignments present;  // the replicas of each partition, without those that are being added
   std::map<PartitionName, ReassignmentDescription> ongoing;
 };

@@ -178,6 +178,7 @@ class BalancingPass {
 
   CountedLayout& counted_;
   std::map<NodeId, std::vector<size_t>> held_;  // each broker's partitions at the start of the pass
+  // For each pair of source and destination broker, the indexes in `held_` at which FindMovable's three scans resume.
   std::map<std::pair<NodeId, NodeId>, std::array<size_t, kTopicSurpluses.size()>> cursors_;
 };
 

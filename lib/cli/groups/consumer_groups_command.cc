@@ -313,7 +313,7 @@ absl::StatusOr<std::vector<TopicPartition>> SelectPartitions(const std::vector<s
       int32_t partition = 0;
       if (!absl::SimpleAtoi(part, &partition) || partition < 0 || partition >= count) {
         return bad(absl::StrCat("--topic: '", part, "' isn't a partition of '", name, "', which has ", count,
-                                ", numbered from 0"));
+                                " partition(s), numbered from 0"));
       }
       selected.insert({name, partition});
     }

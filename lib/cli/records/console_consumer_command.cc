@@ -132,7 +132,8 @@ absl::Status RecordSource::Subscribe() {
              : RdError(error, absl::StrCat("can't join group '", selection_.group, "'"));
 }
 
-// Starts reading the existing partitions that aren't being read yet.
+// Starts reading the existing partitions that aren't being read yet. `first` is true for the call at startup, and false
+// for the periodic checks afterwards.
 absl::Status RecordSource::StartNewPartitions(bool first) {
   const bool named = selection_.include.empty();
   auto topics = client_->Topics(named ? std::optional<std::vector<std::string>>({selection_.topic}) : std::nullopt,
@@ -169,7 +170,7 @@ absl::Status RecordSource::Start(const std::string& name, int32_t partitions, bo
   if (selection_.partition && *selection_.partition >= partitions) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                      absl::StrCat("topic '", name, "' has no partition ", *selection_.partition, "; it has ",
-                                  partitions, ", numbered from 0"));
+                                  partitions, " partition(s), numbered from 0"));
   }
   if (topic.handle == nullptr) topic.handle.reset(rd_kafka_topic_new(client_->handle(), name.c_str(), nullptr));
   for (; topic.started < partitions; ++topic.started) {

@@ -240,8 +240,10 @@ void AddFlagsOfKafka(CLI::App* command, ProducerArgs* args) {
                   "How long a record may wait for its batch to fill [5]");
   AddPropertyFlag(command, kafka, "--message-send-max-retries", "retries", "N", "How many times to retry a send");
   AddPropertyFlag(command, kafka, "--retry-backoff-ms", "retry.backoff.ms", "MS", "The backoff before a retry");
-  AddPropertyFlag(command, kafka, "--request-timeout-ms", "request.timeout.ms", "MS", "How long the brokers may take");
-  AddPropertyFlag(command, kafka, "--metadata-expiry-ms", "metadata.max.age.ms", "MS", "How old metadata may become");
+  AddPropertyFlag(command, kafka, "--request-timeout-ms", "request.timeout.ms", "MS",
+                  "How long to wait for a broker's response");
+  AddPropertyFlag(command, kafka, "--metadata-expiry-ms", "metadata.max.age.ms", "MS",
+                  "The interval between metadata refreshes");
   AddPropertyFlag(command, kafka, "--socket-buffer-size", "send.buffer.bytes", "BYTES", "The send buffer of a socket");
   AddPropertyFlag(command, kafka, "--max-block-ms", "max.block.ms", "MS",
                   "How long to try to reach the cluster [15000]")

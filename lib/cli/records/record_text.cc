@@ -96,7 +96,7 @@ std::optional<std::string> Text(Deserializer deserializer, absl::string_view byt
 
 absl::Status Misfit(const OutputRecord& record, absl::string_view what, size_t size) {
   return Bad(absl::StrCat("the ", what, " of the record at offset ", record.offset, " of ", record.topic, "-",
-                          record.partition, " has ", size, " bytes, which its deserializer doesn't understand"));
+                          record.partition, " has ", size, " bytes, which is the wrong size for its deserializer"));
 }
 
 void PutBytes(absl::string_view name, const std::optional<std::string>& bytes, Json* json) {

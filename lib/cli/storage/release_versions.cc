@@ -94,8 +94,8 @@ absl::Status CheckFeature(const std::string& text, bool dynamic, const Context& 
   }
   if (name == kQuorateVersionFeature) {
     return Bad(
-        "quorate.version rises by itself, once all nodes support the next level; to limit it, set quorate.version.max "
-        "in the configuration");
+        "quorate.version is raised automatically once all nodes support the next level; to limit it, set "
+        "quorate.version.max in the configuration");
   }
   if (std::find(std::begin(kKafkaOnlyFeatures), std::end(kKafkaOnlyFeatures), name) == std::end(kKafkaOnlyFeatures)) {
     return Bad(absl::StrCat("Unsupported feature: ", name, ". Supported features are: ", NamesOfFeatures()));
