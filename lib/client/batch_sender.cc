@@ -127,7 +127,9 @@ struct BatchSender::Partition {
   int32_t index = 0;
   std::deque<BatchPtr> waiting;  // batches not yet sent; new records go into the last batch while it has space
   BatchPtr in_flight;
-  uint64_t turn = 0;           // incremented for each new batch in flight, so that late responses can be ignored
+  // Incremented for each new batch in flight. Every callback about a batch carries a Turn, which holds a copy of this
+  // number. If the copy is outdated, the callback is about an earlier batch, and is ignored.
+  uint64_t turn = 0;
   ProducerStamp stamp;         // the producer id, epoch and sequence number for the next batch
   size_t batch_bytes_max = 0;  // halved when the topic refuses a batch as too large
 };
@@ -138,7 +140,8 @@ constexpr absl::Duration kProduceTimeoutMax = absl::Seconds(30);  // Kafka's def
 constexpr size_t kBatchBytesMin = 1024;
 
 // Whether `error` means that the leader expected a different producer id, epoch or sequence. After such an error, the
-// current leader certainly doesn't have the batch. That is true even if a former leader stored an earlier attempt.
+// current leader certainly doesn't have the batch, even if a former leader stored an earlier attempt. A leader that had
+// the batch would recognize the retry as a duplicate, and report success.
 bool IsProducerStateMismatch(wire::ErrorCode error) {
   return error == wire::kOutOfOrderSequenceNumber || error == wire::kInvalidProducerEpoch ||
          error == wire::kUnknownProducerId;
@@ -413,6 +416,7 @@ void BatchSender::Complete(const Turn& turn, const absl::StatusOr<Offset>& resul
       // Sequences wrap around to 0.
       partition.stamp.sequence = static_cast<int32_t>((int64_t{partition.stamp.sequence} + batch->count()) & INT32_MAX);
     } else if (!result.ok() && OutcomeOf(result.status()) == Outcome::kUnknown) {
+      // The leader may or may not have this batch, so the next sequence number is unknown. A new epoch restarts at 0.
       BumpEpochLocked(&partition);
     }
     next = StartNextLocked(turn.partition);

@@ -139,7 +139,7 @@ class BatchSender : public std::enable_shared_from_this<BatchSender> {
   std::vector<PartitionPtr> partitions_ QUORATE_GUARDED_BY(mutex_);
   int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;  // given to each partition that has no producer id yet
   int16_t first_epoch_ QUORATE_GUARDED_BY(mutex_) = 0;   // the initial epoch of each partition
-  bool requests_id_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool requests_id_ QUORATE_GUARDED_BY(mutex_) = false;  // an InitProducerId request is in flight
   std::vector<Turn> waiting_for_id_ QUORATE_GUARDED_BY(mutex_);
   Instant watched_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();  // the deadline for which a timer is set
 };

@@ -71,7 +71,7 @@ class CallbackQueue : public std::enable_shared_from_this<CallbackQueue<Callback
 
  private:
   void Run() {
-    const auto name = [] { return std::string("a completion of records"); };
+    const auto name = [] { return std::string("a producer or consumer callback"); };
     const absl::Status status = application_.Run(name, [this] {
       absl::Status failed;
       while (std::optional<Callback> callback = Next()) {

@@ -39,10 +39,11 @@ constexpr size_t kWaitingCallsMax = 1024;
 // A liveness check can take several attempts, because a dying process may still accept and reset connections. The check
 // ends as soon as the client connects or the peer refuses the connection.
 //
-// The client retries quickly during this first part of a liveness check. Afterwards it uses the normal backoff.
+// For this long after the start of a liveness check, the client retries quickly. Afterwards it uses the normal backoff.
 constexpr absl::Duration kFastAttemptsAfterLoss = absl::Seconds(1);
 // The client gives up a liveness check after this time.
 constexpr absl::Duration kAttemptsAfterLoss = absl::Seconds(10);
+// If a connection breaks within this time after its setup, the client backs off before it reconnects.
 constexpr absl::Duration kShortLifetime = absl::Milliseconds(100);
 // The version of the first ApiVersions request. Kafka 2.4 and later support this version.
 constexpr int16_t kApiVersionsVersion = 3;
@@ -222,7 +223,7 @@ class ConnectionImpl final : public ClientConnection,
   Backoff backoff_ QUORATE_GUARDED_BY(mutex_);
   // Non-null during a login. New calls wait until the login ends.
   std::unique_ptr<ClientLogin> login_ QUORATE_GUARDED_BY(mutex_);
-  Instant login_due_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
+  Instant login_due_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();  // when the SASL session needs a new login
   absl::Status login_failure_ QUORATE_GUARDED_BY(mutex_);  // set if stream_ is closing because the login failed
   Instant ready_since_ QUORATE_GUARDED_BY(mutex_);
   // True during a liveness check. A disconnect or CheckAlive starts the check.
@@ -233,7 +234,7 @@ class ConnectionImpl final : public ClientConnection,
   Executor::TimerId attempt_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;
   // The deadline for an ApiVersions or login response.
   Instant response_due_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
-  Instant check_at_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();
+  Instant check_at_ QUORATE_GUARDED_BY(mutex_) = Instant::Infinite();  // when check_timer_ runs CheckDeadlines
   Executor::TimerId check_timer_ QUORATE_GUARDED_BY(mutex_) = Executor::kNoTimer;
   CondVar closed_;  // signalled when dial_ or stream_ becomes null
 };
@@ -291,8 +292,8 @@ bool ConnectionImpl::OnFrame(net::Frame frame, net::BudgetShare) {
   absl::StatusOr<wire::ResponseFrame> response = absl::InternalError("");
   {
     const MutexLock lock(mutex_);
-    // Treat the frame as a login response only if no call is in flight. Responses arrive in request order, even while
-    // the client logs in again.
+    // When the client logs in again, calls that it sent earlier may still be in flight. Their responses arrive before
+    // the login response. So treat the frame as a login response only if no call is in flight.
     if (state_ == State::kReady && (login_ == nullptr || !in_flight_.empty())) {
       if (!in_flight_.empty()) {
         const Pending& first = in_flight_.front();

@@ -4,8 +4,8 @@
 // An attempt is one try at a request. The client first probes a bootstrap server: it checks that the server responds.
 // The client then finds the destination through that server, and sends the request.
 //
-// Some requests cover many keys. A key is a partition, a group id or a transactional id. Scatter sends each key to its
-// leader or coordinator. A batch is a list of keys for one broker.
+// Some requests cover many keys. A key is a partition, a group id or a transactional id. The method Scatter sends each
+// key to its leader or coordinator. A batch is a list of keys for one broker.
 #include "client/cluster_client.h"
 
 #include <algorithm>
@@ -53,7 +53,8 @@ bool MayRepeat(const absl::Status& error, Effect effect) {
     return condition == kOtherNode || condition == kPendingOperation || code == wire::kNotController;
   }
   if (MayTryAgain(error, effect != Effect::kOnce, {kOtherNode, kNeverThisNode, kQueueSpace})) return true;
-  // If the request changes nothing, the caller gets any other error at once, even a temporary error.
+  // With Effect::kNone, only the cases above are retried. The caller gets any other error at once, even a temporary
+  // one.
   if (effect == Effect::kNone) return false;
   if (MayTryAgain(error, effect == Effect::kIdempotent, {kPendingOperation})) return true;
   // Retry an idempotent change after a timeout. The change may need more time than a single attempt allows.
@@ -337,8 +338,8 @@ absl::Status ClusterClient::ForEachCoordinator(const Server& bootstrap, Coordina
   for (const auto& [id, broker] : BrokersOf(*before, bootstrap.deadline)) {
     // Query every broker, even if it seems to lead no partition. The bootstrap server's metadata may be out of date.
     //
-    // Give each broker only a part of the timeout, so that a hung broker can't use up the whole timeout. A hung broker
-    // stays in the list until the controller fences it. That happens long after its partitions get new leaders.
+    // Give each broker only a part of the timeout, so that a hung broker can't use up the whole timeout. The metadata
+    // lists a hung broker until the controller fences it. Its partitions get new leaders long before then.
     const bool may_lead = MayLead(*before, id);
     Server limited = broker;
     const absl::Duration share = may_lead ? timeout_ / 3 : std::min(timeout_ / 3, kFirstProbeMax);

@@ -403,7 +403,7 @@ absl::Status CheckOptions(const ConsumerOptions& options) {
   if (options.heartbeat_interval >= options.session_timeout) {
     absl::StrAppend(&problems, "\nheartbeat_interval: must be less than session_timeout");
   }
-  return problems.empty() ? absl::OkStatus() : Misuse(absl::StrCat("a consumer's options:", problems));
+  return problems.empty() ? absl::OkStatus() : Misuse(absl::StrCat("invalid consumer options:", problems));
 }
 
 }  // namespace

@@ -46,8 +46,8 @@ class ConsumerOffsets : public std::enable_shared_from_this<ConsumerOffsets> {
   void AfterCommits(Task task);
   [[nodiscard]] bool IsCommitting();
   void Committed(const std::vector<TopicPartition>& partitions, Consumer::CommittedDone done);
-  // Call PendingCalls::Close first, which fails the queued commits that came from Commit(). StartNextCommit then drops
-  // those failed commits instead of sending them.
+  // Call this method after PendingCalls::Close, which fails the queued commits that came from Commit(). Those failed
+  // commits are then dropped from the queue instead of being sent.
   void Close() { StartNextCommit(); }
 
  private:

@@ -83,6 +83,8 @@ class GroupMember : public std::enable_shared_from_this<GroupMember> {
   void OnOffsets(const absl::StatusOr<Positions>& positions);
   void SendHeartbeat();
   void OnHeartbeat(const absl::StatusOr<wire::HeartbeatResponse>& response);
+  // Starts a rebalance. If the consumer has an assignment, the member reports kRevoked (or kLost, if `lost`) and waits
+  // for the call to Join. Otherwise the member sends JoinGroup at once.
   void Rebalance(bool lost);
   void SendLeave(const std::string& member_id, Instant deadline, std::shared_ptr<void> token);
   void Report(GroupEvent event);

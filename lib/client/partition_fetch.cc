@@ -20,8 +20,8 @@ namespace {
 constexpr absl::Duration kFetchWaitMax = absl::Minutes(5);
 constexpr absl::Duration kFetchRetryInterval = absl::Milliseconds(10);
 constexpr int32_t kListOffsetsTimeoutMs = 5000;
-// The longest wait of a single fetch at another broker. It is short, because a broker limits how many fetches may wait
-// at the same time.
+// The longest time that one Fetch request waits for records on another broker. The time is short, because a broker
+// limits how many fetches may wait at the same time.
 constexpr absl::Duration kRemoteWaitMax = absl::Seconds(1);
 
 int64_t TimestampOf(const ReadFrom& from) {
@@ -79,7 +79,7 @@ void PartitionFetch::Attempt(bool at_leader) {
       topic.has_value() ? view->image->FindPartition(topic->id, wanted.partition) : std::nullopt;
   if (!info.has_value() || !view->serves_records) {
     absl::Status missing = RecordError(wire::kUnknownTopicOrPartition, Outcome::kNotApplied,
-                                       absl::StrCat("there is no ", wanted.topic, "-", wanted.partition));
+                                       absl::StrCat("there is no partition ", wanted.topic, "-", wanted.partition));
     if (params_.missing_wait < kFetchWaitMax && IsMissing(*view, node_->id(), wanted)) {
       missing_until_ = std::min(missing_until_, view->now + params_.missing_wait);
       if (view->now >= missing_until_) return std::move(done_)(std::move(missing));
@@ -179,10 +179,10 @@ void PartitionFetch::OnFetched(wire::FetchResponse response) {
     return Fail(wire::kUnknownTopicOrPartition, "its topic is being created or deleted");
   }
   if (data.error_code != wire::kNone) {
-    return Fail(data.error_code, absl::StrCat("nothing can be read at offset ", offset_.value()));
+    return Fail(data.error_code, absl::StrCat("the fetch failed at offset ", offset_.value()));
   }
-  // The other broker had no records, but it waited for at most kRemoteWaitMax. Fetch again if the caller's deadline
-  // hasn't passed yet.
+  // A fetch from another broker waits for at most kRemoteWaitMax, which may be less than the caller wants to wait. So
+  // after an empty response, fetch again until the caller's deadline.
   if (!is_local_ && data.records.empty() && node_->Now().value_or(deadline_) < deadline_) {
     return node_->Post([self = shared_from_this()] { self->Attempt(); });
   }

@@ -28,8 +28,8 @@ uint64_t PendingCalls::Add(absl::Duration timeout, OnFailure fail) {
     } else if (!now.has_value()) {
       refused = NodeStopped();
     } else if (calls_.size() >= kPendingCallsMax) {
-      refused =
-          MakeError(Reason::kOverloaded, Outcome::kNotApplied, absl::StrCat(kPendingCallsMax, " calls are in flight"));
+      refused = MakeError(Reason::kOverloaded, Outcome::kNotApplied,
+                          absl::StrCat(kPendingCallsMax, " calls are in flight, which is a consumer's limit"));
     } else {
       calls_.emplace(++last_id_, Call{std::move(fail), *now + timeout});
       WatchLocked(*now + timeout);

@@ -49,7 +49,9 @@ class Prefetcher : public std::enable_shared_from_this<Prefetcher> {
   [[nodiscard]] bool IsEmpty();
   std::vector<TopicPartition> Assignment();
   std::optional<Offset> Position(const TopicPartition& partition);
+  // Returns the positions of those partitions whose position is already resolved to an offset.
   Positions KnownPositions();
+  // Returns the ids of the topics that the positions refer to.
   TopicIds Topics();
 
   // Returns the fetched records, or one partition's error. Waits at most `wait`, measured on the system clock. It may

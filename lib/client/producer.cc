@@ -381,7 +381,7 @@ absl::Status ProducerCore::CheckHeld(const NodeView& view, const std::string& to
                                      bool* create) const {
   const std::optional<TopicInfo> info = view.image->FindTopic(topic);
   // Just after this broker has started, it is still fenced, and its metadata may be incomplete. Keep waiting during
-  // that time. Creating the topic could fail anyway, because that needs an unfenced broker.
+  // that time. An attempt to create the topic could fail anyway, because a new topic needs an unfenced broker.
   const BrokerInfo* const broker = view.image->FindBroker(node_->id());
   const bool knows_cluster = info.has_value() || (view.serves_records && broker != nullptr && !broker->fenced);
   const bool is_late = view.now >= queue->records.front().deadline;
@@ -544,7 +544,7 @@ absl::Status CheckOptions(const ProducerOptions& options) {
     absl::StrAppend(&problems, "\ntransaction_timeout: must be between 1 ms and 24 days");
   }
   if (problems.empty()) return absl::OkStatus();
-  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("a producer's options:", problems));
+  return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, absl::StrCat("invalid producer options:", problems));
 }
 
 }  // namespace

@@ -62,8 +62,9 @@ void TransactionManager::Call(std::shared_ptr<const Request> request, Retries re
                       done = std::move(done)](absl::StatusOr<Response> response) mutable {
     absl::Status status = response.status();
     if (response.ok() && TransactionErrorIn(*response) != wire::kNone) {
-      status = RecordError(TransactionErrorIn(*response), Outcome::kNotApplied,
-                           absl::StrCat("the transactional id ", self->options_.transactional_id));
+      status = RecordError(
+          TransactionErrorIn(*response), Outcome::kNotApplied,
+          absl::StrCat("the coordinator refused a request for the transactional id ", self->options_.transactional_id));
     }
     if (status.ok()) return std::move(done)(std::move(response));
     const int16_t error = KafkaErrorOf(status);

@@ -78,12 +78,12 @@ class TransactionManager : public std::enable_shared_from_this<TransactionManage
   Producer::TransactionDone done_ QUORATE_GUARDED_BY(mutex_);  // set while beginning or ending
   int64_t producer_id_ QUORATE_GUARDED_BY(mutex_) = -1;
   int16_t epoch_ QUORATE_GUARDED_BY(mutex_) = -1;
-  bool needs_init_ QUORATE_GUARDED_BY(mutex_) = true;
+  bool needs_init_ QUORATE_GUARDED_BY(mutex_) = true;  // the next Begin must send InitProducerId
   // The state of the current transaction.
-  bool has_writes_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool has_writes_ QUORATE_GUARDED_BY(mutex_) = false;  // it has records or offsets, so it needs an EndTxn request
   size_t records_in_flight_ QUORATE_GUARDED_BY(mutex_) = 0;
-  absl::Status failure_ QUORATE_GUARDED_BY(mutex_);
-  bool commits_ QUORATE_GUARDED_BY(mutex_) = false;
+  absl::Status failure_ QUORATE_GUARDED_BY(mutex_);  // the first error of a record or of the offset commit
+  bool commits_ QUORATE_GUARDED_BY(mutex_) = false;  // the application asked to commit, not to abort
   TransactionOffsets offsets_ QUORATE_GUARDED_BY(mutex_);
 };
 
