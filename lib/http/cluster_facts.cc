@@ -32,6 +32,7 @@ void Count(absl::string_view topic, int32_t index, const PartitionInfo& partitio
   }
 }
 
+// Estimates the current time on the quorum leader's clock, as the latest fetch time that the leader has recorded.
 absl::Time LeadersNow(const QuorumDescription& quorum) {
   absl::Time now = absl::InfinitePast();
   for (const ReplicaStatus& voter : quorum.voters) now = std::max(now, voter.last_fetch);
@@ -95,16 +96,16 @@ void CheckDisks(const std::vector<DiskFacts>& disks, Problems* problems) {
                            "Check the disk. If it doesn't recover, repair or replace it, and restart the node"});
     } else if (disk.space() == DiskFacts::Space::kFull) {
       const char* const effect =
-          disk.free_bytes > disk.reserve_bytes ? " may be refusing records: " : " takes no records: ";
+          disk.free_bytes > disk.reserve_bytes ? " may be refusing records: " : " is refusing records: ";
       problems->push_back({"disk_full",
                            absl::StrCat(name, effect, ShownBytes(disk.free_bytes), " are free, and its reserve is ",
                                         ShownBytes(disk.reserve_bytes)),
                            remedy});
     } else if (disk.space() == DiskFacts::Space::kLow) {
-      problems->push_back(
-          {"disk_low",
-           absl::StrCat(name, " has space for only ", ShownBytes(disk.free_bytes - disk.reserve_bytes), " more"),
-           remedy});
+      problems->push_back({"disk_low",
+                           absl::StrCat(name, " has space for only ", ShownBytes(disk.free_bytes - disk.reserve_bytes),
+                                        " more before it refuses records"),
+                           remedy});
     }
   }
 }
@@ -236,8 +237,8 @@ void PartitionFacts::Add(absl::string_view topic, int32_t index, const Partition
 
 DiskFacts::Space DiskFacts::space() const {
   if (free_bytes < 0) return Space::kEnough;
-  // The reserve is the disk space that a broker keeps free. A disk counts as full unless its free space exceeds 9/8 of
-  // the reserve. That is the level at which a broker accepts records again after its disk has filled up.
+  // The reserve is the disk space that a broker keeps free. After a disk has filled up, the broker accepts records
+  // again only once the free space exceeds 9/8 of the reserve. A disk therefore counts as full up to that level.
   if (free_bytes - reserve_bytes <= reserve_bytes / 8) return Space::kFull;
   const int64_t margin = total_bytes > 0 ? total_bytes / 100 * kLowDiskPercent : reserve_bytes;
   return free_bytes - reserve_bytes < margin ? Space::kLow : Space::kEnough;

@@ -101,6 +101,7 @@ struct ClusterFacts {
   std::vector<BrokerFacts> brokers = {};
   std::vector<DiskFacts> disks = {};
   PartitionFacts partitions = {};
+  // Partitions whose leader is the only in-sync replica, and has corrupt records in its log.
   std::vector<PartitionFacts::LoneLeader> damaged_leaders = {};
   // Partitions whose leader is running, but responds with NOT_LEADER_OR_FOLLOWER.
   std::vector<PartitionFacts::LoneLeader> refusing_leaders = {};

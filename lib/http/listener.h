@@ -110,7 +110,7 @@ class Listener {
 
   // Only `thread_` uses the members below.
   std::list<std::shared_ptr<Connection>> connections_;  // oldest first
-  Instant accept_again_;
+  Instant accept_again_;  // after accept() has failed, the listener accepts no connection until this time
   net::LogThrottle throttle_{absl::Seconds(10)};
 };
 

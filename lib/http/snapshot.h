@@ -30,11 +30,12 @@ struct Snapshot {
   absl::Time time = {};
   absl::Status ready = {};  // OK, or why this node isn't ready
   MetadataImagePtr image = MetadataImage::Empty();
-  int32_t fallback_min_isr = 1;
+  int32_t fallback_min_isr = 1;       // min.insync.replicas from this node's configuration file
   QuorumDescription own_quorum = {};  // as this node sees it
   ClusterFacts facts = {};
   std::vector<HealthProblem> problems = {};
   std::vector<GroupLag> groups = {};
+  // The number of groups missing from `groups`, because there were too many or a coordinator didn't respond.
   int64_t groups_omitted = 0;
   Metrics metrics = {};
 };
