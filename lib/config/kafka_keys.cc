@@ -19,18 +19,18 @@ struct Remark {
   absl::string_view text;
 };
 
-// The first match counts.
+// The warnings for Kafka keys that quorate ignores. A key gets the text of the first entry that matches it.
 constexpr Remark kRemarks[] = {
     {"controller.quorum.append.linger.ms", "has no effect: quorate doesn't wait to fill a batch"},
     {"early.start.listeners",
      "has no effect: controller listeners open at once, and other listeners once the broker is ready"},
     {"metadata.max.retention.",
      "has no effect: quorate always keeps the two newest snapshots, and the log that follows the older snapshot"},
-    {"metadata.log.segment.ms", "has no effect: segments end by size only"},
+    {"metadata.log.segment.ms", "has no effect: the metadata log rolls its segments by size, never by age"},
     {"zookeeper.", "belongs to ZooKeeper, which quorate doesn't use"},
-    {"ssl.", "has no effect: no listener uses it"},
+    {"ssl.", "has no effect: no TLS listener reads this key"},
     {"sasl.", "has no effect on a node's PLAIN and SCRAM logins"},
-    {"num.", "has no effect: quorate has no such threads"},
+    {"num.", "has no effect: quorate has no thread pool that this key could size"},
 };
 
 constexpr absl::string_view kOwnKeys = "quorate.";
@@ -59,7 +59,8 @@ KeyVerdict Judge(absl::string_view key, absl::string_view value) {
 
 // ---- Idle keys ------------------------------------------------------------------------------------------------------
 //
-// Kafka's numeric and boolean keys that have no effect here, grouped by their valid values.
+// An idle key is a numeric or boolean Kafka key that has no effect in quorate. Its value is still validated. The table
+// below groups the idle keys by their type and bounds.
 
 namespace {
 

@@ -18,9 +18,9 @@
 namespace quorate::config {
 
 struct KeyVerdict {
-  bool tolerated = false;
+  bool tolerated = false;   // if false, the key is an error, and the node doesn't start
   std::string remark = {};  // printed after the key, e.g. "is not known; did you mean 'listeners'?"; may be empty
-  bool foreign = false;     // tolerated but without effect; one warning lists all such keys
+  bool foreign = false;     // the key is ignored and has no remark; one warning lists all foreign keys
 };
 KeyVerdict Judge(absl::string_view key, absl::string_view value = {});
 

@@ -13,8 +13,8 @@ namespace quorate::config {
 
 struct TopicRow {
   Key key;
-  // The broker key that supplies the default, or empty if there is none. A broker key without a row in BrokerRows takes
-  // its type, bounds and default from the topic key.
+  // The broker key that supplies the topic key's default, or empty if there is none. If this broker key has no row in
+  // BrokerRows, it gets the same type, bounds and built-in default as the topic key.
   absl::string_view broker_key;
   // Synonyms of broker_key that use larger units, in order of precedence. An example is log.retention.minutes, followed
   // by log.retention.hours.
@@ -33,6 +33,7 @@ inline constexpr absl::string_view kAnything;          // any text is valid
 inline constexpr int64_t kMinute = 60'000;
 inline constexpr int64_t kHour = 60 * kMinute;
 
+// The reason why Kafka's flush settings have no effect in quorate.
 inline constexpr absl::string_view kNoFlush = "records are on disk before they are acknowledged";
 
 struct Bounds {
@@ -78,6 +79,7 @@ constexpr Key Replicas(absl::string_view name, absl::string_view text) {
   key.replicas = true;
   return key;
 }
+// Marks a key that quorate accepts but ignores. `why` explains to the user why the key has no effect.
 constexpr Key Idle(Key key, absl::string_view why) {
   key.idle = why;
   return key;

@@ -162,8 +162,8 @@ std::string ShownDouble(double value) {
 
 template <typename T>
 absl::Status CheckBounds(const Key& key, T value, absl::string_view shown) {
-  // INT64_MIN and INT64_MAX mean no bound. Skip the comparison in that case, because a valid double can lie outside the
-  // range of int64_t.
+  // A bound of INT64_MIN or INT64_MAX means that there is no bound. Don't compare the value with these two numbers,
+  // because a valid double can lie outside the range of int64_t.
   const bool too_small = key.min != INT64_MIN && value < static_cast<T>(key.min);
   const bool too_large = key.max != INT64_MAX && value > static_cast<T>(key.max);
   if (!too_small && !too_large) return absl::OkStatus();

@@ -102,11 +102,11 @@ absl::StatusOr<std::vector<std::string>> ParseList(const Key& key, absl::string_
 
 // Checks a topic's configuration. The keys must be known, and the values must be valid and consistent with each other.
 absl::Status CheckTopicConfigs(const Values& values);
-// Kafka refuses a default retention of 0. Returns the broker key in `values` that sets such a default, or an empty
-// string if no key does.
+// Kafka doesn't allow a broker's default retention time to be 0. If `values` sets that time to 0, returns the key that
+// does so, such as log.retention.hours. Otherwise returns an empty string.
 absl::string_view KeyOfZeroRetention(const Values& values);
-// Whether these values may be set at run time for one broker, or for all brokers if `for_all` is set. As in Kafka, the
-// error is INVALID_REQUEST.
+// Checks that these broker configs may be set at run time. `for_all` is true if they are to be set for all brokers, and
+// false if they are to be set for one broker. As in Kafka, the error is INVALID_REQUEST.
 absl::Status CheckBrokerConfigs(const Values& values, bool for_all);
 
 }  // namespace quorate::config

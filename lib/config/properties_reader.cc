@@ -19,8 +19,9 @@ bool HasOpenPemBlock(absl::string_view value) {
   return begin != absl::string_view::npos && !absl::StrContains(value.substr(begin), "-----END");
 }
 
-// Guesses whether a line is a real setting. After an accidental line break, a password stands on a line of its own and
-// is parsed as a key. Unlike a real key, a password rarely contains dots and is rarely followed by a value.
+// Guesses whether a line is a real setting or a stray password. If a line break slips in before a password, the
+// password stands on a line of its own, and the parser takes it for a key. A real key usually contains dots and is
+// followed by a value. A stray password rarely has dots or a value.
 bool LooksLikeKey(const Property& property) {
   const auto is_usual = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; };
   return std::ranges::all_of(property.key, is_usual) &&
@@ -50,9 +51,9 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
   bool follows_secret = false;
   bool lacks_secret = false;  // the previous key has an empty value, so this line may hold that key's secret
   for (Property& property : parsed.properties) {
-    // If PEM text lacks its continuation backslashes, its lines are parsed as keys. Those lines are secret, so skip
-    // them instead of quoting them in a warning. Inside a PEM block, a line counts as PEM text if its key has no dot,
-    // since real keys have dots.
+    // A multi-line PEM value needs a backslash at the end of each line. Without the backslashes, the parser takes each
+    // PEM line for a configuration key. A warning would then quote the line, which may be secret. So skip the PEM
+    // lines. After "-----BEGIN", a line counts as PEM text if its supposed key has no dot, because real keys have dots.
     const bool was_in_pem = in_pem;
     const bool is_pem_line = (in_pem && !absl::StrContains(property.key, '.')) || property.key == "-----BEGIN";
     in_pem = is_pem_line ? property.key != "-----END" : HasOpenPemBlock(property.value);
@@ -67,7 +68,7 @@ void PropertiesReader::Load(absl::string_view text, const std::vector<std::pair<
     if (is_new) continue;
     Warn(property.line,
          absl::StrCat(unnamed_keys_.contains(property.key) ? "this key" : Shown(property.key),
-                      " is set a second time (first in line ", it->second.line, "): the later value counts"));
+                      " is set a second time (first in line ", it->second.line, "): the later value is used"));
     it->second = std::move(property);
   }
   for (const auto& [key, value] : overrides) properties_[key] = Property{key, value, 0};

@@ -79,8 +79,8 @@ class PropertiesReader {
   std::map<std::string, Property> properties_;
   std::set<std::string> bad_keys_;
   std::set<std::string> used_keys_;
-  // If a multi-line secret lacks a backslash, its next line is parsed as a key. This set holds the unknown keys that
-  // may have arisen that way. Messages never show them.
+  // The unknown keys that may really be parts of a secret. Messages never show them. Such a key arises if a line of a
+  // multi-line secret lacks its final backslash: the parser then takes the secret's next line for a key.
   std::set<std::string> unnamed_keys_;
   std::map<std::string, std::string> unresolved_;  // the original text of each value that has a ${…} reference
   std::vector<std::pair<int, std::string>> problems_;

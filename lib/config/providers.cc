@@ -145,7 +145,8 @@ absl::StatusOr<std::string> ResolveReferences(const std::map<std::string, std::s
       const absl::StatusOr<std::string> value = Provider(properties, alias).Get(reference);
       if (!value.ok()) return value.status();
       absl::StrAppend(&resolved, rest.substr(0, begin), *value);
-      if (resolved.size() > 4 * kSecretFileBytesMax) return ProviderError("is too long with its references replaced");
+      if (resolved.size() > 4 * kSecretFileBytesMax)
+        return ProviderError("is too long once its ${...} references are expanded");
     } else if (!reference.empty() && IsSecretKey(key) && (alias == "file" || alias == "env" || alias == "dir")) {
       return ProviderError(absl::StrCat("refers to the provider '", alias, "', which config.providers doesn't list"));
     } else {

@@ -64,8 +64,9 @@ absl::StatusOr<security::LoginModule> ParseKnownModule(absl::string_view text) {
                    absl::StrCat("the login module must be ", kPlainModule, " or ", kScramModule));
 }
 
-// Fills in `login`'s user name and password from the JAAS module for its mechanism. If that module has no credentials,
-// the other supported module (PLAIN or SCRAM) supplies them.
+// Fills in `login`'s user name and password from a JAAS login module. Two modules are supported: one for PLAIN and one
+// for SCRAM. The module that matches `login`'s mechanism is preferred. If only the other module has credentials, those
+// are used.
 void FillLogin(const std::vector<security::LoginModule>& modules, SaslOptions* login) {
   const absl::string_view own = login->mechanism == SaslMechanism::kPlain ? kPlainModule : kScramModule;
   for (const security::LoginModule& module : modules) {
@@ -157,8 +158,8 @@ class SaslReader {
   }
 
  private:
-  // Looks `key` up under each prefix, and returns the first match. The other matches are marked as used too, because
-  // another listener may need them. They then cause no warning about unused keys.
+  // Looks `key` up under each prefix, and returns the first match. Marks all matches as used, so that none of them
+  // causes a warning about an unused key. A match that is overridden for this listener may still apply to another one.
   const Property* Find(const std::vector<std::string>& prefixes, absl::string_view key) {
     const Property* first = nullptr;
     for (const std::string& prefix : prefixes) {
@@ -345,7 +346,7 @@ std::vector<OptionProblem> CheckLogins(const NodeOptions& options) {
     if (security.sasl.has_value() && security.sasl->plain_accounts.empty() &&
         security.sasl->mechanisms == std::vector<SaslMechanism>{SaslMechanism::kPlain}) {
       problems.push_back({MechanismPrefix(listener, SaslMechanism::kPlain) + "sasl.jaas.config",
-                          absl::StrCat("must have an account, user_NAME=\"PASSWORD\"", kOrFile),
+                          absl::StrCat("must define at least one account as user_NAME=\"PASSWORD\"", kOrFile),
                           {}});
     }
   }

@@ -81,7 +81,7 @@ std::string SecurityObjection(absl::string_view key, absl::string_view value) {
                                                     "max.connections.per.ip"};
   if (name != key && std::ranges::count(kForAllListeners, name) > 0) {
     return ObjectionTo(
-        {name, name == "authorizer.class.name" ? "" : "2147483647", "the key works only for all listeners together"},
+        {name, name == "authorizer.class.name" ? "" : "2147483647", "the key can't be set for a single listener"},
         value);
   }
   std::vector<absl::string_view> guarded = absl::StrSplit(kTlsAndSaslKeys, ' ');

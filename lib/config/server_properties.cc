@@ -215,7 +215,8 @@ void ReadFields(PropertiesReader& reader, NodeOptions& options) {
   if (!reader.Has("quorate.quorum.silence.min.ms")) {
     options.timeouts.silence_min = std::min(options.timeouts.silence_min, options.timeouts.fetch);
   }
-  // If one of the next two keys isn't set, its option stays 0. The value 0 selects the default in limits.h.
+  // If one of the next two keys isn't set, its field in NodeOptions stays 0. The node then uses the default in
+  // limits.h.
   reader.Integer("max.connections", [&](int64_t value) { options.connections_max = static_cast<int>(value); });
   reader.Integer("max.connections.per.ip",
                  [&](int64_t value) { options.connections_per_address_max = static_cast<int>(value); });

@@ -103,9 +103,11 @@ absl::string_view SetTlsKey(absl::string_view key, absl::string_view value, TlsO
   return "";
 }
 
-// Reads one listener's TLS options. `gives_principal` is true if the listener's protocol is SSL, where the client's
-// certificate determines the principal. Every listener reads listener.name.NAME.ssl.client.auth, but only an SSL
-// listener falls back to the unprefixed key ssl.client.auth.
+// Reads one listener's TLS options. `gives_principal` is true if the client's certificate determines the principal.
+// That is the case for the protocol SSL, but not for SASL_SSL or HTTPS.
+//
+// Every listener reads listener.name.NAME.ssl.client.auth. If that key isn't set, only a listener with the protocol SSL
+// falls back to the unprefixed key ssl.client.auth.
 TlsOptions ReadListenerTls(PropertiesReader& reader, const std::string& listener, bool gives_principal) {
   TlsOptions options;
   const auto read = [&](absl::string_view key, bool inherits) {
