@@ -1,7 +1,10 @@
 // File: controller/admin_decisions.h
 //
 // These functions handle admin requests on the controller. Each function validates a request, and adds the resulting
-// metadata records to a Draft (draft.h). The code is in features.cc, reassignments.cc and security.cc.
+// metadata records to a Draft (draft.h). A Draft collects the records that the controller is about to write to the
+// metadata log. The functions are defined in features.cc, reassignments.cc and security.cc.
+//
+// The feature quorate.version is the cluster's compatibility level, much like Kafka's metadata.version.
 #ifndef QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
 #define QUORATE_CONTROLLER_ADMIN_DECISIONS_H_
 
@@ -27,8 +30,8 @@ absl::StatusOr<UpdateFeaturesResponse> UpdateFeatures(const UpdateFeaturesReques
 // Returns true if this controller's build and configuration allow a higher quorate.version than the cluster has now.
 bool MayRiseFurther(const ControllerConfig& config, const MetadataImage& image);
 
-// Raises the feature quorate.version one level at a time, once every registered broker, voter and observer supports the
-// next level (docs/manual/operations.md). It never lowers the level.
+// Raises the feature quorate.version by one level, if every registered broker, voter and observer supports that level
+// (docs/manual/operations.md). The function never lowers the level.
 RaiseVersionResponse RaiseVersion(const RaiseVersionRequest& request, const ControllerConfig& config, Draft& draft);
 
 // ---- Reassignments --------------------------------------------------------------------------------------------------

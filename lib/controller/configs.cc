@@ -157,7 +157,8 @@ absl::Status CheckStoreLocations(const ConfigMap& values, const MetadataImage& i
   return absl::OkStatus();
 }
 
-// If min.insync.replicas changes, clears the eligible leader replicas (ELRs) that relied on the old value.
+// If min.insync.replicas changes, empties the affected partitions' lists of eligible leader replicas (ELR). An ELR
+// member must have all committed records. Under the new value, the leader might commit records that the member lacks.
 absl::Status PrepareMinIsr(const ConfigResource& resource, const ConfigMap& present, const ConfigMap& values,
                            Draft& draft) {
   const auto value_in = [](const ConfigMap& map) {
@@ -255,9 +256,10 @@ bool MustPublishMinIsr(const ControllerConfig& config, const MetadataImage& imag
          !image.ClusterConfigs().contains(kMinIsrKey);
 }
 
-// Sets the cluster-wide min.insync.replicas. Such a change normally requires clearing the lists of eligible leader
-// replicas (ELR), but not here. Until this change, the affected topics have min.insync.replicas=1, so their ELRs are
-// already empty.
+// Sets the cluster-wide min.insync.replicas for the first time. A change of this value normally requires clearing the
+// lists of eligible leader replicas (ELR). That isn't needed here. The affected topics have had the default value of 1
+// until now. With that value, a partition's ELR is empty unless its ISR is empty. A partition with an empty ISR has no
+// leader and commits nothing, so its ELR stays valid.
 void PublishMinIsr(const ControllerConfig& config, Draft& draft) {
   if (!MustPublishMinIsr(config, draft.image())) return;
   draft.Add(metadata::ConfigRecord{metadata::ResourceOf(kNoNode), std::string(kMinIsrKey),

@@ -32,10 +32,14 @@ absl::StatusOr<AlterConfigsResponse> AlterConfigs(const AlterConfigsRequest& req
 inline constexpr absl::string_view kCordonKey = "cordoned.log.dirs";
 bool IsCordoned(const MetadataImage& image, NodeId broker);
 
-// The functions below handle min.insync.replicas. The high watermark doesn't advance while the ISR is smaller than this
-// value. So a replica that leaves such a small ISR still has all committed records, and becomes an eligible leader
-// replica (ELR, KIP-966). This reasoning holds only if the leader's min.insync.replicas is at least as high as the
-// controller's. So the controller reads the value from the metadata, and a leader never uses a lower value.
+// The functions below handle min.insync.replicas. While the ISR is smaller than this value, the leader doesn't advance
+// the high watermark. Suppose that a replica leaves the ISR, and the remaining ISR is that small. No further record can
+// be committed, so the replica still has all committed records. The controller therefore lists it as an eligible leader
+// replica (ELR, KIP-966).
+//
+// This would be unsafe if the leader used a lower min.insync.replicas than the controller, because the leader could
+// then keep committing records. So the controller takes the value only from the metadata, which the leaders see too. A
+// leader never uses a lower value than the one in the metadata.
 
 inline constexpr absl::string_view kMinIsrKey = "min.insync.replicas";
 

@@ -38,8 +38,8 @@ std::string ReasonAgainst(const RequestedFeature& requested, const MetadataImage
   if (requested.level > present && requested.allow_downgrade) return "Can't downgrade to a newer version.";
   if (requested.name == kQuorateVersionFeature) {
     if (requested.level == present) return {};
-    return requested.level < present ? "It never falls: the log may have records that the older level doesn't know."
-                                     : "It rises by itself, once all nodes know the next level.";
+    return requested.level < present ? "It never falls: the log may have records that older releases can't read."
+                                     : "It rises by itself, once all nodes support the next level.";
   }
   if (requested.level < kMetadataVersionMin || requested.level > kMetadataVersionMax) {
     return absl::StrCat("The controller only supports ", Levels(kMetadataVersionMin, kMetadataVersionMax), ".");
@@ -62,11 +62,13 @@ int16_t MaxQuorateVersionOf(const BrokerInfo& broker) {
   return 0;  // a broker of release 0.1 doesn't advertise this feature
 }
 
-// Returns true if a replica on the broker may have missed an unclean election. That replica may still have to truncate
-// committed records. A replica that is in the ISR has nothing left to truncate.
+// Returns true if a replica on the broker may have missed an unclean election. The winner of an unclean election may
+// lack committed records. The other replicas must truncate those records before they can follow the winner. A replica
+// in the ISR has already done so, but a replica outside the ISR may not have.
 //
-// quorate.version must not rise to 3 while such a replica exists. In version 3 and later, a replica truncates committed
-// records only after an election that the metadata marks as unclean. Elections from before version 3 have no such mark.
+// quorate.version must not rise to 3 while a replica may still have to truncate. From version 3 on, a replica truncates
+// committed records only if the metadata marks the election as unclean. Elections from before version 3 have no mark,
+// so the replica would refuse to truncate.
 bool MayHaveMissedElection(const MetadataImage& image, NodeId broker) {
   if (image.IsrCount(broker) == image.ReplicaCount(broker)) return false;
   bool missed = false;

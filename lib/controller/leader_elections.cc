@@ -98,9 +98,9 @@ ElectLeadersResponse ElectAll(bool unclean, const ControllerConfig& config, cons
 ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const ControllerConfig& config,
                                  const LogReports& reports, Portion& portion, Draft& draft) {
   const auto& all = *request.partitions;
-  // A request is normally processed in several steps. But a request with more than kRecordsPerOperationMax partitions
-  // may need too many records, and must then fail as a whole. Process it in one step, so that no election takes effect
-  // before the request fails.
+  // A request is normally processed in several steps, and each step's elections take effect at once. A request with
+  // more than kRecordsPerOperationMax partitions is an exception. It may exceed the limit on metadata records, and must
+  // then fail without any effect. So process such a request in a single step.
   const size_t most = all.size() <= limits::kRecordsPerOperationMax ? config.slice_records : all.size();
   ElectLeadersResponse response;
   absl::btree_set<std::pair<absl::string_view, int32_t>> seen;
@@ -118,8 +118,9 @@ ElectLeadersResponse ElectListed(const ElectLeadersRequest& request, const Contr
   return response;
 }
 
-// LeaderBalance scans the partitions in several steps. These constants limit how many leaders one step elects and how
-// many partitions it checks. A step stops in the middle of a topic only if it reaches kElectionsMax.
+// LeaderBalance scans the partitions in several steps. One step elects at most kElectionsMax leaders, and stops at that
+// limit even in the middle of a topic. A step that has checked kCheckedPartitionsMax partitions first finishes its
+// current topic, and then stops.
 constexpr size_t kElectionsMax = 500;
 constexpr size_t kCheckedPartitionsMax = 10'000;
 

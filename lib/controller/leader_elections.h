@@ -33,8 +33,8 @@ absl::StatusOr<ElectLeadersResponse> ElectLeaders(const ElectLeadersRequest& req
 //
 // The class scans all partitions periodically; one scan is called a pass. A pass is skipped if the previous pass found
 // no work and nothing has changed in the meantime. A pass runs in short steps, so that the controller can handle
-// heartbeats in between. A leadership moves only to a preferred replica that is unfenced and in sync. Because passes
-// are an interval apart, a flapping broker doesn't regain its leaderships every time it comes back.
+// heartbeats in between. A leadership moves only to a preferred replica that is unfenced and in sync. A broker that
+// comes back must wait for the next pass. So a flapping broker doesn't regain its leaderships every time it returns.
 //
 // Not thread-safe. The caller supplies the current time.
 class LeaderBalance {

@@ -24,8 +24,8 @@ absl::Status BadAssignment(int32_t partition, absl::string_view what);
 absl::Status CheckAssignment(int32_t partition, const ReplicaList& brokers, size_t replication_factor,
                              const MetadataImage& image);
 
-// Returns the initial state of a partition. All replicas on active brokers are in the ISR, and the first of them is the
-// leader. Fails if no replica is on an active broker.
+// Returns the initial state of a partition. The ISR consists of the replicas on active brokers, which are the brokers
+// that are neither fenced nor shutting down. The first ISR member is the leader. Fails if the ISR would be empty.
 absl::StatusOr<PartitionInfo> NewPartition(ReplicaList replicas, const MetadataImage& image);
 
 // Adds partitions to existing topics. Each topic succeeds or fails by itself. The whole request fails with

@@ -46,8 +46,8 @@ bool DropFitsOneSlice(const ControllerConfig& config, const MetadataImage& image
 }
 
 // When a broker's state changes, the controller checks all affected partitions. This check is called a sweep. A Scan
-// runs one bounded step of a sweep. Most partitions need no change, so the scan reads their compact PartitionState
-// without copying it.
+// object runs one bounded step of a sweep. Most partitions need no change, so a Scan first looks at each partition's
+// compact PartitionState in place. It unpacks that state only if the sweep concerns the partition.
 class PartitionSweeper::Scan {
  public:
   Scan(const ControllerConfig& config, const LogReports& reports, const MetadataImage& image)
@@ -166,8 +166,8 @@ bool PartitionSweeper::Drop(const MetadataImage& image, NodeId broker) {
   return false;
 }
 
-// Queues a sweep, unless the same sweep is already queued. Adding a kLeaderless sweep again restarts the queued sweep
-// from the beginning, because a partition that was already checked may have gained an electable replica.
+// Queues a sweep, unless the same sweep is already queued. If a kLeaderless sweep is already queued, it restarts from
+// the beginning. The restart is needed because a partition that the sweep has passed may now have an electable replica.
 void PartitionSweeper::Add(Kind kind, NodeId broker) {
   const auto same = [&](const Sweep& sweep) { return sweep.kind == kind && sweep.broker == broker; };
   const auto known = std::find_if(sweeps_.begin(), sweeps_.end(), same);

@@ -6,8 +6,8 @@
 // The metadata record that changes the broker's state is written first. From then on, a fenced broker joins no ISR and
 // gains no leadership. The partition records follow, starting with the partitions that the broker leads.
 //
-// The metadata itself shows which partitions still need a change. Such a partition has a fenced leader or ISR member,
-// or is leaderless although a replica could be elected. A new controller can therefore resume where the previous
+// The metadata itself shows which partitions still need a change: those with a fenced leader or ISR member, and those
+// that have no leader although a replica could be elected. A new controller can therefore resume where the previous
 // controller stopped. If a slice's records fail to commit, the slice is simply redone. This class only remembers each
 // sweep's position, so that the next slice needn't scan from the beginning.
 //
@@ -62,7 +62,7 @@ class PartitionSweeper {
   // call scans at most one slice.
   void Advance(const MetadataImage& image);
   [[nodiscard]] bool pending() const { return !sweeps_.empty(); }
-  // Whether this broker still has to be removed from some partitions.
+  // Whether a sweep still has to take leaderships from this broker, or remove the broker from ISRs or ELRs.
   [[nodiscard]] bool IsLeaving(NodeId broker) const;
 
  private:
@@ -85,8 +85,8 @@ class PartitionSweeper {
 
   const ControllerConfig& config_;
   const LogReports& reports_;
-  std::vector<Sweep> sweeps_;  // the most urgent one first
-  absl::btree_set<NodeId> dropped_;
+  std::vector<Sweep> sweeps_;        // the most urgent one first
+  absl::btree_set<NodeId> dropped_;  // brokers whose kIsDropped sweep has finished
 };
 
 }  // namespace quorate::controller

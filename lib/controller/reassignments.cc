@@ -27,8 +27,9 @@ struct ReassignedPartition {
   }
 };
 
-// Validates the target replicas. Only newly added replicas must be on a registered, uncordoned broker. So if a
-// partition has lost two brokers, the operator can replace them one at a time.
+// Validates the target replicas. A newly added replica must be on a broker that is registered and isn't cordoned. The
+// partition's existing replicas are exempt from that check. So if two of a partition's brokers are gone, the operator
+// can replace one of them while the target still names the second.
 absl::Status CheckTarget(const ReassignedPartition& partition, const ReplicaList& target, const MetadataImage& image) {
   if (target.empty()) return partition.Refuse("has no replica");
   absl::btree_set<NodeId> all;

@@ -142,9 +142,11 @@ absl::Status CheckQuotaValue(const ClientQuotaEntity& entity, const std::string&
   return absl::OkStatus();
 }
 
-// Applies the quota changes of one entity, such as a user. `entities` counts the entities that have quotas. This
-// function increments the count when it adds an entity, but doesn't decrement it when it removes an entity. So a
-// request that both removes and adds entities may be refused although the result would fit within `entities_max`.
+// Applies the quota changes of one entity, such as a user.
+//
+// `entities` is the number of entities that have quotas. This function increments it when an entity gets its first
+// quota. It doesn't decrement it when an entity loses its last quota. So the count can be too high for the rest of the
+// request, and a new entity may be refused although the final number would be within `entities_max`.
 absl::Status ChangeQuotas(const ClientQuotaChange& change, size_t entities_max, size_t& entities, Draft& draft) {
   if (absl::Status bad = CheckQuotaEntity(change.entity); !bad.ok()) return bad;
   const ClientQuotaValues* const present = draft.image().state().quotas().table()->Find(change.entity);

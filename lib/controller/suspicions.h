@@ -40,7 +40,8 @@ class Suspicions {
   void DelayScan(const BrokerInfo& broker, Instant until) { Of(broker).next_scan = until; }
 
   // Call it when the broker has lost a leadership through a fault. Automatic preferred-leader elections then skip the
-  // broker for twice `balance_interval`. A new fault after the penalty has ended doubles the penalty, up to a limit.
+  // broker for a while. This period is called the penalty. The first penalty is twice `balance_interval`. If the broker
+  // fails again after its penalty has ended, the next penalty is twice as long, up to a limit.
   void Penalize(const BrokerInfo& broker, Instant now);
   [[nodiscard]] bool IsPenalized(const BrokerInfo& broker, Instant now) const;
 

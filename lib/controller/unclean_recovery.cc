@@ -60,12 +60,13 @@ std::string RecoveryObstacle(const MetadataImage& image, const LogReports& repor
                         JoinBrokers(silent));
   }
   if (!better.empty())
-    return absl::StrCat("the election waits for the fenced brokers with a better log: ", JoinBrokers(better));
+    return absl::StrCat("the election waits for these fenced brokers, which have a better log: ", JoinBrokers(better));
   return {};
 }
 
-// Removes the replica on `broker` from the ISR and from the eligible leader replicas (ELR). The replica's directory has
-// failed, so it may have lost records. A partition's only replica stays in the ISR, because no other copy exists.
+// Handles a replica on `broker` whose directory has failed. The replica may have lost records, so it leaves the ISR and
+// the list of eligible leader replicas (ELR). But if it is the partition's only replica, it stays in the ISR, because
+// no other copy exists.
 std::optional<metadata::PartitionChangeRecord> TakeOffline(const MetadataImage& image, const LogReports& reports,
                                                            const PartitionId& id, const PartitionInfo& partition,
                                                            NodeId broker, ElectionMode mode) {
