@@ -25,7 +25,7 @@ std::optional<double> ConnectionRateMax(const NodeOptions& options) {
 }
 
 // Returns the listeners that are exempt from connection rate limits. Controller listeners are always exempt. As in
-// Kafka, the inter-broker listener is exempt only if clients have another listener.
+// Kafka, the inter-broker listener is exempt only if the broker has a second listener that clients can use.
 std::set<std::string> ListenersOfNodes(const NodeOptions& options) {
   std::set<std::string> names(options.controller_listener_names.begin(), options.controller_listener_names.end());
   const auto is_of_broker = [&](const Endpoint& endpoint) { return !options.IsControllerListener(endpoint.listener); };

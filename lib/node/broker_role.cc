@@ -55,10 +55,10 @@ void BrokerRole::OnMetadata(const MetadataImagePtr& image, const MetadataDelta& 
   if (std::exchange(noted_version_, image->quorate_version()) != image->quorate_version()) {
     parts_.executor->Post([this] { ChooseIsrOwner(); });
   }
-  // When a broker begins a controlled shutdown, the controller writes a metadata record. That broker may stop only
-  // after all other brokers have seen the record (KIP-500). A heartbeat reports how much metadata this broker has seen,
-  // so send a heartbeat as soon as the record arrives. Kafka waits for the next regular heartbeat, which can delay each
-  // graceful shutdown by a whole heartbeat interval.
+  // When another broker begins a controlled shutdown, the controller writes a metadata record. The departing broker may
+  // stop only after all remaining brokers have seen that record (KIP-500). The controller learns from heartbeats how
+  // much metadata each broker has seen. So send a heartbeat as soon as the record arrives. Kafka waits for the next
+  // regular heartbeat, which can delay each graceful shutdown by a whole heartbeat interval.
   const auto others_wait = [this](const BrokerInfo& broker) {
     return broker.id != options_.id && broker.in_controlled_shutdown && !broker.fenced;
   };

@@ -240,8 +240,9 @@ void DataPlane::Fail(absl::Status why) {
 }
 
 // While quorate.version is below kQuorateVersionOfflineReplicas, one failed directory fails the whole broker. At those
-// versions the controller isn't told of the failure, so it would leave the directory's idle replicas in their ISRs. A
-// reassignment could then count those replicas as good copies.
+// versions, a broker can't report a failed directory to the controller. If the broker kept running, its lost replicas
+// would stay in the ISRs of all partitions that get no new records. A reassignment could then count the lost replicas
+// as good copies.
 void DataPlane::OnDirectoryFailed(absl::Status why) {
   const size_t failed = ++failed_directories_;
   if (quorate_version_ < metadata::kQuorateVersionOfflineReplicas || failed == directories_.size()) {
@@ -264,9 +265,10 @@ absl::Status DataPlane::OpenJournal() {
   unlisted_ = std::move(records->unlisted);
   locks_ = std::move(records->locks);
   journal_ = std::move(records->journal);
-  // The broker must prove to the controller that it still has its records. The proof is the last broker epoch, which
-  // the journal (write-ahead log) stores. A newly created journal has no epoch, so the controller treats this start as
-  // unclean. The directory id would be no proof, because an operator can format a new, empty disk with the old id.
+  // When the broker registers, it must prove to the controller that it still has its records. As proof, it sends the
+  // broker epoch of its previous registration. The journal (the write-ahead log) stores that epoch together with the
+  // records. A newly created journal has no epoch, so the controller then treats the start as unclean. The directory id
+  // would be no proof, because an operator can format a new, empty disk with the old id.
   proven_epoch_ = BrokerEpoch(journal_->LastBrokerEpoch().value_or(kNoBrokerEpoch.value()));
   return absl::OkStatus();
 }
@@ -347,7 +349,9 @@ void DataPlane::MakeReplicas() {
   dependencies.metadata_barrier = [requests = given_.requests](broker::ChannelDone<Offset> done) {
     requests->FreshImage(CallContext(), [done = std::move(done)](absl::StatusOr<requests::FreshImage> fresh) mutable {
       if (!fresh.ok()) return std::move(done)(fresh.status());
-      if (fresh->stale) return std::move(done)(absl::UnavailableError("the quorum doesn't confirm the metadata"));
+      if (fresh->stale)
+        return std::move(done)(
+            absl::UnavailableError("the quorum didn't confirm in time that this node's metadata is current"));
       std::move(done)(fresh->image->provenance().end);
     });
   };
@@ -455,7 +459,8 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
   // application may keep the metadata log in memory.
   const bool has_journal = std::ranges::count(directories_, path, &LogDirs::Directory::path) > 0;
   if (has_journal && read.ok() && !read->has_value()) {
-    disk.status = MakeError(Reason::kStorage, Outcome::kNotApplied, "it is missing, or its disk isn't mounted");
+    disk.status =
+        MakeError(Reason::kStorage, Outcome::kNotApplied, "the directory is missing, or its disk isn't mounted");
   }
   // Report no sizes for a failed disk. If the disk is unmounted, the sizes would describe the parent file system.
   if (!disk.status.ok()) disk.free_bytes = disk.total_bytes = -1;
@@ -465,8 +470,9 @@ http::DiskFacts DataPlane::DescribeDisk(const std::string& path) const {
 std::vector<http::DiskFacts> DataPlane::DescribeDisks() const {
   std::vector<http::DiskFacts> disks;
   const std::string& metadata = given_.options->metadata_dir();
-  // Directories() reports which directories have failed, but the call is costly because it lists all partitions. A
-  // node halts if its only directory fails. So with one directory, the call is needed only while a write hangs.
+  // Directories() reports which directories have failed or hang. The call is costly, because it lists all partitions,
+  // so avoid it where possible. A running node with a single directory can't have a failed directory, because the node
+  // would have halted. Such a node needs the call only while a write hangs.
   std::vector<journal::DirectoryState> states;
   if (directories_.size() > 1 || JournalWriteAge() > journal::kHungAfter) states = journal_->Directories();
   for (const LogDirs::Directory& directory : directories_) {
@@ -595,9 +601,10 @@ void DataPlane::ListenIfCaughtUp(const MetadataImage& image) {
   // Running with an offline directory needs a minimum quorate.version. The cluster's version is unknown at startup, so
   // check it here.
   if (failed_directories_ > 0 && image.quorate_version() < metadata::kQuorateVersionOfflineReplicas) {
-    return Fail(MakeError(Reason::kStorage, Outcome::kNotApplied,
-                          absl::StrCat("one of log.dirs is offline, and running without it needs level ",
-                                       metadata::kQuorateVersionOfflineReplicas, " of quorate.version")));
+    return Fail(
+        MakeError(Reason::kStorage, Outcome::kNotApplied,
+                  absl::StrCat("a directory in log.dirs is offline, and running without that directory needs level ",
+                               metadata::kQuorateVersionOfflineReplicas, " of quorate.version")));
   }
   Listen();
 }

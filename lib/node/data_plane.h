@@ -82,15 +82,16 @@ class DataPlane {
 
   // The ids of the directories that hold the records (log.dirs).
   [[nodiscard]] std::vector<DirectoryId> directory_ids() const;
-  // Returns the epoch that this broker had before its restart. Returns kNoBrokerEpoch if the journal can't prove that
-  // it has kept every acknowledged record (K-R6).
+  // Returns the broker epoch that this broker had before its restart. The broker sends this epoch to the controller as
+  // proof that it has kept every acknowledged record (K-R6). Returns kNoBrokerEpoch if records may have been lost.
   [[nodiscard]] BrokerEpoch proven_epoch() const { return proven_epoch_; }
   // Only a broker may call this method. The caller must stop the reporter before the DataPlane is destroyed.
   std::shared_ptr<LogReporter> MakeLogReporter(Executor* executor);
 
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
   void OnRegistered(BrokerEpoch epoch);
-  // Called when the controller refuses to register this broker because the broker's previous process counts as alive.
+  // Called when the controller refuses to register this broker, because it believes that the broker's previous process
+  // is still alive.
   void OnDuplicateRegistration() {
     if (watch_ != nullptr) watch_->OnDuplicateRegistration();
   }
@@ -142,7 +143,7 @@ class DataPlane {
   const DataPlaneDependencies given_;
   const config::Values properties_;
   const std::shared_ptr<ResponseBudget> response_budget_;  // bounds the memory and files of unsent responses
-  std::vector<LogDirs::Directory> directories_;            // the directories that hold records
+  std::vector<LogDirs::Directory> directories_;            // the data directories, including offline ones
   std::vector<journal::UnlistedPartition> unlisted_;       // partitions found on disk that the journal doesn't list
   // OnMetadata sets this flag if a partition in `unlisted_` belongs to an existing topic. The data plane then fails,
   // and ignores further metadata.

@@ -27,8 +27,8 @@ namespace {
 // because the dead broker may have been the active controller. The resent report waits until a new controller is
 // elected.
 constexpr int kReportRepeatsMax = 2;
-// BrokerWatch waits this long after a failed report that it doesn't resend at once. It then tries the broker's port
-// again.
+// If a report fails and isn't resent at once, BrokerWatch waits this long. It then tries to connect to the dead broker
+// again. If the connection is still refused, it sends a new report.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 
 }  // namespace
@@ -116,12 +116,13 @@ namespace {
 // Each broker probes up to this many targets, and is probed by as many brokers. The controller needs reports from only
 // two brokers. So a failure is detected even if two of the four probing brokers have failed too.
 constexpr size_t kProbeTargetsMax = 4;
-// The report of a silent target has a short timeout, because the controller may hang too.
+// The timeout for reporting a silent target to the controller. It is short, because the controller may hang too.
 constexpr absl::Duration kSilenceReportTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kSilenceLogInterval = absl::Seconds(30);
 constexpr absl::Duration kShortLagTimeMax = absl::Seconds(5);
-// This broker becomes isolated after this many consecutive checks find all targets silent. The first check reports the
-// targets to the controller. Waiting for the second check gives the controller time to respond.
+// This broker considers itself isolated once this many consecutive checks have found all targets silent. The first such
+// check reports the targets to the controller. If the controller responds before the second check, this broker isn't
+// isolated, and the count starts again.
 constexpr int kLonelyChecksUntilIsolated = 2;
 
 }  // namespace
@@ -171,16 +172,17 @@ std::vector<const BrokerInfo*> BrokerProbes::ChooseTargets(const MetadataImage& 
 // Returns true if this broker needn't report the suspected target `broker`. Two conditions must hold:
 // * replica.lag.time.max.ms is short.
 // * Probes from the target still arrive, so the target is alive.
-// This broker can't fetch from the target. So the target soon removes this broker from the ISRs of the partitions that
-// the target leads, as in Kafka. A target that hangs or is fully cut off sends no probes, so it is always reported.
+// In this situation, the target still works as a leader, but this broker can't fetch from it. Kafka's usual mechanism
+// soon resolves that: after replica.lag.time.max.ms, the target removes this broker from the ISRs of its partitions.
+// If a target hangs or is fully cut off, no probes arrive from it. Such a target is therefore always reported.
 bool BrokerProbes::IsLeftToLagTimeout(NodeId broker, Instant now) const {
   return parts_.lag_time_max <= kShortLagTimeMax &&
          parts_.contact->SinceProbe(broker, now) < 4 * parts_.bounds.check_interval();
 }
 
 // Returns false if this broker's disk hangs. Each broker checks its own disk, because other brokers can miss the
-// problem. A leader notices a follower's hung disk only while records are in flight. No leader notices when the disk
-// only keeps the follower from applying metadata.
+// problem. A partition's leader notices a follower's hung disk only if the follower has records to write. And if only
+// the disk with the metadata log hangs, the follower stops applying metadata, which no partition leader notices.
 bool BrokerProbes::CheckOwnDisk(bool has_probe_targets) {
   const bool hangs = has_probe_targets && parts_.write_age() > parts_.bounds.max;
   if (parts_.contact->SetDiskHangs(hangs) && hangs && parts_.log_sink != nullptr) {

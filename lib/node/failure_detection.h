@@ -41,10 +41,11 @@ namespace quorate::node {
 // If the controller doesn't respond, BrokerWatch repeats the report within moments. The dead broker may have been the
 // active controller itself.
 //
-// A restarted broker checks and reports other brokers even before it is registered. These reports carry the broker
-// epoch of its previous process. They prevent a deadlock after all brokers have lost power. In that situation, no
-// broker can register, because the controller considers each broker's previous process alive (F-B06). And no registered
-// broker is left to report that those processes are dead.
+// A restarted broker checks and reports other brokers even before it is registered. This prevents a deadlock after all
+// brokers have lost power. The controller then believes that each broker's previous process is still alive, and so
+// refuses every new registration (F-B06). If only registered brokers could send reports, no broker could report that
+// the previous processes are dead. An unregistered broker has no epoch yet, so its reports carry the broker epoch of
+// its previous process.
 //
 // Thread-safe.
 
@@ -60,8 +61,8 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
   // Sets the epoch of this broker's registration.
   void SetBrokerEpoch(BrokerEpoch epoch) { epoch_ = epoch.value(); }
   void OnMetadata(const MetadataImagePtr& image, const MetadataDelta& delta);
-  // Call it when this broker can't register because its previous process still counts as alive. The method checks
-  // whether the other active brokers are alive, since they may have died together with that process.
+  // Call it when the controller refuses to register this broker, because it believes that the broker's previous process
+  // is still alive. The other brokers may have died together with that process, so this method checks their ports.
   void OnDuplicateRegistration();
   // Called when the port of `broker` refuses connections.
   void OnGone(NodeId broker);
@@ -88,9 +89,9 @@ class BrokerWatch : public std::enable_shared_from_this<BrokerWatch> {
 // Each broker also checks its own disk. While that disk hangs, the broker sends no probes, and deliberately delays its
 // responses to probes. The other brokers then report it as silent.
 //
-// Each broker probes only a few active brokers, its targets. The targets are the brokers with the next higher ids. The
-// lowest id follows the highest. So the cost per broker doesn't depend on the number of brokers or partitions. At most
-// one probe and one report are in flight per target.
+// Each broker probes only a few other brokers, its targets. So the cost per broker doesn't depend on the number of
+// brokers or partitions. The active brokers form a ring in the order of their ids, and a broker's targets are its next
+// successors in that ring. At most one probe and one report are in flight per target.
 //
 // Thread-safe. A periodic check runs on Parts::executor, and sends all probes and reports.
 

@@ -33,9 +33,9 @@ absl::Status RefuseDirectory(Reason reason, const Parts&... parts) {
 
 absl::Status WithDiskRemedy(const absl::Status& error) {
   if (!journal::IsDiskFailure(error)) return error;
-  return RefuseDirectory(
-      Reason::kStorage, error.message(),
-      ": repair that disk or its permissions, or take the directory out of log.dirs, which gives up its replicas");
+  return RefuseDirectory(Reason::kStorage, error.message(),
+                         ": repair that disk or its permissions, or take the directory out of log.dirs, which abandons "
+                         "the replicas in it");
 }
 
 // Lists a directory. Returns an empty list if `path` isn't a directory.
@@ -46,10 +46,11 @@ absl::StatusOr<std::vector<std::string>> NamesIn(FileSystem* files, const std::s
   return files->List(path);
 }
 
-// Fails if `path` is a directory of Apache Kafka. The file meta.properties can't show that, because it looks the same
-// in quorate. A directory belongs to quorate if it has quorate's election state file or checkpoint file. Any other
-// directory belongs to Kafka if it has __cluster_metadata-0 or recovery-point-offset-checkpoint. The order of these
-// checks matters, because a quorate directory can contain Kafka's two names too.
+// Fails if `path` is a data directory of Apache Kafka. Kafka and quorate write the same meta.properties, so the
+// function looks at other names in the directory:
+// 1. If the directory has quorate's election state file or checkpoint file, it belongs to quorate.
+// 2. Otherwise, if it has __cluster_metadata-0 or recovery-point-offset-checkpoint, it belongs to Kafka.
+// The order matters, because a quorate directory can also contain the two names of step 2.
 absl::Status CheckNotKafkas(FileSystem* files, const std::string& path) {
   const absl::StatusOr<std::vector<std::string>> names = NamesIn(files, path);
   if (!names.ok()) return names.status();
@@ -101,7 +102,7 @@ absl::StatusOr<bool> HasRecords(FileSystem* files, const std::string& path) {
   return storage::HadJournal(files, path);
 }
 
-// Returns the directories in `paths` that contain a used metadata log.
+// Returns the directories in `paths` in which a node has already written a metadata log.
 absl::StatusOr<std::vector<std::string>> WithMetadataLog(FileSystem* files, const std::vector<std::string>& paths) {
   std::vector<std::string> found;
   for (const std::string& path : paths) {
@@ -183,7 +184,7 @@ absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, Fi
   if (!identity->has_value()) return named;  // the caller fails to open it, and reports it as unformatted
   if (options.metadata_log_dir.empty()) {
     if (used->size() == 1) return used->front();
-    return node::RefuseDirectory(Reason::kInvalidArgument, "several of log.dirs have a metadata log (",
+    return node::RefuseDirectory(Reason::kInvalidArgument, "several directories in log.dirs have a metadata log (",
                                  absl::StrJoin(*used, ", "),
                                  "): set metadata.log.dir to the one that belongs to this node");
   }
@@ -191,9 +192,10 @@ absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, Fi
   // only voter, which has no other node to fetch from.
   const std::vector<Voter> voters = (*identity)->initial_voters.value_or(options.static_voters);
   if (voters.size() != 1 || voters.front().key.id != options.id) return named;
-  return node::RefuseDirectory(Reason::kInvalidArgument, "metadata.log.dir (", named, ") is empty, and ", used->front(),
-                               " has a metadata log: set metadata.log.dir to it. To begin a new cluster instead, "
-                               "use empty directories");
+  return node::RefuseDirectory(
+      Reason::kInvalidArgument, "metadata.log.dir (", named, ") is empty, and ", used->front(),
+      " has a metadata log: set metadata.log.dir to that directory. To begin a new cluster instead, "
+      "use empty directories");
 }
 
 }  // namespace quorate

@@ -31,7 +31,7 @@ struct LogDirs {
     std::string path;
     absl::Status cause;  // the error message includes a remedy
   };
-  std::vector<Directory> directories;        // never empty
+  std::vector<Directory> directories;        // the usable directories; never empty
   std::vector<Unavailable> unavailable;      // directories that are missing, unformatted, or on a failing disk
   std::vector<std::unique_ptr<File>> locks;  // one per directory, except the metadata directory
 };
@@ -49,11 +49,14 @@ absl::StatusOr<LogDirs> LockLogDirs(const NodeOptions& options, ClusterId cluste
 // OpenRecords blocks. Call it once for each start of the node, while holding the metadata directory's lock.
 
 struct RecordsDirectory {
+  // All data directories: first those that were opened, and then the offline ones. A directory is offline if it
+  // couldn't be used at startup, for example because its disk is missing. Offline directories are listed because the
+  // broker must still register their ids with the controller.
   std::vector<LogDirs::Directory> directories;
-  size_t offline = 0;                        // how many of `directories` were unavailable
+  size_t offline = 0;                        // the number of offline directories at the end of `directories`
   std::vector<std::unique_ptr<File>> locks;  // the lock files of log.dirs; they must outlive the journal
   std::unique_ptr<journal::Journal> journal;
-  std::vector<journal::UnlistedPartition> unlisted;
+  std::vector<journal::UnlistedPartition> unlisted;  // partition directories on disk that the journal doesn't know
 };
 
 // The objects that these fields point to must outlive the journal.
@@ -66,7 +69,8 @@ struct RecordsEnvironment {
   std::function<void(absl::Status)> on_offline = {};
   std::function<void(journal::PartitionKey)> on_damage = {};
   LatencyHistogram* flush_duration = nullptr;
-  bool allows_offline = false;  // tolerate unavailable directories, except the metadata directory
+  // If true, OpenRecords succeeds even if some directories are offline. The metadata directory must always be usable.
+  bool allows_offline = false;
 };
 
 // `metadata_directory` is the directory id of options.metadata_dir().

@@ -25,8 +25,8 @@ bool HasRoleOrMayGetOne(const PartitionInfo& partition, NodeId self) {
 
 controller::ReplicaLog DescribeLog(const journal::PartitionState& state) {
   controller::ReplicaLog log{-1, state.end.value(), state.end.value()};
-  // Report the last leader epoch that has records. An epoch without records would make this log look newer than it is.
-  // The controller could then elect this replica although it lacks committed records.
+  // Report the last leader epoch that has records. A later epoch without records would make the log look newer than it
+  // is. The controller could then elect this replica although it lacks committed records.
   for (const journal::EpochStart& epoch : state.epochs) {
     if (epoch.start < state.end) log.last_epoch = epoch.epoch.value();
   }

@@ -1,9 +1,11 @@
 // File: node/log_reporter.h
 //
 // Reports the state of this broker's logs to the active controller, which uses the reports to choose leaders
-// (controller/unclean_recovery.h). Three kinds of log are reported: logs of leaderless partitions, damaged logs of
-// eligible leader replicas (ELR), and logs in a failed directory. The state comes from the journal (the shared
-// write-ahead log), so no replica has to be opened for a report.
+// (controller/unclean_recovery.h). A log is reported in three cases:
+//   - Its partition has no leader.
+//   - The log is damaged, and the partition lists this broker as an eligible leader replica (ELR).
+//   - The log is in a failed directory.
+// The state comes from the journal (the shared write-ahead log), so no replica has to be opened for a report.
 //
 // The reporter works in rounds. One round reports all these logs, in as many consecutive requests as it takes. The
 // controller keeps reports only in memory. The reporter therefore repeats the rounds, with a backoff, for as long as it

@@ -393,9 +393,9 @@ namespace {
 
 constexpr size_t kSurveyedGroupsMax = 1000;
 
-// Reads the broker's configs. Adds the broker's certificates to `facts`. If the broker reports that a long transaction
-// holds back a partition, adds that partition too. Returns the broker's quorate.data.reserve.bytes. An Apache Kafka
-// broker has none of these configs.
+// Sends DescribeConfigs to the broker, and returns the broker's quorate.data.reserve.bytes. A quorate broker also
+// reports two other things as read-only configs: the validity of its certificates, and a partition with a long-running
+// open transaction. The function adds both to `facts`. An Apache Kafka broker has none of these configs.
 int64_t SurveyConfigs(AdminClient& admin, NodeId broker, http::ClusterFacts* facts) {
   const auto described = admin.DescribeConfigs({{ConfigResource::Type::kBroker, absl::StrCat(broker.value())}});
   if (!described.ok() || described->empty()) return 0;
@@ -438,8 +438,9 @@ void AddTopicFacts(const TopicDescription& topic, const AddingReplicas& adding, 
 }
 
 // Checks each partition leader that is alone in its ISR. Finds out whether the leader has a damaged log or refuses to
-// lead. To detect a refusal, this function sends ListOffsets, which makes the leader open the partition. To avoid
-// opening unused partitions, the request includes a partition only if a running follower holds records of it.
+// lead. To detect a refusal, this function sends ListOffsets to the leader. That request has a side effect: a broker
+// opens a partition only on first use, and the request counts as a use. Unused partitions should stay closed. So the
+// request includes a partition only if a running follower holds records of it.
 void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers, http::ClusterFacts* facts) {
   std::map<TopicPartition, const http::PartitionFacts::LoneLeader*> lone;
   for (const auto& each : facts->partitions.lone_leaders) lone[{each.topic, each.index}] = &each;
@@ -453,7 +454,7 @@ void SurveyLeaders(AdminClient& admin, const std::vector<BrokerLogDirs>& brokers
         const auto found = lone.find({replica.topic, replica.partition});
         if (found == lone.end() || replica.is_future) continue;
         const bool leads = found->second->leader == broker.broker;
-        // A leader reports a lag only if its log is damaged.
+        // In DescribeLogDirs, a quorate leader reports an offset lag above 0 only if its log is damaged.
         if (leads && replica.offset_lag > 0) facts->damaged_leaders.push_back(*found->second);
         if (!leads && replica.bytes > 0) followed.insert(found->first);
       }

@@ -42,8 +42,8 @@ namespace quorate::node {
 // A broker uses this read-only config key to report a partition with a long-running open transaction. The value is the
 // partition's name, such as "orders-3".
 //
-// Each broker checks only the partitions that it leads. It inspects their own state, so it finds a transaction even if
-// no coordinator knows about that transaction.
+// Each broker checks only the partitions that it leads. The broker looks at each partition's producer state, and
+// doesn't query the transaction coordinators. So it also finds a transaction that no coordinator knows about.
 inline constexpr char kHeldPartitionKey[] = "quorate.long.transaction.partition";
 
 // Queries the unfenced brokers. Records their disks in `facts`, and whether each broker responded.

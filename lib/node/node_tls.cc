@@ -87,8 +87,10 @@ absl::Status LoadListenerTls(NodeOptions* options, const std::shared_ptr<LogSink
 struct NodeTls::Alteration {
   requests::Requests* requests = nullptr;
   CallContext context;
-  AlterConfigsRequest request;  // the request for the controller; its only ssl.* changes are store locations
-  // The changes to the ssl.* keys of this node's listeners. The map's key is an index into `request.resources`.
+  // The request for the controller. Changes to the ssl.* keys of this node's listeners are removed from it, except for
+  // changes to store locations.
+  AlterConfigsRequest request;
+  // All changes to the ssl.* keys of this node's listeners. The map's key is an index into `request.resources`.
   std::map<size_t, std::vector<AlterConfigsRequest::Change>> changes;
   AlterConfigsResponse response;
   AlterDone done;

@@ -317,7 +317,7 @@ class Transfer {
 
 // Opens and locks the node's data directory. Fails if the node is running.
 absl::Status Transfer::OpenDirectory() {
-  if (!options_.is_broker) return Bad("a node without the role broker holds no records: see process.roles");
+  if (!options_.is_broker) return Bad("this node holds no records, because its process.roles doesn't include broker");
   const absl::StatusOr<std::string> found = FindMetadataDirectory(options_, import_.files);
   if (!found.ok()) return found.status();
   options_.metadata_log_dir = *found;
@@ -347,7 +347,7 @@ absl::Status Transfer::FindPartition() {
   }
   const std::optional<PartitionInfo> partition = (*image)->FindPartition(topic->id, import_.partition);
   if (!partition.has_value()) {
-    return Bad(absl::StrCat("the topic ", import_.topic, " has the partitions 0 to ", topic->partition_count - 1));
+    return Bad(absl::StrCat("the topic ", import_.topic, " has only the partitions 0 to ", topic->partition_count - 1));
   }
   if (!partition->HasReplica(options_.id)) {
     const std::string brokers =
@@ -392,8 +392,8 @@ absl::Status Transfer::CheckOutside() const {
 absl::Status Transfer::CheckPlaces() {
   for (const journal::DirectoryState& directory : records_.journal->Directories()) {
     // Choose the same directory as the journal will: the one that already holds the partition, or else the first one.
-    // The journal doesn't spread new partitions over the directories here, because an import runs it at quorate.version
-    // 0.
+    // An import opens the journal with quorate.version 0. At that version, the journal puts every new partition into
+    // the first directory.
     const bool has_it = std::any_of(directory.partitions.begin(), directory.partitions.end(),
                                     [&](const journal::KnownPartition& known) { return known.key == key_; });
     if (target_.empty() || has_it) target_ = directory.path;
@@ -486,7 +486,8 @@ void Transfer::AddWarnings(const journal::CopiedLog& copy) {
 
 absl::Status Transfer::CloseRecords() {
   journal::Journal* journal = records_.journal.get();
-  // Store the broker epoch again. At the next start, that epoch proves that no acknowledged record was lost.
+  // Store the last broker epoch in the journal again. At its next start, the broker sends that epoch to the controller,
+  // as proof that it has lost no acknowledged record.
   if (const std::optional<int64_t> epoch = journal->LastBrokerEpoch(); epoch.has_value()) {
     absl::Status status = Wait([&](auto done) { journal->SetBrokerEpoch(*epoch, std::move(done)); });
     if (!status.ok()) return status;

@@ -25,8 +25,10 @@ constexpr char kListOffsets[] = "/quorate.v1.Replicas/ListOffsets";
 constexpr char kProduce[] = "/quorate.v1.Replicas/Produce";
 // The Kafka API versions that this channel sends through the RPC method kKafkaCall. Nodes of release 0.2.0 serve these
 // versions too.
-// In the other direction, followers of release 0.2.0 send Fetch version 17 to the RPC method kFetch. This node decodes
-// those requests as version 18. That works because the two versions differ only by a tagged field.
+//
+// This node also uses kFetchVersion to decode the requests that arrive through the RPC method kFetch. Followers of
+// release 0.2.0 encode those requests as version 17, not 18. That is harmless, because the two versions differ only by
+// a tagged field.
 constexpr int16_t kFetchVersion = 18;
 constexpr int16_t kListOffsetsVersion = 9;
 constexpr int16_t kJoinGroupVersion = 9;

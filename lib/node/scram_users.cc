@@ -118,9 +118,10 @@ absl::StatusOr<std::shared_ptr<ScramUsers>> ScramUsers::Open(FileSystem* files, 
 
 std::optional<ScramCredential> ScramUsers::Find(const MetadataImage& image, ScramMechanism mechanism,
                                                 absl::string_view name) const {
-  // The file holds the metadata offset at which it was written. Use the file's users until the node's metadata reaches
-  // that offset, or until the node has caught up with the log. The second condition is needed because a forced recovery
-  // of the quorum can leave a log that ends before the file's offset.
+  // The users file records the metadata offset at which it was written. While the node's metadata is behind that
+  // offset, the file's users are newer, so use them. But once the node has caught up with the log, always use the
+  // metadata. A forced recovery of the quorum can shorten the log, and the metadata might then never reach the file's
+  // offset.
   const bool is_behind = stored_ != nullptr && !caught_up_.load() &&
                          (!HasFirstBatch(image) || image.provenance().end < stored_->provenance().end);
   const MetadataImage& source = is_behind ? *stored_ : image;
@@ -159,7 +160,7 @@ namespace quorate {
 absl::Status FormatScramUsers(FileSystem* files, const std::string& path, const std::vector<ScramUser>& users) {
   if (files == nullptr) return NullArgument("the file system");
   const auto bad = [](absl::string_view why) { return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, why); };
-  if (path.empty()) return bad("the directory has no name");
+  if (path.empty()) return bad("the directory's path is empty");
   if (users.size() > node::kFormattedUsersMax) {
     return bad(absl::StrCat("a cluster starts with at most ", node::kFormattedUsersMax, " SCRAM credentials"));
   }

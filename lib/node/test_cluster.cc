@@ -116,7 +116,7 @@ absl::StatusOr<std::string> FindKeptCluster(const std::string& directory, int no
   if (kept == nodes) return cluster_of(1);
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
                    absl::StrCat(directory, " holds a cluster of ", kept, kept == 1 ? " node" : " nodes", ", not of ",
-                                nodes, ": keep that number, or use another directory"));
+                                nodes, ": keep the number of nodes the same, or use another directory"));
 }
 
 // Binds a node's ports before the node exists, because the other nodes need the port numbers. The node takes over the
@@ -305,7 +305,7 @@ class Cluster final : public TestCluster {
   absl::Status CheckRunning(int id);
   absl::Status SetIsolated(int id, bool isolated);
   ReachableImages Reachable();
-  // Counts the nodes that can still vote, leaving out the node with the id `except`.
+  // Counts the nodes that can still vote, which are those whose disk isn't wiped. The node `except` isn't counted.
   int CountVoters(bool reachable_only, int except);
   // Calls the function `problem` repeatedly until it returns an empty string. Fails after start_timeout.
   absl::Status Await(absl::FunctionRef<std::string()> problem) const;
@@ -426,13 +426,13 @@ absl::Status Cluster::AwaitService(int id) {
   // A cluster refuses records until quorate.version is at least 1. That level means that every node can store records.
   const auto takes_records = [](const MetadataImage& image) { return image.quorate_version() >= 1; };
   if (!Watcher::Wait(started, takes_records, given_.start_timeout)) {
-    return TookTooLong("the cluster doesn't take records", given_.start_timeout);
+    return TookTooLong("the cluster still doesn't accept records", given_.start_timeout);
   }
   return Await([&] {
     const std::lock_guard<std::mutex> lock(mutex_);
     Member& member = MemberOf(id);
     if (member.is_wiped && member.node != nullptr) member.is_wiped = !member.node->DescribeQuorum().is_voter;
-    return member.is_wiped ? absl::StrCat("node ", id, " is no voter") : std::string();
+    return member.is_wiped ? absl::StrCat("node ", id, " still isn't a voter") : std::string();
   });
 }
 
@@ -449,7 +449,7 @@ absl::Status Cluster::StartAll() {
 absl::Status Cluster::Start(int id) {
   if (!IsMember(id) || node(id) != nullptr) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     absl::StrCat("node ", id, IsMember(id) ? " is up" : " doesn't exist"));
+                     absl::StrCat("node ", id, IsMember(id) ? " is already running" : " doesn't exist"));
   }
   if (absl::Status launched = Launch(id); !launched.ok()) return launched;
   if (given_.nodes > 1 && 2 * CountVoters(true, 0) <= given_.nodes) return absl::OkStatus();
@@ -520,7 +520,8 @@ absl::Status Cluster::FailRequests(const RequestFailure& failure) {
   if (failure.node != 0 && !IsMember(failure.node)) return BadNode(failure.node, "doesn't exist");
   if (failure.count < 1 || (failure.error != 0) == failure.lose_response || failure.error < -1) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "a failure needs a count of at least 1, and either one of Kafka's error codes or lose_response");
+                     "a RequestFailure needs a count of at least 1, and must set either error (to a Kafka error code) "
+                     "or lose_response");
   }
   faults_.AddFailure(failure);
   return absl::OkStatus();
