@@ -148,8 +148,9 @@ absl::Status Calls::Refusal() const {
 // Checks that all members can read the records of client sessions. Only the quorum's first session needs this check.
 // Once a session exists, the quorum refuses connections from older releases.
 //
-// The leader checks every member's release. A voter fails the check if it hasn't connected yet. A follower checks only
-// its leader's release, so that it never forwards a session's proposal to a leader that is too old.
+// On the leader, this function checks the release of every member. A member announces its release when it connects, so
+// a voter that hasn't connected yet counts as too old. On a follower, the function checks only the leader's release.
+// The follower thus never forwards a session's proposal to a leader that is too old.
 absl::Status Calls::CheckSessionReaders(bool is_active) const {
   if (!context_.runs() || peers_.versions().required() >= kSessionsLevel) return absl::OkStatus();
   const NodeId leader = context_.core->leader().id;
@@ -178,7 +179,7 @@ void Calls::Propose(Proposal&& proposal, ProposalDone&& done, bool is_active) {
   if (refusal.ok() && proposal.expected_epoch.has_value() && *proposal.expected_epoch != context_.core->epoch()) {
     refusal = MakeError(Reason::kEpochMismatch, Outcome::kNotApplied,
                         absl::StrCat("the proposal expects epoch ", proposal.expected_epoch->value(),
-                                     ", this node leads epoch ", context_.core->epoch().value()));
+                                     ", but this node leads epoch ", context_.core->epoch().value()));
   }
   if (refusal.ok()) refusal = CheckTimeout(proposal.timeout);
   if (refusal.ok() && proposal.host_version > 0) refusal = peers_.CheckReaders(proposal.host_version);
@@ -256,9 +257,10 @@ bool Calls::MayAppend() const {
 // Appends the queued proposals as one batch. Returns true if there are effects to perform now.
 bool Calls::AppendProposals() {
   if (!proposals_.has_queued() || !MayAppend()) return false;
-  // Normally, proposals wait until the previous append is synced, or until they fill a batch. But a new leader doesn't
-  // wait for the sync of its LeaderChange record. Its first proposals thus reach the log before the followers begin to
-  // fetch. Each follower then receives that record and the proposals in one message, and syncs only once.
+  // Normally, proposals wait until the previous append is synced, or until they fill a batch. A new leader makes one
+  // exception: it appends its first proposals without waiting for the sync of its LeaderChange record. The proposals
+  // thus reach the log before the followers begin to fetch. Each follower then receives the LeaderChange record and the
+  // proposals in one message, and needs only one sync for both.
   const bool is_new = context_.core->high_watermark() <= context_.core->epoch_start();
   const bool must_wait = log_.appends_in_flight() > (is_new ? 1 : 0);
   if (must_wait && proposals_.queued_bytes() < context_.options.batch_bytes_max) return false;
@@ -326,8 +328,8 @@ void Calls::FinishRead(raft::ReadOutcome outcome) {
   }
 }
 
-// Fails the overdue voter changes and leadership transfers. Perform the core's effects first, because the core may have
-// failed the same calls with more precise errors.
+// Fails the overdue voter changes and leadership transfers. The engine must perform the core's effects before it calls
+// this method, because those effects may fail the same calls with more precise errors.
 void Calls::ExpireCalls() {
   if (voter_changes_.empty() && transfers_.empty()) return;
   const absl::Status late =

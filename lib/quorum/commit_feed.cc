@@ -112,7 +112,7 @@ void CommitFeed::WatchApply() {
   if (stalled == apply_stalled_) return;
   apply_stalled_ = stalled;
   context_.sink->ApplyStalled(stalled);
-  // A halted node has stopped applying records, so the stall is neither logged nor reported to the core.
+  // A halted node has stopped applying records anyway. So don't log the stall, and don't report it to the Raft core.
   if (!context_.fault.ok()) return;
   if (stalled) {
     context_.Log(LogLevel::kError, "quorum",

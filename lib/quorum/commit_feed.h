@@ -51,7 +51,8 @@ class CommitFeed {
 
   Offset handed_out_;  // all batches below this offset have been passed to the sink
   // A faulty leader may put the high watermark in the middle of a batch. That batch doesn't count as committed yet
-  // (F-N17), and this field holds the faulty high watermark.
+  // (F-N17). This field remembers such a high watermark, so that FeedSink doesn't read the batch again until the high
+  // watermark moves.
   Offset high_watermark_in_batch_ = kNoOffset;
   Offset applied_end_;
   int chunks_in_flight_ = 0;

@@ -88,8 +88,8 @@ void Health::LogRefusedLife(const raft::RefusedLife& life) {
         absl::StrCat(
             "event=replica_refused replica=", life.replica.ToString(), " durable_end=", life.durable_end.value(),
             " acknowledged=", life.acknowledged.value(),
-            " cause=\"another process with this identity runs on a copy of its directory, or its disk went back "
-            "in time\"",
+            " cause=\"the replica lacks records that it has acknowledged: a second process runs on a copy of its "
+            "directory, or its disk went back in time\"",
             lasts));
   });
 }

@@ -109,9 +109,9 @@ HostVersion PeerLinks::FindLowestHostVersion() const {
 absl::Status PeerLinks::CheckReaders(int32_t host_version) const {
   const HostVersion lowest = FindLowestHostVersion();
   if (lowest.version >= host_version) return absl::OkStatus();
-  return MakeError(
-      Reason::kUnsupportedVersion, Outcome::kNotApplied,
-      absl::StrCat("the proposal needs programs of version ", host_version, " or later, but ", lowest.ToString()));
+  return MakeError(Reason::kUnsupportedVersion, Outcome::kNotApplied,
+                   absl::StrCat("the proposal needs all voters to read records of version ", host_version, ", but ",
+                                lowest.ToString()));
 }
 
 LeastVersion PeerLinks::FindLeastVersion() const {

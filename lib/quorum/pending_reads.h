@@ -67,9 +67,10 @@ class PendingReads {
 
  private:
   static constexpr size_t kProbesMax = 32;
-  // A confirmed probe is stored until the state machine has caught up with it. This constant limits the number of
-  // stored probes. At the limit, a new confirmation replaces the newest stored one. The reads of the replaced probe
-  // then wait longer, but stay correct.
+  // A probe's confirmation is stored until the state machine has applied the log up to the confirmed offset. This
+  // constant limits the number of stored confirmations. At the limit, a new confirmation replaces the newest stored
+  // one. The reads of the replaced confirmation then wait for the new, higher offset. That takes longer, but is still
+  // correct.
   static constexpr size_t kConfirmedMax = 1024;
 
   struct Read {
@@ -93,7 +94,7 @@ class PendingReads {
   std::set<std::pair<Instant, uint64_t>> by_deadline_;
   std::deque<Probe> probes_;            // ordered by ascending `up_to`
   std::deque<Confirmation> confirmed_;  // `up_to` and `offset` ascend
-  uint64_t failed_through_ = 0;
+  uint64_t failed_through_ = 0;         // FailAll has failed all reads with ids up to this one
   absl::Status failed_why_;
   Instant retry_at_;
   absl::Status last_refusal_;

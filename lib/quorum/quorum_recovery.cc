@@ -128,9 +128,10 @@ class StoppedReplica {
     for (int n = 2; std::count(names->begin(), names->end(), kept) > 0; ++n) kept = absl::StrCat("before-recovery-", n);
     kept = storage::JoinPath(options_.path, kept);
     absl::Status status = CopyLog(*names, kept);
-    // Pretend that this replica has lost a record of the new epoch. The replica then refuses every candidate whose log
-    // ends in an older epoch (raft/lost_records.h). This keeps the replica from voting in the old quorum. Such a vote
-    // would be unsafe, because the replica keeps its directory id but loses its acknowledged records.
+    // The replica must never vote in the old quorum again. It keeps its directory id, so the old quorum would still
+    // count its vote. But it is about to drop the records that it has acknowledged, so it could help to elect a leader
+    // that lacks committed records. To prevent the vote, pretend that the replica has lost a record of the new epoch.
+    // It then refuses every candidate whose log ends in an older epoch (raft/lost_records.h).
     if (status.ok()) {
       status = storage::RememberLostEnd(files, options_.path, stored_.replica.directory, {epoch, Offset(1)});
     }
@@ -153,9 +154,12 @@ class StoppedReplica {
  private:
   // Returns a voter set that has only this replica.
   //
-  // The result lists the other voters as removed, to record which nodes were voters. If controller.quorum.voters names
-  // such a node, the node automatically becomes a voter again, even with a new disk. The new entries have no directory
-  // id. They therefore block no node, because a removal blocks a node only if the directory id matches.
+  // The result lists the other voters as removed, so that the log still shows which nodes were voters. A node that is
+  // named in controller.quorum.voters needs this evidence to become a voter again automatically, even with a new disk.
+  //
+  // Normally, an entry in the list of removed voters keeps a replica from rejoining automatically. But that rule
+  // applies only if the entry has the replica's directory id. The entries added here have no directory id, so they
+  // block no replica.
   raft::VotersRecord SoleVoter() const {
     raft::VotersRecord record{{Voter{.key = stored_.replica}}, voters_.removed};
     std::erase(record.removed, stored_.replica);

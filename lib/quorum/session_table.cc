@@ -49,7 +49,7 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
   const auto found = sessions_.find(id.session.offset);
   if (found == sessions_.end() || found->second.id != id.session) {
     return MakeError(Reason::kSessionExpired, Outcome::kNotApplied,
-                     absl::StrCat("the client session of offset ", id.session.offset.value(),
+                     absl::StrCat("the client session that was opened at offset ", id.session.offset.value(),
                                   " has expired; open a new session. Earlier attempts may have been applied"));
   }
   Session& session = found->second;
@@ -76,8 +76,9 @@ std::optional<absl::StatusOr<Proposed>> SessionTable::Admit(const ProposalId& id
 void SessionTable::Remember(const ProposalId& id, const Proposed& response) {
   const bool fits = ResultBytesOf(response) <= limits::kSessionResultBytesMax;
   Keep(&sessions_.at(id.session.offset), id.sequence, fits ? response : Proposed{response.base_offset, response.epoch});
-  // Expire the least recently used sessions until the number of proposals is within the limit. The current proposal's
-  // session is the most recently used, so it is never expired. One session alone can't exceed the limit.
+  // Expire the least recently used sessions until the number of remembered proposals is within the limit. This never
+  // expires the current proposal's session: that session is the most recently used one, and a single session can't hold
+  // enough proposals to exceed the limit.
   while (proposals_ > limits::kSessionProposalsMax && sessions_.size() > 1) ExpireOldest();
   while (result_bytes_ > limits::kSessionResultsBytesMax) DropResults(with_results_.begin()->second);
 }

@@ -3,10 +3,12 @@
 // Tracks a quorum's client sessions and their applied proposals, so that a retried proposal isn't applied twice
 // (quorate/client_session.h).
 //
-// The table's sessions and proposals depend only on the log, so they are the same on all members (M-30). Otherwise
-// members would disagree about which proposals to apply. The table also keeps the state machine's result for each
-// proposal. If the results take too much memory, the table drops old results. The size of the results never decides
-// whether a session expires, because that size may differ between members.
+// All members must have the same sessions and proposals in their tables, or they would disagree about which proposals
+// to apply. So these contents depend only on the log (M-30).
+//
+// The table also keeps the state machine's result for each proposal. The size of a result may differ between members,
+// so that size must never make a session expire. If the results take too much memory, the table drops only the oldest
+// results, and keeps their sessions and proposals.
 //
 // Only the apply thread uses the table.
 #ifndef QUORATE_QUORUM_SESSION_TABLE_H_
@@ -52,7 +54,7 @@ class SessionTable {
   struct Session {
     SessionId id = {};
     Offset last_used = {};
-    uint64_t settled_below = 0;
+    uint64_t settled_below = 0;                 // the client has stopped waiting for all lower sequence numbers
     std::map<uint64_t, Proposed> applied = {};  // keyed by sequence number; DropResults may empty `results`
   };
 
@@ -78,8 +80,8 @@ class SessionTable {
 //
 // The functions keep no state, so any thread may call them.
 
-// A QuorumNode announces this number to its peers, to show that it can read session records. The number travels in the
-// quorate.version field, which a QuorumNode has no other use for.
+// A QuorumNode announces this number to its peers, to show that it can read session records. It sends the number in the
+// handshake field in which a Kafka node sends its quorate.version. A QuorumNode has no other use for that field.
 inline constexpr int16_t kSessionsLevel = 1;
 
 // Every record has a prefix. A proposal's first record also carries the proposal's id.

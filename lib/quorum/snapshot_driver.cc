@@ -19,7 +19,8 @@
 namespace quorate::quorum {
 namespace {
 
-constexpr int kServingFetches = 5;  // after each request, a download stays active for this many fetch timeouts
+// After a follower has requested a chunk, its download counts as active for this many fetch timeouts.
+constexpr int kServingFetches = 5;
 
 }  // namespace
 
@@ -166,9 +167,9 @@ void SnapshotDriver::PerformSnapshotEffects(raft::Effects& effects) {
   }
 }
 
-// Verifies this node's snapshot file when a follower finishes a download and then starts it again. The restart suggests
-// that the follower's copy was corrupt. The cause may be the follower's disk, but it may also be this node's file
-// (F-D03).
+// Verifies this node's own snapshot file. The check runs when a follower has downloaded the whole snapshot, and then
+// starts the download again. The follower has probably found its copy corrupt. The cause may be the follower's disk,
+// but it may also be this node's file (F-D03).
 void SnapshotDriver::CheckSnapshot(LogPosition id) {
   context_.snapshots->Check(id, [this, id](absl::Status found) {
     context_.RunUnlessStopped([this, id, found = std::move(found)] {
@@ -187,7 +188,7 @@ void SnapshotDriver::LogRefusedSnapshot(const SnapshotInfo& info, const absl::St
     context_.Log(LogLevel::kWarning, "snapshot",
                  absl::StrCat("event=snapshot_refused leader=", context_.core->leader().id.value(),
                               " end=", info.id.end.value(), " epoch=", info.id.epoch.value(), " cause=\"",
-                              why.message(), "\" next=\"loaded again later\"", lasts));
+                              why.message(), "\" next=\"downloads the snapshot again later\"", lasts));
   });
 }
 
