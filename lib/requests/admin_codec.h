@@ -99,7 +99,8 @@ struct TopicNamesPage : TopicList {
 absl::StatusOr<TopicNamesPage> DecodeTopicNames(absl::string_view bytes);
 
 // Encodes as many topics as fit into one response. `shared` holds the configs that all topics inherit from the broker's
-// configuration. Built-in defaults aren't included.
+// configuration, but not the built-in defaults. `visible` selects the topics that the client may see. `with_configs`
+// selects the topics whose configs the client may see. A null filter selects all topics.
 std::string EncodeTopics(const MetadataImage& image, const DescribeTopicsCall& call, bool stale,
                          const config::Values& shared = {}, const std::shared_ptr<const TopicFilter>& visible = nullptr,
                          const std::shared_ptr<const TopicFilter>& with_configs = nullptr);

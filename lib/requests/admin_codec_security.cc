@@ -233,7 +233,7 @@ absl::StatusOr<controller::AlterClientQuotasRequest> DecodeAlterClientQuotas(abs
     if (change.has_ip()) to.entity.ip = QuotaNameFromWire(change.ip());
     for (const v1::QuotaChange::Value& entry : change.values()) {
       if (!to.values.emplace(entry.key(), entry.has_value() ? std::optional(entry.value()) : std::nullopt).second) {
-        return Invalid("an entity names a quota twice");
+        return Invalid("the request changes the same quota of one entity twice");
       }
     }
   }

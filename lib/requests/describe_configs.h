@@ -60,8 +60,10 @@ DescribeConfigsResponse DescribeConfigs(const DescribeConfigsRequest& request, c
 // topic-level names, such as retention.ms.
 config::Values SharedTopicConfigs(const MetadataImage& image, NodeId self, const config::Values& file);
 
-// If `described` is the description of this broker, appends the configs that the callback `own` returns. These are
-// read-only values, such as the expiry dates of certificates.
+// A broker reports some facts about itself as read-only configs, for example the expiry dates of its certificates. The
+// callback `own` returns these configs. This function appends them to `described`, which is one resource of a
+// DescribeConfigs response. If `keys` isn't empty, only the configs that it names are appended. The function does
+// nothing if `described` has an error, or if it describes a topic or the defaults for all brokers.
 void AddOwnConfigs(absl::FunctionRef<config::Values()> own, const std::vector<std::string>& keys,
                    DescribeConfigsResponse::Resource* described);
 

@@ -170,7 +170,7 @@ class QuorumAdminImpl final : public QuorumAdmin {
 absl::StatusOr<std::unique_ptr<QuorumAdmin>> QuorumAdmin::Create(QuorumAdminOptions options) {
   if (options.node == nullptr || options.listener == nullptr) {
     return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "the administration of a quorum needs a node and a listener");
+                     "QuorumAdminOptions::node and QuorumAdminOptions::listener must both be set");
   }
   return std::make_unique<QuorumAdminImpl>(std::move(options));
 }

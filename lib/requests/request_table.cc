@@ -25,7 +25,7 @@ struct Codec {
   absl::StatusOr<ResponseTo<Request>> (*decode_response)(absl::string_view);
 };
 
-// Fills in everything except the handler.
+// Builds a row without its handler. The caller must set Row::decide or Row::serve.
 template <typename Request>
 Row Begin(const char* method, const Codec<Request>& codec) {
   using Response = ResponseTo<Request>;
@@ -352,7 +352,8 @@ std::vector<Row> BrokerRows() {
                                                &Alone<Gone, &EncodeBrokerFenced>, &DecodeBrokerFenced},
                                               &Controller::BrokerGone))),
   };
-  rows.back().repeatable = [](const void*) { return false; };  // BrokerGone: the broker may be back before a retry
+  // BrokerGone isn't retried, because the reported broker may be running again by the time of the retry.
+  rows.back().repeatable = [](const void*) { return false; };
   return rows;
 }
 

@@ -29,7 +29,8 @@ namespace quorate::requests {
 using AnyRequest = std::shared_ptr<const void>;
 using AnyResponse = std::shared_ptr<void>;
 
-// The components that decide requests on the leader.
+// The components that handle a request on the quorum's leader. To decide a request means to validate and execute it
+// there.
 struct Deciders {
   ActiveController* controller = nullptr;
   quorum::Engine* engine = nullptr;
@@ -39,8 +40,8 @@ struct Deciders {
 struct ImageView {
   const MetadataImage& image;
   ClusterId cluster_id;
-  NodeId controller;  // the active controller, as far as this node knows
-  bool stale = false;
+  NodeId controller;   // the active controller, as far as this node knows
+  bool stale = false;  // the quorum didn't confirm in time that `image` is current
   NodeId self;
   const config::Values& file;      // this node's static broker configuration
   const security::Access& access;  // the client's permissions, for filtering the response

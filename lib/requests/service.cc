@@ -26,16 +26,17 @@ absl::Duration MinusResponseMargin(absl::Duration timeout) {
   return timeout - std::min(timeout / 10, absl::Milliseconds(200));
 }
 
-// Returns OK if `image` may be served. `read` is the result of waiting for this node to apply all committed records. If
-// that wait timed out, the image is still served, but marked stale. A stale image that is empty isn't served, because
-// the client would wrongly conclude that the cluster has no topics. No image is served if this node has halted, is
-// stopping or is overloaded, because the client should then use another node.
+// Returns OK if this node may respond from `image`, its current metadata. `read` is the result of waiting for this node
+// to apply all committed records. If the wait failed, there are three cases:
+//   - This node has halted, is stopping or is overloaded. Refuse, so that the client uses another node.
+//   - The wait timed out, and the image is empty. Refuse, or the client would conclude that the cluster has no topics.
+//   - The wait timed out, and the image isn't empty. The node may respond, but marks the response as stale.
 absl::Status CheckImageServable(const absl::Status& read, const MetadataImage& image) {
   if (read.ok()) return absl::OkStatus();
   if (ReasonOf(read) != Reason::kDeadlineExceeded) return read;
   if (image.provenance().end > Offset(0)) return absl::OkStatus();
   return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
-                   absl::StrCat("this node knows nothing of the cluster yet: ", read.message()));
+                   absl::StrCat("this node has no metadata yet: ", read.message()));
 }
 
 absl::string_view NameOfMethod(absl::string_view method) { return method.substr(method.rfind('/') + 1); }
@@ -169,8 +170,9 @@ void Service::Execute(const Row& row, AnyRequest request, absl::Duration timeout
   if (!row.of_brokers) call.client = std::make_shared<const CallContext>(client);
   call.payload = [this, &row, request, client = call.client] {
     // The envelope is a prefix that identifies the original client. A controller of an earlier release refuses any
-    // request with an envelope, so a node normally omits the envelope until the whole cluster supports it. A node with
-    // an authorizer always sends the envelope, because the request would otherwise run with the node's permissions.
+    // request with an envelope. So a node without an authorizer omits the envelope until the whole cluster supports it.
+    // A node with an authorizer always sends the envelope. Without it, the controller would run the client's request
+    // with the permissions of the forwarding node.
     const bool wraps =
         client != nullptr && (parts_.authorizer != nullptr || Image()->quorate_version() >= kQuorateVersionSecurity);
     return wraps ? EncodeEnvelope(*client) + row.encode(request.get()) : row.encode(request.get());
@@ -203,8 +205,9 @@ void Service::AwaitImage(Instant deadline, ControllerResponse response, Controll
     if (now.ok() && deadline - parts_.clock->Now() > kFreshnessWaitMax) {
       return AwaitImage(deadline, std::move(response), std::move(reply));
     }
-    std::move(reply)(MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
-                               "the controller has decided the request, but this node may not have the change yet"));
+    std::move(reply)(
+        MakeError(Reason::kDeadlineExceeded, Outcome::kUnknown,
+                  "the controller has handled the request, but this node may not have applied the change yet"));
   });
 }
 
@@ -358,7 +361,7 @@ void Service::HandleEncoded(const Row& row, absl::string_view bytes, absl::Durat
   // it would run with the forwarding node's rights.
   if (forwarded && !client.forwarded && parts_.authorizer != nullptr) {
     return std::move(reply)(
-        RefuseForwarded("it doesn't name its client; configure the authorizer on the forwarding node"));
+        RefuseForwarded("it doesn't identify the original client; configure the authorizer on the forwarding node"));
   }
   auto responded = [&row, request = *request,
                     reply = std::move(reply)](absl::StatusOr<ControllerResponse> response) mutable {

@@ -1,10 +1,11 @@
 // File: requests/strict_parse.h
 //
 // Parses protobuf messages more strictly than protobuf itself, which accepts unknown fields. A request with an unknown
-// field is refused. Otherwise the sender would wrongly believe that the field had taken effect (fault F-P12). In a
-// response, quorate ignores unknown fields, because a later release may add fields. Release 0.1, however, also refuses
-// unknown fields in responses. So a response to release 0.1 must not contain new fields
-// (docs/internals/contributing.md).
+// field is refused. Otherwise the sender would wrongly believe that the field had taken effect (fault F-P12).
+//
+// In a response, unknown fields are ignored, because a later release may add fields. Release 0.1 is an exception: it
+// refuses a response with an unknown field. So a response that goes to a node or client of release 0.1 must not contain
+// new fields (docs/internals/contributing.md).
 //
 // Only for .cc files, because this header includes protobuf. The functions keep no state, so any thread may call them.
 #ifndef QUORATE_REQUESTS_STRICT_PARSE_H_

@@ -103,8 +103,9 @@ absl::StatusOr<std::unique_ptr<QuorumMember>> service::OpenMember(QuorumMemberOp
 
 absl::StatusOr<std::unique_ptr<QuorumMember>> QuorumMember::OpenTcp(QuorumMemberOptions options) {
   if (options.attach != nullptr) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
-                     "attach needs a port with gRPC: call QuorumMember::Open, or set attach_rpc");
+    return MakeError(
+        Reason::kInvalidArgument, Outcome::kNotApplied,
+        "QuorumMemberOptions::attach needs a port that serves gRPC: call QuorumMember::Open, or set attach_rpc");
   }
   return service::OpenMember(std::move(options), {&TcpListener::Create, &NewTcpTransport});
 }
