@@ -71,8 +71,8 @@ bool DiskFaults::MayLose(int index) {
   Referee& referee = target_.cluster->referee();
   int lost = lost_;
   if (target_.plan.config.static_voters != 0) {
-    // No disk may be lost until the log has every voter's directory id. Before that, a node with an empty disk and the
-    // same node id would be mistaken for the original voter.
+    // A static quorum at first knows its voters only by node id. No disk may be lost until the log also has every
+    // voter's directory id. Before that, a node with a new, empty disk would be mistaken for the original voter.
     const auto* voters = referee.history().VotersAsOf(referee.history().committed_end());
     if (voters == nullptr) return false;
     lost = 0;  // count again below, because a static voter may have rejoined after losing its disk
@@ -90,8 +90,9 @@ bool DiskFaults::MayLose(int index) {
     return false;
   }
   const Replica& replica = referee.At(index);
-  // The disk must hold no uncommitted records. The replica may already have acknowledged them. Unaware of the loss, the
-  // leader would count that acknowledgement and commit records that a majority doesn't have.
+  // The disk must hold no uncommitted records, because the replica may already have acknowledged them. The leader
+  // wouldn't know that the disk was lost. It would count the acknowledgement, and could commit records that only a
+  // minority of the voters still has.
   return replica.durable <= referee.history().committed_end() && referee.CommittedIsSafeWithout({replica.key});
 }
 

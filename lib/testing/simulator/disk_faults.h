@@ -30,6 +30,8 @@ class DiskFaults {
   void OnBurial(int index);
 
  private:
+  // Makes one future file call of node `index` fail: the `nth` call of the kind `what`. The kinds are 0 for any call,
+  // 1 for writes, 2 for syncs and 3 for reads.
   void FailACall(int index, int64_t nth, int64_t what);
   bool MayLose(int index);
 
@@ -37,13 +39,13 @@ class DiskFaults {
 
   struct Damage {  // damage that OnBurial applies once the node's process is destroyed
     std::optional<FaultKind> kind;
-    uint64_t lot = 0;
+    uint64_t lot = 0;  // the random seed that chooses what is damaged
   };
 
   std::vector<Damage> damages_;
   std::vector<std::optional<SimDisk>> old_disks_;  // each node's saved disk, which a rollback restores
   std::vector<std::optional<ElectionState>> old_votes_;
-  int lost_ = 0;  // disks that were rolled back or replaced
+  int lost_ = 0;  // the number of disks that were rolled back or replaced
 };
 
 }  // namespace quorate::testing::simulator

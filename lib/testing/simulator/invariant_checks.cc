@@ -131,8 +131,9 @@ void ElectionChecks::CheckNewLeader(Replica* replica, const raft::Core& core) {
   replica->heard.clear();
   replica->overdue_since.reset();
   replica->lost_acknowledged.clear();
-  // The new leader must hold the records that earlier epochs committed. It may lack the commits of later epochs: a
-  // candidate that was paused during its election may win after the other nodes have moved on to a later epoch.
+  // The new leader must hold the records that earlier epochs committed. Later epochs may have committed records too,
+  // and the leader may lack those. This happens if a candidate is paused during its election. It then learns of its
+  // victory only after the other nodes have moved on to a later epoch.
   const LogEntry* last = evidence_.history.LastCommittedBefore(epoch);
   if (last != nullptr && replica->log.start() <= last->end && replica->log.ChainAt(last->end) != last->chain) {
     evidence_.Fail("I-06", absl::StrCat("node ", replica->node, " leads epoch ", epoch.value(),
@@ -187,8 +188,8 @@ void ElectionChecks::CheckGrant(const Replica& replica, const Message& message, 
   evidence_.Fail(
       "I-06", absl::StrCat("node ", replica.node, " grants node ", message.to.id.value(), " a ",
                            vote.pre_vote ? "pre-vote" : "vote", " in epoch ", vote.epoch.value(), " for a log up to ",
-                           asked->second.end.value(), " of epoch ", asked->second.epoch.value(), "; its own is up to ",
-                           last.end.value(), " of epoch ", last.epoch.value()));
+                           asked->second.end.value(), " of epoch ", asked->second.epoch.value(),
+                           "; the voter's own log is up to ", last.end.value(), " of epoch ", last.epoch.value()));
 }
 
 // If a message names the leader of an epoch, checks that the named node really won that epoch.
@@ -490,8 +491,8 @@ void MembershipChecks::CheckMajoritiesIntersect() {
       const size_t all = a.size() + b.size() - both;
       if (a.size() / 2 + 1 + b.size() / 2 + 1 > all) continue;
       evidence_.Fail("I-15", absl::StrCat("nodes ", able[i]->node, " and ", able[j]->node,
-                                          " could decide at the same time: their voter sets have ", a.size(), " and ",
-                                          b.size(), " members, and share only ", both));
+                                          " could be elected by disjoint majorities: their voter sets have ", a.size(),
+                                          " and ", b.size(), " members, and share only ", both));
     }
   }
 }

@@ -44,9 +44,12 @@ struct Replica {
   ReplicaKey key;
   int node = 0;
   ShadowLog log;
-  Offset durable;   // the durable end of `log`, as its store reported
-  Offset on_disk;   // the log end on disk; unchanged while a truncation is still in flight
-  Offset reset_to;  // a snapshot replaced the log up to here, so a crash may lose earlier records
+  Offset durable;  // the durable end of `log`, as its store reported
+  // The end of the log on disk. It differs from `durable` during a truncation: `durable` falls when the truncation
+  // begins, and `on_disk` falls only when the truncation is complete.
+  Offset on_disk;
+  // The end offset of the last snapshot that replaced the log. The log needn't keep the records below this offset.
+  Offset reset_to;
   std::optional<ElectionState> persisted;
   std::map<Epoch, ReplicaKey> votes;  // the votes that the replica has sent, by epoch
   Epoch epoch;                        // the replica's highest observed epoch
@@ -175,8 +178,8 @@ class CommitChecks {
   // Whether `replica` durably holds everything that was committed, as far as the checker knows.
   [[nodiscard]] bool HoldsCommitted(const Replica& replica) const;
   // Whether a majority of the voters would still hold all committed records if the replicas in `without` were lost.
-  // Replicas may disagree on the voter set, so several sets are checked. Each remaining replica contributes its voter
-  // set, provided that the replica has all committed records.
+  // Replicas may disagree on who the voters are. So the condition must hold for the voter set of every remaining
+  // replica that has all committed records.
   [[nodiscard]] bool CommittedIsSafeWithout(const std::set<ReplicaKey>& without) const;
 
  private:

@@ -58,7 +58,7 @@ bool StateTable::Note(Offset end, const CommittedRecord* last, const std::string
   if (known->second.digest == digest) return true;
   if (!difference_.empty()) return false;
   difference_ = last == nullptr
-                    ? absl::StrCat("The first states that differ are those at offset ", end.value(),
+                    ? absl::StrCat("The nodes' states first differ at offset ", end.value(),
                                    ", just after a node loaded a snapshot. In the two states\n")
                     : absl::StrCat("The first record after which two states differ is that at offset ",
                                    last->offset.value(), ", ", Shown(last->data), ". In their snapshots after it\n");
