@@ -32,7 +32,7 @@ class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
   }
 
   // Returns a buffer whose capacity is at least `bytes`, and at most an eighth more. The spare capacity must stay
-  // small, because the callers' memory limits count only the bytes in use.
+  // small, because a caller counts only the bytes in use against its memory limit.
   std::shared_ptr<Buffer> Take(size_t bytes) {
     const bool is_pooled = bytes >= kPooledBytesMin && bytes <= idle_bytes_max_;
     if (!is_pooled) {

@@ -34,12 +34,12 @@ struct CallContext {
   std::string client_address;                // "127.0.0.1:54321", for logs and for matching ACLs
   std::string principal = "User:ANONYMOUS";  // the user who made the request
   bool forwarded = false;                    // another node forwarded the request, so it must not be forwarded again
-  // The request comes from the node itself or from the application that embeds it, and has all rights. A network client
-  // can't set this flag.
+  // True if the request comes from the node itself, or from the application that embeds the node. No ACL restricts such
+  // a request. A network client can't set this flag.
   bool as_node = false;
   bool on_controller_listener = false;
-  // The client is too old to understand THROTTLING_QUOTA_EXCEEDED. A request that exceeds the quota waits instead of
-  // failing.
+  // True if the client is too old to understand THROTTLING_QUOTA_EXCEEDED. If such a client exceeds its controller
+  // mutation quota, the request waits instead of failing.
   bool waits_for_quota = false;
   std::shared_ptr<const TopicFilter> topic_filter = {};  // set when the request is authorized
 };

@@ -18,8 +18,8 @@ namespace {
 class Leftovers {
  public:
   Leftovers() {
-    // The objects passed to DestroyElsewhere use these singletons. Create them first, so that they are destroyed after
-    // Leftovers.
+    // The objects passed to DestroyElsewhere use these singletons. Static objects are destroyed in reverse order of
+    // their creation. So create the singletons first: they then still exist while ~Leftovers waits for the threads.
     (void)PosixFileSystem();
     (void)SystemClock();
     (void)SystemRandom();

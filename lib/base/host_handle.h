@@ -1,15 +1,18 @@
 // File: base/host_handle.h
 //
-// HostHandle owns an object that runs the application's callbacks, and destroys that object safely. There are two
-// dangers. First, the application may release the handle inside a callback. That would deadlock, because the object's
-// destructor waits for running callbacks. Second, a callback on another thread may release the handle while the
-// application is still inside one of the object's methods. The handle therefore counts the method calls in flight, and
-// waits for them before it destroys the object.
+// HostHandle owns an object that runs the application's callbacks, and destroys that object safely. "Host" means the
+// application that embeds quorate. There are two dangers.
+//
+// First, the application may destroy the handle inside a callback. The object's destructor waits for running callbacks,
+// so it would wait for its own thread for ever. In that case the handle destroys the object on another thread.
+//
+// Second, a callback may destroy the handle while another thread is still inside one of the object's methods. The
+// handle therefore counts the method calls in flight, and waits for them before it destroys the object.
 //
 //   HostHandle<Engine> engine(std::make_unique<Engine>(…));
 //   engine->Run();   // counted until it returns
 //
-// `T::IsCalling()` must return whether the current thread is inside a callback. If the application releases the handle
+// `T::IsCalling()` must return whether the current thread is inside a callback. If the application destroys the handle
 // inside a callback, the handle first calls `T::Abandon()`, which waits for the callbacks on other threads. The handle
 // then destroys the object on another thread.
 //

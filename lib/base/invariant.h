@@ -15,8 +15,8 @@
 // whole list needs QUORATE_COSTLY_INVARIANT, which is skipped if NDEBUG is defined.
 //
 // The macro doesn't stop the node itself. Instead, an event loop creates an InvariantScope before it handles an event,
-// and checks the scope afterwards. If an invariant broke, the loop halts the node without sending the event's output.
-// Tasks that run on a Strand (base/strand.h) are already inside a scope.
+// and checks the scope afterwards. If an invariant broke, the loop halts the node, and doesn't send the messages that
+// the event produced. Tasks that run on a Strand (base/strand.h) are already inside a scope.
 //
 //   InvariantScope invariants;
 //   partition.Step(event);

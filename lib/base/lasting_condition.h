@@ -8,11 +8,13 @@
 //   no_leader_.Holds(clock->Now(), [&](absl::string_view lasts) { Log("event=no_leader epoch=7", lasts); });
 //   no_leader_.Ends(clock->Now(), [&](absl::string_view lasts) { Log("event=leader_found", lasts); });
 //
-// Call Holds() each time that the condition is observed. The callback runs only if a line is due. Holds() adds its
-// argument `times` to the logged count. Pass 0 for `times` if a periodic check finds the condition unchanged.
+// Call Holds() each time that the condition is observed. The callback runs only if a line is due. The count in the log
+// line says how often the condition has occurred. Each call adds its argument `times` to that count. Pass 0 if the call
+// reports no new occurrence, for example if a periodic check finds that the condition still holds.
 //
-// If the condition ends and begins again within a minute, its duration and count continue, and Holds() still logs at
-// most one line per minute. Ends() logs a line only if Holds() has logged a line since the previous Ends().
+// A condition may end and begin again within a minute. Its duration and count then continue instead of restarting at
+// zero, and Holds() still logs at most one line per minute. Ends() logs a line only if Holds() has logged a line since
+// the previous Ends().
 //
 // The caller supplies the time and writes the line. Calls must come from one thread at a time.
 #ifndef QUORATE_BASE_LASTING_CONDITION_H_

@@ -68,8 +68,8 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length) {
 // Uses syncfs only where it is reliable. There are three conditions:
 // * The file system is ext4 or XFS, where syncfs flushes the device's cache.
 // * The kernel is Linux 5.8 or newer, where syncfs reports write errors.
-// * sync_file_range is available. The caller needs it to check each file, because syncfs can miss an earlier failed
-//   write-back even on Linux 5.8 or newer.
+// * sync_file_range is available. The caller uses it to check each file for errors, because syncfs can miss an
+//   earlier failed write-back even on Linux 5.8 or newer.
 int SyncFileSystem(int directory) {
   const bool is_reliable = IsOnExt4OrXfs(directory) && IsLinuxAtLeast(5, 8) &&
                            (::sync_file_range(directory, 0, 0, 0) == 0 || !IsUnsupportedCall(errno));
@@ -78,15 +78,15 @@ int SyncFileSystem(int directory) {
   return -1;
 }
 
-// Requires Linux 5.8, because some older kernels complete an RWF_DSYNC write to a preallocated range before the file's
-// metadata is durable.
+// Requires Linux 5.8. On some older kernels, an RWF_DSYNC write to a preallocated range completes before the file's
+// metadata is durable. A power failure could then lose the write.
 int EnableDirectIo(int file) {
   if (!IsOnExt4OrXfs(file) || !IsLinuxAtLeast(5, 8)) {
     errno = EOPNOTSUPP;
     return -1;
   }
-  // IsOnExt4OrXfs also accepts ext2 and ext3, because they report the same file system type as ext4. A trial call to
-  // fallocate detects these two, because they don't support that call.
+  // IsOnExt4OrXfs also accepts ext2 and ext3, because they report the same file system type as ext4. Neither ext2 nor
+  // ext3 supports fallocate, so a trial call to fallocate rules them out.
   if (::fallocate(file, FALLOC_FL_KEEP_SIZE, 0, 1) != 0) return -1;
   const int flags = ::fcntl(file, F_GETFL);
   return flags < 0 ? -1 : ::fcntl(file, F_SETFL, flags | O_DIRECT);

@@ -22,12 +22,12 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length);
 // report write errors. Elsewhere the function fails with ENOSYS, and the caller must sync each file.
 int SyncFileSystem(int directory);
 
-// Sets O_DIRECT. Fails with EOPNOTSUPP unless the file is on ext4 or XFS and the kernel is Linux 5.8 or newer. Other
-// file systems are excluded because they can run out of space even when writing to a preallocated range. Fallback:
-// ENOSYS.
+// Turns on O_DIRECT. Fails with EOPNOTSUPP unless the file is on ext4 or XFS and the kernel is Linux 5.8 or newer.
+// Other file systems are excluded because they can run out of space even when writing to a preallocated range.
+// Fallback: ENOSYS.
 int EnableDirectIo(int file);
 int DisableDirectIo(int file);
-// fallocate. Fallback: ENOSYS.
+// Preallocates a range of the file with fallocate. The fallback fails with ENOSYS.
 int Allocate(int file, uint64_t offset, uint64_t length);
 // Asks for huge pages, so that the kernel splits a large write into fewer I/O segments. Fallback: does nothing.
 void PreferHugePages(void* memory, size_t length);
@@ -47,7 +47,8 @@ void CloseAio(AioContext context);
 // Starts up to kAioWritesMax writes with RWF_DSYNC, and waits for all of them.
 void WriteAndSync(AioContext context, AioWrite* writes, size_t count);
 
-// getrandom. Fallback: getentropy. Reads /dev/urandom if the call fails.
+// Returns 64 random bits from getrandom, or from getentropy in the fallback. If that system call fails, the function
+// reads /dev/urandom.
 uint64_t Entropy();
 
 // An eventfd. One thread polls the `read` descriptor, and other threads wake it by calling Wake. Fallback: a pipe.
@@ -60,11 +61,11 @@ void Wake(const Wakeup& wakeup);
 void ClearWakeup(const Wakeup& wakeup);
 void CloseWakeup(const Wakeup& wakeup);
 
-// Without sendfile, the caller reads the file and sends it from memory.
+// Whether SendFile is available. If it isn't, the caller must read the file and send the bytes from memory.
 bool HasSendFile();
 // Like sendfile, but raises no SIGPIPE.
 ssize_t SendFile(int socket, int file, off_t position, size_t length);
-// MSG_MORE. Fallback: 0.
+// Returns the send flag MSG_MORE. The fallback returns 0.
 int MoreToSendFlag();
 // Whether the TCP peer has acknowledged all bytes written to the socket. The fallback always returns false, so a caller
 // that polls this function waits until its deadline.

@@ -6,8 +6,8 @@
 namespace quorate {
 namespace {
 
-// Every response is granted at least this many bytes, even if the budget is used up. Healthy consumers therefore keep
-// making progress.
+// Every response is granted at least this many bytes, even if the budget is used up. A consumer that reads its
+// responses therefore keeps making progress while other consumers hold the whole budget.
 constexpr uint64_t kResponseGrantMin = 64u << 10;
 
 }  // namespace
@@ -38,9 +38,12 @@ void ResponseBudget::Charge::MoveTo(std::shared_ptr<ResponseBudget> budget) {
   Set(bytes);
 }
 
-// Grants are computed from only three quarters of the budget. The last quarter is a reserve, because a response can be
-// larger than its computed share in two ways. First, a grant is never smaller than kResponseGrantMin bytes. Second, a
-// response always includes its first batch, however large that batch is.
+// A grant is the size to which one response may grow. Only three quarters of the budget are available for grants. A
+// response gets a third of the available bytes that other responses don't use.
+//
+// The last quarter of the budget is a reserve, because a response can exceed that third in two ways. First, a grant is
+// never smaller than kResponseGrantMin bytes. Second, a response always includes its first batch, however large that
+// batch is.
 uint64_t ResponseBudget::Grant(uint64_t held) const {
   const uint64_t grantable = bytes_max_ / 4 * 3;
   const uint64_t others = used() - held;

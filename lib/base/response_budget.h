@@ -4,7 +4,7 @@
 // the time when its records are read until its last byte is written to the socket. The budget reacts to rising usage in
 // three steps:
 //
-// 1. A response is granted a part of the free budget, so responses shrink as the budget fills.
+// 1. A new response may use only a part of the free budget, so new responses get smaller as the budget fills.
 // 2. Above half of the limit, a fetch responds as soon as it has any records, and stalled connections are closed.
 // 3. Above the limit, the connections that have made no progress for the longest time are closed at once.
 //
@@ -69,7 +69,8 @@ class ResponseBudget : public std::enable_shared_from_this<ResponseBudget> {
 
   void AddHolder(const std::shared_ptr<Holder>& holder);
   void RemoveHolder(const Holder* holder);
-  // Evicts holders other than `spared` until usage is within the limit. The caller must not hold a holder's lock.
+  // Evicts holders other than `spared` until usage is within the limit. Holder::Evict takes that holder's lock, so the
+  // caller must not have locked any holder.
   void Enforce(const Holder* spared);
 
  private:

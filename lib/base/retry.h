@@ -3,10 +3,11 @@
 // Decides which errors allow a retry. Every retry loop in quorate uses the functions in this file, and so does
 // IsRetriable.
 //
-// A retry must be safe, which means that the call is idempotent or the error says "not applied". A retry must also have
-// a chance to succeed. The functions below map each error to a RetryCondition, and each caller lists the conditions
-// under which it retries. For example, a caller lists kOtherNode if it is able to send the call to another node. A
-// caller omits kPendingOperation if it doesn't want to wait for other operations to finish.
+// A retry must be safe, which means that the call is idempotent, or that the error proves the call had no effect
+// (Outcome::kNotApplied). A retry must also have a chance to succeed. The functions below map each error to a
+// RetryCondition, and each caller lists the conditions under which it retries. For example, a caller lists kOtherNode
+// if it is able to send the call to another node. A caller omits kPendingOperation if it doesn't want to wait for other
+// operations to finish.
 //
 //   if (MayTryAgain(error, call.idempotent, {RetryCondition::kOtherNode, RetryCondition::kNeverThisNode})) …
 //
@@ -28,14 +29,14 @@ namespace quorate {
 // Says what must change before a failed call can succeed.
 enum class RetryCondition : uint8_t {
   kNone,              // the call itself must change
-  kOtherNode,         // another node must be tried, or the same one after an election
-  kNeverThisNode,     // another node must be tried; this node won't accept the call in this epoch
+  kOtherNode,         // the caller must try another node, or the same node after an election
+  kNeverThisNode,     // the caller must try another node; this node won't accept the call in this epoch
   kQueueSpace,        // a full queue must drain
   kPendingOperation,  // an operation in flight must end first; waiting is enough
   kLongerTimeout,     // the call needs a longer timeout
   kFreshMetadata,     // the node that received the call needs fresher metadata
   kOperator,          // an operator must act: start a node, free disk space
-  kConnection,        // there was no response: the connection itself failed
+  kConnection,        // the connection must work again; it failed before a response arrived
 };
 
 constexpr RetryCondition RetryConditionOf(Reason reason) {

@@ -4,7 +4,8 @@
 // defer its sends until the scope ends. The connection then sends all its responses with one system call.
 //
 // A scope can also limit how much its thread sends. The connections' own I/O threads then send the rest in parallel.
-// The journal's thread uses such a limit, because the writes of all partitions wait while that thread sends.
+// For example, one thread writes the journal, which is the write-ahead log that partitions share. That thread uses a
+// limit, because the writes of all those partitions wait while it sends responses.
 //
 // A scope belongs to the thread that created it. Scopes may nest. The outermost scope sets the limit, and runs the
 // deferred sends.

@@ -38,10 +38,13 @@ std::string FindAddressFault(const Endpoint& endpoint);
 std::string FindVoterFault(const Voter& voter);
 // Checks a voter set: its size, duplicate ids, and each voter. Returns all findings.
 std::vector<std::string> FindVoterFaults(absl::Span<const Voter> voters);
-// Reports a voter that has a loopback or wildcard address, but only if another voter has a remote address. The remote
-// voter may be unable to reach the reported voter. An example finding is "has voter 1 at localhost, …". `reader` is the
-// node that uses the voter set; that node is never reported. Pass kNoNode to check all voters. Treat a finding only as
-// a warning, because the address that looks remote may be another name of the same machine.
+// Checks whether a voter set mixes local and remote addresses. A local address is a loopback or wildcard address. A
+// voter on another machine can't reach a voter at a local address. The finding names one voter of each kind, as in "has
+// voter 1 at localhost, …". Treat a finding only as a warning, because an address that looks remote may be another name
+// of the same machine.
+//
+// `reader` is the node that uses the voter set. A local address of that node causes no finding. Pass kNoNode to check
+// all voters.
 std::string FindLocalAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
 // Like FindLocalAddress, but finds only wildcard addresses. Treat a finding of this function as an error.
 std::string FindAnyAddress(absl::Span<const Voter> voters, NodeId reader = kNoNode);
