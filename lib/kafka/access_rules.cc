@@ -50,8 +50,9 @@ class AnyRuling {
   [[nodiscard]] wire::ErrorCode Judge(AclOperation operation, security::Resource resource) const {
     return wire::ErrorCode{KafkaErrorOf(access.Check(operation, resource))};
   }
-  // Like Judge, for a request item that names a topic. An item with an unknown topic id is refused. Otherwise the
-  // handler might find that topic in newer metadata, and serve it without an ACL check.
+  // Like Judge, for a request item that names a topic. ACLs refer to topics by name, so an unknown topic id can't be
+  // checked, and its item is refused. If the item were let through, the handler might find the topic in newer metadata,
+  // and serve it without an ACL check.
   template <typename Topic>
   [[nodiscard]] wire::ErrorCode JudgeTopic(AclOperation operation, const Topic& topic) {
     if constexpr (requires { topic.topic_id; }) {
@@ -245,7 +246,8 @@ void Fetch(QUORATE_RULING(Fetch) & r) {
 
 // The request's replica id is honoured only if the client has the permission CLUSTER_ACTION. Otherwise the request is
 // treated as if it came from a consumer. A replica id needs this protection for two reasons. First, the response to a
-// replica reveals the log end offset. Second, the request counts as a heartbeat from the broker with that id.
+// replica reveals the log end offset. Second, the receiving broker takes the request as evidence that the broker with
+// that id is alive.
 void ListOffsets(QUORATE_RULING(ListOffsets) & r) {
   if (r.request.replica_id >= 0 && r.HasOnCluster(kClusterAction)) return;
   r.request.replica_id = std::min(r.request.replica_id, -1);
@@ -528,7 +530,8 @@ bool Pass(const GuardParts&, const Access&, const std::shared_ptr<Exchange>&, vo
 // The rule for an API that needs no permission.
 constexpr Rule Open(wire::ApiKey key) { return {key, &Pass}; }
 // The rule for an API whose handler only forwards the request to the module lib/requests. This rule checks nothing,
-// because that module does its own authorization. The API has a row in the table in requests/access_rules.cc.
+// because lib/requests authorizes the request itself. The required permissions are listed in a row of the table in
+// requests/access_rules.cc.
 constexpr Rule ByRow(wire::ApiKey key) { return {key, &Pass}; }
 
 // clang-format off

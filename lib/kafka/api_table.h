@@ -199,7 +199,7 @@ class ApiTable {
   [[nodiscard]] bool has_authorizer() const { return guard_->has_authorizer(); }
   // The rows are sorted by API key.
   [[nodiscard]] const std::map<wire::ApiKey, Row>& rows() const { return rows_; }
-  // Lets a caller wrap the handlers.
+  // Lets a caller replace a row's handler, for example with a wrapper around the original handler.
   std::map<wire::ApiKey, Row>& mutable_rows() { return rows_; }
 
  private:

@@ -62,7 +62,8 @@ void AddFeatures(const NodeFacts& facts, int16_t version, wire::ApiVersionsRespo
     response->supported_features.push_back({"transaction.version", kLevel, kLevel});
     response->finalized_features.push_back({"transaction.version", kLevel, kLevel});
   }
-  // A client may get different feature levels from different brokers. It compares this epoch to find the newest levels.
+  // A client may get different feature levels from different brokers. The response with the highest epoch has the
+  // newest levels.
   response->finalized_features_epoch = image->provenance().end.value() - 1;
 }
 

@@ -108,7 +108,7 @@ void Connection::Finish() {
 
 void Connection::CloseNow() {
   const MutexLock lock(mutex_);
-  if (!closed_) stream_->Close(absl::CancelledError("the server stops"));
+  if (!closed_) stream_->Close(absl::CancelledError("the server is stopping"));
 }
 
 void Connection::Mute(absl::Duration time) {
@@ -140,8 +140,9 @@ void Connection::OnClosed(absl::Status why) {
     thread_->Cancel(mute_timer_);
   }
   thread_->Cancel(std::exchange(login_timer_, Executor::kNoTimer));
-  // The close counts as a refused request in three cases: a frame's length is invalid, a frame or login timed out, or a
-  // frame exceeds the memory budget.
+  // Three kinds of close count as a refused request. InvalidArgument means that a frame's length is invalid. Aborted
+  // means that a frame or the login timed out. ResourceExhausted means that the stream was closed for lack of memory,
+  // or because the client doesn't read its responses.
   if (absl::IsInvalidArgument(why) || absl::IsAborted(why) || absl::IsResourceExhausted(why)) {
     ++state_->refused_requests;
     Log(nullptr, why.message());
@@ -242,12 +243,13 @@ void Connection::BeginLocked(const std::shared_ptr<Request>& request) {
   in_flight_bytes_ += request->bytes();
 }
 
-// Handles the request. If the handler breaks an invariant, the connection is closed, because later responses could be
-// wrong.
+// Handles the request. If a QUORATE_INVARIANT fails in the handler, the connection is closed, because its later
+// responses could be wrong.
 void Connection::Run(const std::shared_ptr<Request>& request) {
   const InvariantScope invariants;
   {
-    // A follower's fetch may complete many Produce requests. SendScope combines their responses into fewer writes.
+    // A follower's fetch can advance the high watermark, and so complete many waiting Produce requests. SendScope
+    // combines their responses into fewer writes.
     const SendScope sends;
     Handle(request);
   }
@@ -270,7 +272,7 @@ void Connection::Handle(const std::shared_ptr<Request>& request) {
   }
   if (call.header.api->key == wire::ApiKey::kApiVersions) return HandleApiVersions(request);
   if (request->row == nullptr || !request->row->Serves(call.version()))
-    return request->Close("not served by this listener");
+    return request->Close("this API or version is not served by this listener");
   const absl::Status handled = request->row->handle(request);
   if (!handled.ok()) request->Close(handled.message());
 }

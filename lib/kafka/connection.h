@@ -4,10 +4,10 @@
 // pipelined. So are Fetch, AddPartitionsToTxn and WriteTxnMarkers, if they come from another broker. A pipelined
 // request may begin while earlier requests of the same API are in flight.
 //
-// Normally, the thread that produces a response also writes it to the socket. That thread wakes the I/O thread only if
-// another request is waiting to begin. So if a client waits for each response before it sends its next request, no
-// wake-up is needed. However, a thread may have a limit on how much it sends (base/send_scope.h). Once it reaches that
-// limit, it leaves the sending to the I/O thread.
+// Normally, the thread that completes a request also writes the response to the socket. That thread wakes the
+// connection's I/O thread only if another request is waiting to begin. So if a client waits for each response before it
+// sends its next request, no wake-up is needed. However, a thread may have a limit on how much it sends
+// (base/send_scope.h). Once it reaches that limit, it leaves the sending to the I/O thread.
 //
 // kafka/server.cc creates the connections. A connection receives requests on its I/O thread. Responses may come from
 // any thread.
@@ -104,8 +104,9 @@ class Connection final : public net::FrameReceiver, public std::enable_shared_fr
 
   // Each callback runs at most once, on the I/O thread.
   struct Events {
-    // Without SASL, runs when the first request arrives. With SASL, runs when the login succeeds. Returns false
-    // if the connection is over a limit; the connection is then closed without a response.
+    // Without SASL, runs when the first request arrives. With SASL, runs when the login succeeds. Returns false if a
+    // limit on the number of connections is exceeded. The connection is then closed without a response.
+    // `may_be_node` is true if the listener and the principal show that the peer could be another node of the cluster.
     std::function<bool(const std::string& client_id, bool may_be_node)> on_identified;
     // The connection is closed, and no other event follows.
     std::function<void()> on_closed;

@@ -114,7 +114,8 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
     const security::Quotas::FetchVerdict verdict = quotas->RecordFetch(exchange->call.context, RecordBytesOf(response));
     exchange->Throttle(verdict.wait);
     if (verdict.may_send) return;
-    // Drop the records. The client gets them in a later fetch, as it would after a lost response.
+    // The response exceeds the client's quota, so drop its records. The client gets them in a later fetch, as it would
+    // after a lost response.
     response.responses.clear();
     if (!is_full || response.session_id == 0) return;
     // This full fetch has created a fetch session. Clients ignore the session id in an empty response, so the client
@@ -126,7 +127,8 @@ void Guard::LimitFetch(Exchange* exchange, wire::FetchRequest* request) const {
   });
 }
 
-// Brokers are exempt, because a throttled broker could drop out of ISRs or be fenced.
+// Brokers are exempt from quotas, because a throttled broker could drop out of ISRs or be fenced. Any client can claim
+// to be a broker, so the sender must also have the permission CLUSTER_ACTION.
 bool Guard::IsExempt(const Call& call, bool claims_broker) const {
   if (!claims_broker && (call.context.listener != parts_.inter_broker_listener || !HasClientIdOfNode(call)))
     return false;

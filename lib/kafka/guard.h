@@ -101,7 +101,8 @@ class Guard {
  private:
   void ApplyQuotas(Exchange* exchange, void* request) const;
   void LimitFetch(Exchange* exchange, wire::FetchRequest* request) const;
-  // Whether the caller is exempt from quotas. `claims_broker` is true if the request has a follower's replica id.
+  // Whether the request's sender is exempt from quotas. `claims_broker` is true if the request has a follower's replica
+  // id.
   [[nodiscard]] bool IsExempt(const Call& call, bool claims_broker) const;
 
   const GuardParts parts_;

@@ -26,7 +26,8 @@ wire::SaslAuthenticateResponse UnexpectedAuthenticate(absl::string_view why) {
 std::optional<Login::Step> Login::OnRequest(const Call& call, Instant now) {
   const wire::ApiKey key = call.header.api->key;
   const bool is_sasl = key == wire::ApiKey::kSaslHandshake || key == wire::ApiKey::kSaslAuthenticate;
-  if (is_sasl && !call.header.api->Serves(call.version())) return Violation("this version isn't supported");
+  if (is_sasl && !call.header.api->Serves(call.version()))
+    return Violation("this version of the SASL request isn't supported");
   if (exchange_ != nullptr) {
     return key == wire::ApiKey::kSaslAuthenticate ? OnAuthenticate(call, now) : OnUnexpected(call);
   }

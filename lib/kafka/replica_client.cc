@@ -36,8 +36,9 @@ constexpr int16_t kOffsetsOldest = 9;
 
 constexpr int16_t kMembershipOldest = 3;  // the first version in which LeaveGroup lists its members
 
-// The most parked requests that this client may have at one broker. A request is parked while the broker delays its
-// response. The limit applies separately to consumer fetches and to group requests (JoinGroup and SyncGroup).
+// The most parked requests that this client may have at one broker. A request is parked while the broker holds it and
+// waits for an event, such as new records or the end of a rebalance. The limit applies separately to consumer fetches
+// and to group requests (JoinGroup and SyncGroup).
 constexpr int kParkedMax = 64;
 
 class ClientImpl final : public ReplicaClient {
@@ -122,7 +123,9 @@ class ClientImpl final : public ReplicaClient {
   void Stop() override;
 
  private:
-  // A lane is one connection to a broker. The lanes numbered kFirstRead and higher carry one parked request each.
+  // A lane is one connection to a broker. Each lane below kFirstRead carries a fixed kind of request. Each lane from
+  // kFirstRead upward carries one request at a time, of a kind that may wait long at the broker: a consumer's Fetch,
+  // JoinGroup or SyncGroup.
   enum class Lane : uint8_t { kFetch, kOther, kProduce, kGroups, kProbe, kVerify, kMarkers, kTransactions, kFirstRead };
   using Key = std::pair<NodeId, Lane>;
 

@@ -85,10 +85,11 @@ class ServerImpl final : public Server, public std::enable_shared_from_this<Serv
   absl::Status ListenWhenReady(std::function<absl::Status()> listen);
 
  private:
-  // The limit against which a connection counts. A new connection normally starts as kClient. If the limit on client
-  // connections is reached, the connection starts as kUnidentified instead. The connection's first request or login
-  // shows whether the peer is another node of the cluster. If so, the connection becomes kCluster. kNone means that the
-  // connection was refused and is closing.
+  // A slot names the limit against which a connection counts. A new connection normally starts as kClient. If the limit
+  // on client connections is reached, the connection starts as kUnidentified instead. The connection's first request or
+  // login shows whether the peer is another node of the cluster. If so, the connection becomes kCluster. An
+  // unidentified connection that turns out to be a client becomes kClient if a client slot is free by then, and is
+  // refused otherwise. kNone means that the connection was refused and is closing.
   enum class Slot : uint8_t { kNone, kClient, kCluster, kUnidentified };
   struct Entry {
     std::shared_ptr<Connection> connection;
@@ -368,8 +369,10 @@ void ServerImpl::Stop(absl::Duration grace) {
 void ServerImpl::CollectMetrics(MetricsBuilder* out) const {
   const Counters now = counters();
   out->Gauge("quorate_connections", "Open connections of Kafka's protocol.", now.live);
-  out->Counter("quorate_connections_refused_total", "Connections over a limit.", now.refused_connections);
-  out->Counter("quorate_requests_refused_total", "Requests that closed their connection.", now.refused_requests);
+  out->Counter("quorate_connections_refused_total", "Connections that were refused because of a connection limit.",
+               now.refused_connections);
+  out->Counter("quorate_requests_refused_total", "Requests that made the server close their connection.",
+               now.refused_requests);
   out->Counter("quorate_logins_total", "Successful SASL logins.", state_->logins.load());
   out->Counter("quorate_logins_failed_total", "SASL logins that were refused.", state_->failed_logins.load());
   state_->metrics.Collect(out);

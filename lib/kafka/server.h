@@ -55,7 +55,7 @@ struct ServerOptions {
   // connections to controller listeners, don't count against this limit. Those connections have a separate limit,
   // called the cluster's reserve.
   int connections_max = std::numeric_limits<int>::max();
-  // max.connections.per.ip. 0 means half of connections_max, so that one address can't shut out all others.
+  // max.connections.per.ip. 0 means half of connections_max, so that one address can't use up all connections.
   int connections_per_address_max = 0;
   std::map<std::string, int> listener_connections_max = {};  // limits by listener name
   // The deadline passed to handlers. A request may set a shorter timeout of its own.

@@ -58,7 +58,8 @@ struct OwnConfigs {
   std::function<void(controller::AlterConfigsRequest, const CallContext&,
                      requests::Done<controller::AlterConfigsResponse>)>
       alter = nullptr;
-  // Returns the read-only configs. The function must be thread-safe and quick.
+  // Returns read-only configs that describe the certificates, such as their expiry dates. The function must be
+  // thread-safe and quick.
   std::function<config::Values()> describe = nullptr;
 };
 
@@ -84,7 +85,7 @@ CallContext WithTimeout(const Backend& backend, const Call& call, int32_t timeou
 
 // Auto-creates topics for a client, and waits briefly for them to appear in this node's metadata. Afterwards, passes
 // the newest metadata to the callback `then`. The callback runs even if the creation fails. If a topic is still missing
-// from that metadata, the client retries.
+// from that metadata, the client retries its request.
 void CreateTopicsAndThen(const Backend& backend, const Call& call, controller::CreateTopicsRequest creation,
                          absl::AnyInvocable<void(const MetadataImage& image) &&> then);
 
@@ -143,7 +144,7 @@ void ServeListTransactions(const Backend& backend, ApiTable* table);
 void ServeDescribeTransactions(const Backend& backend, ApiTable* table);
 void ServeDescribeProducers(const Backend& backend, ApiTable* table);
 
-// Each of these functions registers one of the three lists above.
+// Each of these functions calls one of the three groups of Serve functions above.
 void ServeRecords(const Backend& backend, ApiTable* table);
 void ServeGroups(const Backend& backend, ApiTable* table);
 void ServeTransactions(const Backend& backend, ApiTable* table);

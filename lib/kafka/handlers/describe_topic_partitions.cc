@@ -24,8 +24,8 @@ class Page {
  public:
   Page(const MetadataImage& image, const CallContext& context, const Request& request)
       : image_(image), context_(context), view_(image, context.listener), cursor_(request.cursor) {
-    // A page holds at least one partition, even if the client's limit is lower. Otherwise paging would never end
-    // (K-M10).
+    // A page holds at least one partition, even if the client's limit is zero or negative. With empty pages, the client
+    // would never reach the last page (K-M10).
     left_ = std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax);
   }
 

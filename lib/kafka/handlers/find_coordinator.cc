@@ -52,9 +52,9 @@ Coordinator Find(const MetadataImage& image, const ListenerView& view, const std
     return Refuse(key, wire::kInvalidRequest, absl::StrCat("There is no coordinator of type ", type, "."));
   }
   if (const absl::Status early = CheckLevel(image, type); !early.ok()) {
-    // librdkafka sends old versions of this request. librdkafka gives up at once after an authorization error, but
-    // keeps retrying after any other error. Old versions therefore get an authorization error, so that the user sees
-    // the error message without delay.
+    // The cluster's quorate.version is too low for transactions. librdkafka sends old versions of this request. It
+    // gives up at once after an authorization error, but keeps retrying after any other error. Old request versions
+    // therefore get an authorization error, so that the user sees the error message without delay.
     const bool is_old = version < kFirstVersionOfNewClients;
     return Refuse(key, is_old ? wire::kTransactionalIdAuthorizationFailed : wire::kUnsupportedVersion, early.message());
   }
