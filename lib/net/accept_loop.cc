@@ -11,7 +11,8 @@
 // The loop refuses a connection if the port doesn't serve the client's protocol. After sending a refusal, the loop
 // drains the connection: it discards all input for a short time, or until the client disconnects.
 //
-// The loop also keeps one spare file descriptor, called the reserve, for the case that descriptors run out.
+// The loop also keeps one spare file descriptor, called the reserve. When descriptors run out, the loop uses the
+// reserve to accept and close a waiting connection, so that the client doesn't hang.
 #include "net/accept_loop.h"
 
 #include <fcntl.h>
@@ -86,9 +87,10 @@ absl::StatusOr<std::unique_ptr<AcceptLoop>> AcceptLoop::Create(AcceptLoopOptions
   absl::StatusOr<uint16_t> port = LocalPort(*listen_fd);
   const std::optional<platform::Wakeup> wakeup = platform::OpenWakeup();
   if (!port.ok() || !wakeup.has_value()) {
-    const absl::Status status =
-        port.ok() ? absl::ResourceExhaustedError(absl::StrCat("no descriptor for wake-ups: ", std::strerror(errno)))
-                  : port.status();
+    const absl::Status status = port.ok()
+                                    ? absl::ResourceExhaustedError(absl::StrCat(
+                                          "can't create the listener's wake-up descriptor: ", std::strerror(errno)))
+                                    : port.status();
     if (wakeup.has_value()) platform::CloseWakeup(*wakeup);
     ::close(*listen_fd);
     return status;

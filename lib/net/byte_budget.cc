@@ -38,7 +38,7 @@ void ByteBudget::Leave(const void* reader) {
 }
 
 void ByteBudget::Release(size_t bytes, bool was_above) {
-  // An underflow would corrupt the budget for good.
+  // If more bytes were released than are in use, used_ would wrap around, and the budget would stay wrong for ever.
   const size_t used = used_.fetch_sub(bytes);
   QUORATE_INVARIANT(used >= bytes, "released=", bytes, " of=", used);
   if (was_above) {

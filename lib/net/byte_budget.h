@@ -5,8 +5,9 @@
 //
 // A reader is a connection that receives requests, each as one frame. Partly received frames could fill the whole
 // budget, and then no reader could complete its frame. To prevent that deadlock, one reader at a time may exceed the
-// limit, until its request has been handled. Memory use is thus at most one frame above the limit, plus the small
-// frames that FrameStream reads even when the budget is full.
+// limit to complete its frame. The next reader gets that right only after the frame's request has been handled. Memory
+// use is thus at most one frame above the limit, plus the small frames that FrameStream reads even when the budget is
+// full.
 //
 // Thread-safe.
 #ifndef QUORATE_NET_BYTE_BUDGET_H_
@@ -50,7 +51,8 @@ class ByteBudget {
 
   const size_t limit_;
   std::atomic<size_t> used_{0};
-  std::atomic<bool> contended_{false};  // true while a reader waits or exceeds the limit; if false, skip the lock
+  // True while a reader waits or exceeds the limit. While this is false, the methods don't need to take the lock.
+  std::atomic<bool> contended_{false};
   Mutex mutex_;
   // The reader that has the right to exceed the limit, or null. EndFrame passes that right to the completed frame's
   // BudgetShare, and sets this field to `this` as a placeholder.

@@ -139,7 +139,8 @@ absl::StatusOr<TlsCertificate> MakeCertificateAuthority(const CertificateRequest
 
 absl::StatusOr<TlsCertificate> IssueCertificate(const TlsCertificate& authority, const CertificateRequest& request) {
   const absl::StatusOr<net::KeyAndChain> signer = net::LoadKeyAndChain(TlsOptionsOf(authority, {}));
-  if (!signer.ok() || signer->key == nullptr) return net::CantIssue("the authority needs a certificate and its key");
+  if (!signer.ok() || signer->key == nullptr)
+    return net::CantIssue("the certificate authority needs a valid certificate and the matching private key");
   return net::MakeCertificate(&*signer, request);
 }
 

@@ -101,8 +101,8 @@ void DialImpl::Begin() {
       });
   const Instant now = MonotonicNow();
   if (cached_.empty()) {
-    timer_ =
-        thread_->PostAt(deadline_, [self = shared_from_this()] { self->End(-1, "the name isn't resolved in time"); });
+    timer_ = thread_->PostAt(
+        deadline_, [self = shared_from_this()] { self->End(-1, "the DNS lookup of the host name timed out"); });
   } else {
     const absl::Duration timeout = std::min(kNameTimeout, (deadline_ - now) / 4);
     timer_ = thread_->PostAt(now + timeout, [self = shared_from_this()] { self->OnResolved(self->cached_); });
@@ -111,7 +111,7 @@ void DialImpl::Begin() {
 
 void DialImpl::OnResolved(const absl::StatusOr<Names::Addresses>& response) {
   if (done_ == nullptr || !resolving_) return;
-  StopResolving();  // a late DNS result must not be posted: the I/O thread may be gone by then
+  StopResolving();  // a later DNS result must not be posted, because the I/O thread may be gone by then
   thread_->Cancel(timer_);
   if (!response.ok() && cached_.empty()) return End(-1, response.status().message());
   for (const std::string& text : response.ok() ? *response : cached_) {
@@ -125,7 +125,7 @@ void DialImpl::OnResolved(const absl::StatusOr<Names::Addresses>& response) {
 void DialImpl::TryNext() {
   if (next_ == addresses_.size()) return End(-1, last_problem_);
   const absl::Duration left = deadline_ - MonotonicNow();
-  if (left <= absl::ZeroDuration()) return End(-1, "no time is left");
+  if (left <= absl::ZeroDuration()) return End(-1, "the connect timeout expired");
   const absl::Duration share = left / static_cast<int64_t>(addresses_.size() - next_);
   const tcp::endpoint& address = addresses_[next_++];
   const int attempt = ++attempt_;

@@ -24,11 +24,12 @@ constexpr uint32_t kTlsAlertStart = 0x1503;
 constexpr size_t kLargeFrameBytes = 32u << 10;
 // Buffers below this size aren't pooled. The allocator reuses them anyway, and a pool would only fragment the heap.
 constexpr size_t kReusedFrameBytesMin = 128u << 10;
-// The pool keeps at most this many bytes of unused buffers. That is enough for one fetch response to a follower. It is
-// also enough for the frames that are freed together when the broker evicts recent batches from its cache.
+// The pool keeps at most this many bytes of unused buffers. That is enough for one fetch response to a follower. It
+// also covers a second case. Batches in the broker's in-memory cache keep their frames' buffers alive, so an eviction
+// from that cache frees several buffers at once.
 constexpr size_t kIdleFrameBytesMax = 12u << 20;
-// A frame gets its whole buffer up front if the peer has already sent a frame of similar length. The exception is a
-// frame longer than kUsualFrameBytesMax: its buffer always starts small, and grows as the bytes arrive.
+// A frame gets its whole buffer up front if the peer has already sent a frame that was at least a quarter as long. The
+// exception is a frame longer than kUsualFrameBytesMax: its buffer always starts small, and grows as the bytes arrive.
 constexpr size_t kUsualFrameBytesMax = 16u << 20;
 
 absl::Status NoMemory() { return absl::ResourceExhaustedError("there is no memory for a frame"); }
@@ -117,11 +118,11 @@ absl::StatusOr<bool> FrameReader::TakeLength(absl::string_view* bytes) {
     ++length_bytes_;
     if (length_bytes_ == kLengthBytes && length_ > frame_bytes_max_) {
       if (length_ >> 16 == kTlsAlertStart) {
-        return absl::UnauthenticatedError("the port expects TLS, and this side doesn't use it (security.protocol)");
+        return absl::UnauthenticatedError(
+            "the port expects TLS, but this client doesn't use TLS: check security.protocol");
       }
-      return absl::InvalidArgumentError(absl::StrCat("a frame of ", static_cast<int32_t>(length_),
-                                                     " bytes is announced; at most ", frame_bytes_max_,
-                                                     " are allowed"));
+      return absl::InvalidArgumentError(absl::StrCat("the peer announced a frame of ", static_cast<int32_t>(length_),
+                                                     " bytes; at most ", frame_bytes_max_, " are allowed"));
     }
   }
   return true;

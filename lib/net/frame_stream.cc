@@ -28,7 +28,8 @@ constexpr int kReadsPerTurn = 8;
 // A partly received frame must grow by this much in each FrameStreamOptions::frame_period.
 constexpr uint64_t kFrameBytesPerPeriod = 64u << 10;
 // If at most this many bytes wait in the socket, the stream reads them even when the memory budget for requests is
-// full. Such small requests can't use up the memory, because the number of requests in flight is limited.
+// full. Such small requests can't use up the memory, because each connection may have only a limited number of requests
+// in flight.
 constexpr size_t kSmallReadBytes = 4096;
 // A read can run past the end of the current frame, into the next frame. The bytes of the next frame must then be
 // copied to their own buffer. To keep that copy short while the peer sends large frames, a read takes at most this many
@@ -197,8 +198,9 @@ void StreamImpl::WriteLocked() {
   if (*all) {
     if (close_when_sent_.has_value()) HangUpLocked();
   } else if (!std::exchange(waits_writable_, true)) {
-    // WriteTo stops after kTurnBytes even if the socket has space. In that case, write again in the next task, and
-    // don't treat the peer as a slow reader.
+    // Some output is left. Either the socket is full, or WriteTo stopped after kTurnBytes to let other connections run.
+    // In the second case the peer isn't a slow reader, so write again in the next task without starting the stall
+    // timer.
     const bool is_turn_over = output_.bytes() + OutputQueue::kTurnBytes <= before;
     PostLocked([self = Self(), is_turn_over] { is_turn_over ? self->OnWritable() : self->WaitWritable(); });
   }
@@ -247,7 +249,8 @@ void StreamImpl::CheckOutput() {
   if (is_stalled && output_.HoldsDeletedFile()) {
     closing_ = true;
     return PostLocked([self = Self()] {
-      self->Finish(absl::ResourceExhaustedError("the client doesn't read a response that holds a deleted segment"));
+      self->Finish(absl::ResourceExhaustedError(
+          "the client isn't reading a response, and that response keeps a deleted segment file open"));
     });
   }
   if (budget != nullptr) output_.Detach();
@@ -267,7 +270,8 @@ void StreamImpl::Evict() {
   charge_.Set(0);
   closing_ = true;
   PostLocked([self = Self()] {
-    self->Finish(absl::ResourceExhaustedError("the client doesn't read its responses, and their memory is needed"));
+    self->Finish(absl::ResourceExhaustedError(
+        "the client doesn't read its responses, and the broker needs the memory that they use"));
   });
 }
 
@@ -506,7 +510,8 @@ void StreamImpl::CheckFrame(FrameProgress progress) {
   if (progress.frame != frames_) return WatchFrame();
   const bool is_silent = std::exchange(progress.bytes_at_check, received_bytes()) == received_bytes();
   if (is_silent && options_.budget != nullptr && !options_.budget->HasRoom() && UnreadBytes() == 0) {
-    return Finish(absl::AbortedError("a frame has stalled, and other requests need its memory"));
+    return Finish(absl::AbortedError(
+        "the client stopped sending in the middle of a request, and other requests need the memory"));
   }
   if (MonotonicNow() < progress.period_ends) return ScheduleFrameCheck(progress);
   const bool stuck = received_bytes() - progress.bytes_at_start < kFrameBytesPerPeriod;

@@ -1,8 +1,9 @@
 // File: net/frame_stream.h
 //
 // A frame is a message with a four-byte length prefix. A FrameStream sends and receives frames over one connection.
-// Each stream belongs to one I/O thread. That thread reads the socket and passes whole frames to a FrameReceiver. A
-// budget is a memory limit that streams share. Input and output have separate budgets.
+// Each stream belongs to one I/O thread. That thread reads the socket and passes whole frames to a FrameReceiver.
+// Several streams can share a memory limit, called a budget. There is one budget for received frames, and another for
+// unsent output.
 //
 // Send writes to the socket on the caller's thread, with one system call. If the socket doesn't accept all bytes at
 // once, the I/O thread writes the rest later.
@@ -37,13 +38,14 @@ struct FrameStreamOptions {
   // In each `frame_period`, a partly received frame must complete or grow by 64 KiB. Otherwise the stream closes.
   absl::Duration frame_period = absl::Seconds(30);
   // If true, the stream writes all queued responses before it reads the next request. Only a server may use this
-  // option. With the option on both sides, both could stop reading and deadlock.
+  // option. If both ends of a connection used it, each end could wait for the other end to read, and the connection
+  // would deadlock.
   bool waits_for_output = false;
   // The input budget limits the memory for received frames. It may be null. Otherwise it must outlive the stream.
   ByteBudget* budget = nullptr;
   // A partly received frame is stalled if it gets no new bytes for this long. The output is stalled if the socket
-  // accepts no bytes for this long. The stream closes if either direction is stalled while that direction's budget is
-  // short of memory.
+  // accepts no bytes for this long. A stalled frame closes the stream if the input budget is full. Stalled output
+  // closes the stream if more than half of the output budget is in use.
   absl::Duration stall_timeout = absl::Seconds(2);
 };
 

@@ -101,7 +101,7 @@ absl::StatusOr<std::vector<JksEntry>> ParseJks(absl::string_view bytes, absl::st
   const absl::string_view digest = fields.Bytes(kSha1Bytes);
   if (!fields.ok()) return absl::InvalidArgumentError("is a damaged JKS file: it ends too early");
   if (!password.empty() && !IsSameDigest(digest, Sha1Of({Utf16Of(password), kJksWhitener, contents}))) {
-    return absl::InvalidArgumentError("doesn't open: the store's password is wrong, or the file is damaged");
+    return absl::InvalidArgumentError("can't be opened: the store's password is wrong, or the file is damaged");
   }
   return entries;
 }

@@ -263,8 +263,9 @@ absl::Status AddBag(PKCS12_SAFEBAG* bag, const StoreRequest& request, StoreConte
 absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContents* contents) {
   const char* password = request.password.c_str();
   const auto locked = [&] {
-    return BadStore(request.password.empty() ? "is a PKCS12 file that needs the store's password"
-                                             : "doesn't open: the store's password is wrong, or the file is damaged");
+    return BadStore(request.password.empty()
+                        ? "is a PKCS12 file that needs the store's password"
+                        : "can't be opened: the store's password is wrong, or the file is damaged");
   };
   if (PKCS12_mac_present(store) == 1 && PKCS12_verify_mac(store, password, -1) != 1) {
     // PKCS12 distinguishes an empty password from no password.
@@ -279,16 +280,17 @@ absl::Status ReadPkcs12(PKCS12* store, const StoreRequest& request, StoreContent
     const Owned<Bags, FreeBags> bags(OpenSafe(sk_PKCS7_value(safes.get(), i), password));
     if (bags == nullptr) {
       if (PKCS12_mac_present(store) != 1) return locked();
-      return BadStore("is a PKCS12 file with an encryption that this OpenSSL lacks");
+      return BadStore("is a PKCS12 file whose encryption algorithm this OpenSSL doesn't support");
     }
     for (int j = 0; j < sk_PKCS12_SAFEBAG_num(bags.get()); ++j) {
       absl::Status added = AddBag(sk_PKCS12_SAFEBAG_value(bags.get(), j), request, contents, &issuers, &has_marks);
       if (!added.ok()) return added;
     }
   }
-  // `issuers` holds the certificates that only complete a key's chain. If keytool marked any certificate in a trust
-  // store as trusted, leave `issuers` out, as Java does. The openssl tool never marks certificates, so if openssl made
-  // the store, trust the certificates in `issuers` too.
+  // `issuers` holds the certificates that only complete a key's chain. A key store always needs them. For a trust
+  // store, the tool that made the store decides. Java's keytool marks the certificates that are to be trusted, so if
+  // the store has such marks, leave `issuers` out, as Java does. The openssl tool never marks certificates, so if the
+  // store has no marks, trust `issuers` too.
   if (has_marks && !request.wants_keys) return absl::OkStatus();
   for (CertificatePtr& issuer : issuers) contents->certificates.push_back(std::move(issuer));
   return absl::OkStatus();
@@ -311,8 +313,8 @@ absl::Status ReadStore(absl::string_view bytes, const StoreRequest& request, Sto
   }
   // A PEM file and a JKS file begin with these prefixes when they are base64-encoded, as in a Kubernetes secret.
   if (absl::StartsWith(bytes, "LS0tLS") || absl::StartsWith(bytes, "/u3+7Q"))
-    return BadStore("is still base64: decode it");
-  return BadStore("is neither PEM, PKCS12 nor JKS, or is cut short");
+    return BadStore("is still base64-encoded: decode it first");
+  return BadStore("is neither PEM, PKCS12 nor JKS, or is truncated");
 }
 
 absl::Status ReadFileStore(absl::string_view role, const std::string& path, const StoreRequest& request,

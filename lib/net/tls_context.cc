@@ -155,7 +155,7 @@ absl::Status SetProtocol(SSL_CTX* context, const TlsOptions& options) {
       SSL_CTX_set_max_proto_version(context, versions->tls13 ? TLS1_3_VERSION : TLS1_2_VERSION) != 1) {
     return BadTlsOptions(absl::StrCat("OpenSSL refuses ssl.enabled.protocols: ", TakeOpenSslError()));
   }
-  // Resumption is off, so that every connection is checked against the current trust store.
+  // TLS session resumption is off, so that every connection is checked against the current trust store.
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
                                    SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
@@ -213,8 +213,8 @@ absl::Status CheckRenewal(const X509* previous, const X509* next, const TlsOptio
   }
   if (previous == nullptr) return absl::OkStatus();
   if (!options.allow_subject_changes && SubjectOf(previous) != SubjectOf(next)) {
-    return BadTlsOptions(absl::StrCat(what, "has another subject than '", ShownSubject(SubjectOf(previous)),
-                                      "': restart, or set ssl.allow.dn.changes"));
+    return BadTlsOptions(absl::StrCat(what, "has another subject than the current certificate '",
+                                      ShownSubject(SubjectOf(previous)), "': restart, or set ssl.allow.dn.changes"));
   }
   const std::set<std::string> before = AlternativeNamesOf(previous);
   const std::set<std::string> after = AlternativeNamesOf(next);

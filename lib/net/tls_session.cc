@@ -40,7 +40,7 @@ std::string DescribeAlert(int alert, bool is_server) {
   const absl::string_view own = is_server ? "this server's" : "this client's";
   switch (alert) {
     case SSL_AD_CERTIFICATE_REQUIRED:
-      return absl::StrCat(other, " requires a certificate, and this side showed none (ssl.keystore.location)");
+      return absl::StrCat(other, " requires a certificate, but none was sent: set ssl.keystore.location");
     case SSL_AD_UNKNOWN_CA:
       return absl::StrCat(other, " doesn't trust the authority of ", own, " certificate");
     case SSL_AD_CERTIFICATE_EXPIRED:
@@ -65,9 +65,9 @@ std::string DescribeReason(int reason, bool is_server) {
   if (reason > SSL_AD_REASON_OFFSET) return DescribeAlert(reason - SSL_AD_REASON_OFFSET, is_server);
   switch (reason) {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return "the client showed no certificate, and ssl.client.auth is required";
+      return "the client showed no certificate, but this listener has ssl.client.auth=required";
     case SSL_R_NO_SHARED_CIPHER:
-      return "no cipher suite is common to both sides and fits the key (ssl.cipher.suites)";
+      return "no cipher suite is common to both sides and usable with the server's key: check ssl.cipher.suites";
     case SSL_R_UNSUPPORTED_PROTOCOL:
       return "no TLS version is common to both sides (ssl.enabled.protocols)";
     case SSL_R_WRONG_VERSION_NUMBER:
@@ -254,7 +254,9 @@ absl::Status TlsSession::Fail(bool in_handshake) {
                      is_server || handshake_bytes_ > 0 ? "" : "; its port may not be a TLS port"));
   } else {
     const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
-    // A record that was damaged in transit isn't a refusal: the credentials may be fine, and a new connection may work.
+    // An alert from the peer normally means that the peer refuses this side. The alert bad_record_mac is an exception:
+    // it reports a TLS record that was damaged in transit. The credentials may be fine then, and a new connection may
+    // work.
     const bool is_refusal =
         in_handshake || (reason > SSL_AD_REASON_OFFSET && reason != SSL_R_SSLV3_ALERT_BAD_RECORD_MAC);
     failure_ = absl::Status(is_refusal ? absl::StatusCode::kUnauthenticated : absl::StatusCode::kUnavailable,
@@ -269,7 +271,8 @@ absl::Status TlsSession::Fail(bool in_handshake) {
 absl::StatusOr<TlsSession::Received> TlsSession::Read(int socket, absl::Span<char> first, absl::Span<char> second) {
   if (ended_) return Received{0, true};
   const size_t room = first.size() + second.size();
-  if (!QUORATE_INVARIANT(room >= kReadRoomMin, "room=", room)) return absl::InternalError("no room for a TLS record");
+  if (!QUORATE_INVARIANT(room >= kReadRoomMin, "room=", room))
+    return absl::InternalError("the read buffer is too small for a TLS record");
   char* const buffer = ReadAheadBuffer();
   if (buffer == nullptr) return absl::ResourceExhaustedError("there is no memory for reading");
   // OpenSSL may still have a partial TLS record from the last read. That record's plaintext must fit into the caller's
@@ -299,7 +302,8 @@ absl::StatusOr<size_t> TlsSession::Decrypt(absl::Span<char> first, absl::Span<ch
   size_t total = 0;
   while (!input_.empty() || SSL_pending(ssl_) > 0) {
     if (first.empty()) std::swap(first, second);
-    if (!QUORATE_INVARIANT(!first.empty(), "total=", total)) return absl::InternalError("TLS records didn't fit");
+    if (!QUORATE_INVARIANT(!first.empty(), "total=", total))
+      return absl::InternalError("the decrypted TLS records didn't fit into the read buffer");
     size_t count = 0;
     if (SSL_read_ex(ssl_, first.data(), first.size(), &count) == 1) {
       first.remove_prefix(count);

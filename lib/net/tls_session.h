@@ -7,7 +7,8 @@
 // for input by polling the socket, as it would without TLS. Encrypt returns many records, which the caller sends with
 // one write. An idle session holds no buffer.
 //
-// Handshake runs on one thread at a time. Afterwards one thread may read while another encrypts.
+// Handshake runs on one thread at a time. After the handshake, one thread may call Read while another thread calls
+// Encrypt.
 #ifndef QUORATE_NET_TLS_SESSION_H_
 #define QUORATE_NET_TLS_SESSION_H_
 
