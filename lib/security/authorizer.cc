@@ -104,7 +104,7 @@ absl::Status Access::readiness() const {
   if (is_unrestricted() || acls_->is_ready) return absl::OkStatus();
   return MakeError(Reason::kNoLeader, Outcome::kNotApplied,
                    absl::StrCat("this node hasn't loaded the ACLs yet, and ", QuotedText(principal_),
-                                " isn't among its super.users"));
+                                " isn't listed in super.users"));
 }
 
 Operations Access::OperationsOn(Resource resource) const {
@@ -114,8 +114,9 @@ Operations Access::OperationsOn(Resource resource) const {
 }
 
 bool Access::AllowsOnSome(AclOperation operation, AclResourceType type) const {
-  // First test a resource that has no ACL of its own. Use the empty name for this test, because only a wildcard ACL
-  // matches that name.
+  // The client may have the permission on resources that no ACL names, through a wildcard ACL or through
+  // allow.everyone.if.no.acl.found. Test that case first. The empty name stands for such a resource, because only a
+  // wildcard ACL matches it.
   if (Allows(operation, {type, ""})) return true;
   return acls_->is_ready && acls_->index().AllowsOnSome(principal_, host_, operation, type);
 }

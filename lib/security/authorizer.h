@@ -66,8 +66,8 @@ class AclIndex {
  public:
   explicit AclIndex(AclSource source);
 
-  // Returns the operations that some ACL allows and none denies. Returns nullopt if no principal has an ACL for the
-  // resource.
+  // Returns the operations that some ACL allows and none denies. Returns nullopt if no ACL at all matches the resource,
+  // for this or any other principal.
   [[nodiscard]] std::optional<Operations> Find(absl::string_view principal, absl::string_view host,
                                                Resource resource) const;
   // Whether the ACLs allow the operation on at least one resource of this type, existing or not.
@@ -105,7 +105,8 @@ class AclIndex {
 class AuditLog;
 struct EffectiveAcls;
 
-// Kafka's error for a refusal on this type of resource, with Kafka's message.
+// Returns Kafka's authorization error for this type of resource, such as TOPIC_AUTHORIZATION_FAILED, with Kafka's
+// message.
 absl::Status AuthorizationError(AclResourceType type);
 
 // One client's rights under a snapshot of the ACLs. It may outlive its authorizer.
@@ -129,7 +130,7 @@ class Access {
   [[nodiscard]] bool Demand(AclOperation operation, Resource resource) const;
   [[nodiscard]] absl::Status Check(AclOperation operation, Resource resource) const;
 
-  // A copy that logs nothing.
+  // Returns a copy of this Access that doesn't log refusals.
   [[nodiscard]] Access Quiet() const;
   // Selects the topics on which the operation is allowed. Null if the client is unrestricted.
   [[nodiscard]] std::shared_ptr<const TopicFilter> FilterFor(AclOperation operation) const;

@@ -1,8 +1,8 @@
 // File: security/quotas.h
 //
-// Enforces the client quotas on one node, with Kafka's lookup order and arithmetic. A Budget tracks the usage under one
-// quota. The functions return the throttle time: how long the client has to wait. If no quota of some kind is set,
-// checking that kind costs only one atomic load.
+// Enforces the client quotas on one node, with Kafka's lookup order and arithmetic. A Budget tracks the recent usage
+// that counts against one quota. The functions return the throttle time: how long the client has to wait. If no quota
+// of some kind is set, checking that kind costs only one atomic load.
 //
 // Thread-safe.
 #ifndef QUORATE_SECURITY_QUOTAS_H_
@@ -62,10 +62,10 @@ class Quotas {
   };
   FetchVerdict RecordFetch(const CallContext& client, uint64_t bytes);
 
-  // Counts `partitions` against the controller mutation quota, and returns zero. If the budget is already overdrawn,
-  // counts nothing and returns the throttle time.
+  // Counts `partitions` against the controller mutation quota, and returns zero. If the client has already exceeded
+  // that quota, counts nothing and returns the throttle time.
   absl::Duration TakeMutations(const CallContext& client, double partitions);
-  // Refunds `partitions` after a TakeMutations call. Returns the time until the budget is no longer overdrawn.
+  // Refunds `partitions` after a TakeMutations call. Returns the time until the client is within its quota again.
   absl::Duration ReturnMutations(const CallContext& client, double partitions);
 
   // Counts a connection from `address`. If the address is over its quota, counts nothing and returns false.
@@ -93,8 +93,8 @@ class Quotas {
     // Adds `amount` to the sliding window, and returns the throttle time.
     absl::Duration Add(Instant now, double amount, double limit);
     [[nodiscard]] double Sum() const;
-    // Adds `amount` to the debt, and returns the time until the debt is within the allowed burst (kSamples seconds of
-    // quota).
+    // Adds `amount` to the debt. A client may owe up to kSamples seconds' worth of its quota without being throttled.
+    // Returns the time until the debt has shrunk to that level.
     absl::Duration Owe(Instant now, double amount, double limit);
   };
   struct Found {

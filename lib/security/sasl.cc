@@ -159,12 +159,12 @@ absl::StatusOr<std::unique_ptr<SaslServer>> SaslAccounts::Begin(absl::string_vie
   const auto enabled = std::find_if(options_.mechanisms.begin(), options_.mechanisms.end(),
                                     [&](SaslMechanism each) { return ToString(each) == mechanism; });
   if (enabled == options_.mechanisms.end()) {
-    return MakeKafkaError(
-        kafka_errors::kUnsupportedSaslMechanism,
-        absl::StrCat("the SASL mechanism isn't enabled; the listener has ", absl::StrJoin(mechanism_names(), ", ")));
+    return MakeKafkaError(kafka_errors::kUnsupportedSaslMechanism,
+                          absl::StrCat("the SASL mechanism isn't enabled; the listener accepts ",
+                                       absl::StrJoin(mechanism_names(), ", ")));
   }
   if (*enabled == SaslMechanism::kPlain) return std::make_unique<PlainServer>(shared_from_this());
-  if (nonce.empty()) return LoginRefused("Authentication failed: the server has no randomness for a nonce");
+  if (nonce.empty()) return LoginRefused("Authentication failed: the server can't generate a random nonce");
   return NewScramServer(shared_from_this(), *enabled, std::move(nonce));
 }
 

@@ -194,8 +194,9 @@ class ScramServer final : public SaslServer {
     // The channel-binding attribute (c=) should repeat the header of the client's first message. Also accept "n,,",
     // because Kafka's Java client always sends that.
     if (*binding != header_ && (*binding != "n,," || header_.front() != 'n')) return Malformed();
-    // Before version 2.6.1, librdkafka sends the client nonce twice in this message. Accepting that form is safe,
-    // because the proof still covers the server's first message, and thus the server nonce.
+    // Before version 2.6.1, librdkafka sends the client nonce twice in this message. Accepting that form is safe. The
+    // client's proof is computed over the server's first message, which contains the server's fresh nonce. So a proof
+    // that was recorded in an earlier login still can't be replayed.
     const std::string both = absl::StrCat(client_nonce_, server_nonce_);
     if (*nonce != both && *nonce != absl::StrCat(client_nonce_, both)) return WrongCredentials();
 
@@ -243,7 +244,7 @@ class ScramClient final : public SaslClient {
   static absl::Status Malformed() { return ScramFailure("the server's SCRAM message is malformed"); }
 
   absl::StatusOr<std::string> Start() {
-    if (!IsNonce(nonce_)) return ScramFailure("the system has no randomness for a nonce");
+    if (!IsNonce(nonce_)) return ScramFailure("the client can't generate a random nonce for the SCRAM login");
     transcript_ =
         absl::StrCat("n=", absl::StrReplaceAll(login_->username(), {{"=", "=3D"}, {",", "=2C"}}), ",r=", nonce_);
     state_ = State::kFirst;
@@ -261,8 +262,8 @@ class ScramClient final : public SaslClient {
       return Malformed();
     }
     if (iterations < kScramIterationsMin || iterations > kClientIterationsMax) {
-      return ScramFailure(absl::StrCat("the server asks for ", iterations, " iterations; ", kScramIterationsMin, " to ",
-                                       kClientIterationsMax, " are allowed"));
+      return ScramFailure(absl::StrCat("the server asks for ", iterations, " SCRAM iterations; ", kScramIterationsMin,
+                                       " to ", kClientIterationsMax, " are allowed"));
     }
     const std::string without_proof = absl::StrCat("c=biws,r=", *nonce);  // "biws" is the header "n,," in base64
     absl::StrAppend(&transcript_, ",", response, ",", without_proof);
@@ -271,7 +272,8 @@ class ScramClient final : public SaslClient {
     const std::string client_key = ScramHmac(digest, salted, "Client Key");
     const std::string proof = ExclusiveOr(client_key, ScramHmac(digest, ScramHash(digest, client_key), transcript_));
     server_signature_ = ScramHmac(digest, ScramHmac(digest, salted, "Server Key"), transcript_);
-    if (salted.empty() || proof.empty() || server_signature_.empty()) return ScramFailure("OpenSSL failed");
+    if (salted.empty() || proof.empty() || server_signature_.empty())
+      return ScramFailure("OpenSSL failed to compute the SCRAM proof");
     state_ = State::kFinal;
     return absl::StrCat(without_proof, ",p=", absl::Base64Escape(proof));
   }
@@ -450,8 +452,8 @@ absl::StatusOr<ScramUser> ParseScramUser(absl::string_view text, Random* random)
   std::string salted;
   if (!fields.contains("salt") || !absl::Base64Unescape(fields["saltedpassword"], &salted) ||
       salted.size() != ScramKeyBytes(mechanism)) {
-    return BadScramUser(
-        absl::StrCat("saltedpassword must be ", ScramKeyBytes(mechanism), " bytes in base64, and needs its salt"));
+    return BadScramUser(absl::StrCat("saltedpassword must be ", ScramKeyBytes(mechanism),
+                                     " bytes in base64, and salt must be given with it"));
   }
   return ScramUser{fields["name"], mechanism,
                    MakeScramCredential(static_cast<SaslMechanism>(mechanism), salted, std::move(salt), iterations)};
