@@ -1,8 +1,9 @@
 // File: transport/grpc_peer_stream.h
 //
-// Implements peer streams (peer_stream.h) as gRPC calls of /quorate.v1.Peer/Exchange. Each end of a stream reads one
-// message at a time. The gRPC thread that read the message passes it to the PeerHub, and only then starts the next
-// read. Each end writes through an OutQueue. If the stream is idle, the sender's own thread starts the write.
+// A peer stream carries the Raft messages between two nodes (peer_stream.h). This file implements peer streams as gRPC
+// calls of /quorate.v1.Peer/Exchange. Each end of a stream reads one message at a time. The gRPC thread that read the
+// message passes it to the node's transport (PeerHub), and only then starts the next read. Each end writes through an
+// OutQueue, which keeps at most one write in flight. If the stream is idle, the sender's own thread starts the write.
 //
 // This code must never use a gRPC call after the call has finished. To ensure that, a stream always ends in the same
 // order. First, the read callback sees that the call is ending, and closes the OutQueue. Next, once no write is in

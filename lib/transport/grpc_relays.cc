@@ -37,8 +37,8 @@ std::string GrpcAddressOf(absl::string_view peer) {
   return absl::StrCat(absl::StartsWith(peer, "[") ? "ipv6:" : "ipv4:", peer);
 }
 
-// Binds the socket to a name in Linux's abstract namespace. That is safe: the socket is already connected, so no other
-// process can connect to the name.
+// Binds the socket to a name in Linux's abstract namespace. Other processes can see such a name. But they can't connect
+// to it, because the socket is already connected and doesn't listen.
 bool NameSocket(int socket, const std::string& name) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
@@ -82,7 +82,8 @@ std::optional<int> GrpcRelays::Add(net::Connection connection, int descriptors_m
 absl::StatusOr<int> GrpcRelays::TryAdd(net::Connection* connection, int descriptors_max) {
   const MutexLock lock(mutex_);
   if (std::ssize(entries_) >= std::max(descriptors_max / kDescriptorsPerRelay, kRelaysMin)) {
-    return absl::ResourceExhaustedError("too few descriptors, since each gRPC connection takes three: raise ulimit -n");
+    return absl::ResourceExhaustedError(
+        "too few file descriptors for another gRPC connection, which needs three: raise ulimit -n");
   }
   if (thread_ == nullptr) {
     absl::StatusOr<std::unique_ptr<net::IoThread>> thread = net::IoThread::Start("quorate-relay");

@@ -1,7 +1,8 @@
 // File: transport/hub_context.h
 //
-// The state that PeerHub (peer_hub.h) shares with PeerDialer (peer_dialer.h). It consists of this node's identity, the
-// message handler, the log sink and the counters.
+// PeerHub (peer_hub.h) sends and receives a node's Raft messages. PeerDialer (peer_dialer.h) keeps the node's outbound
+// connections open. HubContext is the state that the two share. It consists of this node's identity, the message
+// handler, the log sink and the counters.
 //
 // Thread-safe once the transport has been started.
 #ifndef QUORATE_TRANSPORT_HUB_CONTEXT_H_
@@ -52,6 +53,7 @@ struct HubContext {
   PeerHandler* handler = nullptr;  // set by Start, before any stream
   net::LogThrottle throttle{absl::Minutes(1)};
 
+  // PeerHub reports these counters as GrpcTransport::Counters. quorate/transport_adapters.h says what each one counts.
   std::atomic<uint64_t> sent{0};
   std::atomic<uint64_t> received{0};
   std::atomic<uint64_t> connects{0};

@@ -4,8 +4,8 @@
 // "stream". The endpoint's host name may resolve to several addresses. In one "round", the link tries each address
 // once.
 //
-// Two links can lead to the same peer, for example when one of them dials a bootstrap server. If one link fails, it can
-// borrow the stream of the working link. This is called a "detour".
+// Two links can lead to the same peer, for example when one of them dials a bootstrap server. If one of the two links
+// fails, it can borrow the other link's stream. This is called a "detour".
 
 #include "transport/peer_dialer.h"
 
@@ -74,7 +74,7 @@ void PeerDialer::SetPeer(NodeId peer, const Endpoint& endpoint) {
     link.next_attempt = net::MonotonicNow();
     link.unreachable = false;
     link.loss_reported = false;
-    // End any detour, because the link took it only to get around the old address.
+    // End any detour. The link borrowed another link's stream only because the old address didn't work.
     if (std::exchange(link.detour, false)) ReportLost(peer, &link);
     old = link.stream;  // cancelling this stream makes the link redial
     Wake();
@@ -300,7 +300,8 @@ PeerDialer::Link* PeerDialer::FindDetour(NodeId peer) {
 }
 
 // Starts and ends detours. A link takes a detour only after a new connection to its own endpoint has failed. A broken
-// stream alone isn't enough, because the peer may have died. In that case the working link is about to break too.
+// stream alone isn't enough, because the peer may have died. In that case the other link to that peer only appears to
+// work, and is about to break too.
 void PeerDialer::UpdateDetours() {
   for (auto& [id, link] : links_) {
     const bool wanted = id > kNoNode && !link.up && link.unreachable && FindDetour(id) != nullptr;

@@ -7,8 +7,11 @@
 //
 //   waiting --(time to try, address known)--> dialing --(hello answered)--> up --(stream ends)--> reported --> waiting
 //
-// A host name's addresses are tried in turn (AddressRounds), and a slow DNS lookup may span several attempts
-// (lib/net/resolver.h). The peer is unreachable only when all addresses have failed.
+// The hello is the first message that each side sends on a new connection. It identifies the sender.
+//
+// The dialer tries a host name's addresses in turn (AddressRounds). A slow DNS lookup keeps running after an attempt
+// has timed out, so that a later attempt can use the result (lib/net/resolver.h). The peer is unreachable only when all
+// addresses have failed.
 //
 // A peer's address can change. For example, a quorum may restart at new addresses. The metadata log then still names
 // the old addresses, while the configured bootstrap servers name the new ones. The link to a peer's old address fails,
@@ -18,8 +21,8 @@
 // Over gRPC, each attempt makes a new channel, so that the attempt doesn't inherit gRPC's own backoff. The old channel
 // is destroyed on the dialer's thread, because gRPC's threads must not destroy it (lib/transport/grpc_channel.h). When
 // a long-lived stream breaks, the dialer redials at once. Later attempts back off, up to reconnect_backoff_max. When a
-// peer connects to this node and sends its hello (the first message), that peer is evidently alive. The link to that
-// peer then retries at once. Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
+// peer connects to this node and sends its hello, that peer is evidently alive. The link to that peer then retries at
+// once. Two nodes thus reconnect within milliseconds of a restart, whatever the backoff.
 //
 // If a peer declines the preferred protocol (TCP), the dialer tries the fallback protocol (gRPC) at once, without
 // notifying the handler.
@@ -72,7 +75,7 @@ class AddressRounds {
 
   struct Try {
     std::string address;
-    absl::Duration patience;
+    absl::Duration patience;  // the timeout for this address
   };
 
   // Starts a round with the name's current addresses.
@@ -137,7 +140,9 @@ class PeerDialer {
     absl::StatusOr<net::Names::Addresses> resolved;
 
     std::shared_ptr<OutboundStream> stream;  // null while waiting
-    std::string declined_at;                 // an address that declined the protocol; retry it with the fallback
+    // The address at which the peer has just declined the preferred protocol, or empty. The next attempt dials this
+    // address with the fallback protocol.
+    std::string declined_at;
     bool up = false;
     NodeId leads_to = kNoNode;  // the node at the remote end, while up
     bool unreachable = false;   // the last round ended without a connection
@@ -147,7 +152,8 @@ class PeerDialer {
     Instant attempt_deadline;  // while dialing
     Instant up_since;
     absl::Duration backoff;
-    absl::Duration refusal_backoff;  // minimum delay before the next round; nonzero if every address refused this node
+    // The minimum delay before the next round. It is nonzero if the peer refused this node at every address.
+    absl::Duration refusal_backoff;
     uint32_t attempts = 0;
   };
   struct Report {
@@ -183,7 +189,8 @@ class PeerDialer {
 
   // The next three queue reports for the handler, and need mutex_ held.
   void QueueReport(NodeId peer, bool connected) { reports_.push_back({peer, connected}); }
-  bool ReportLost(NodeId peer, Link* link);  // returns false if the peer isn't lost, or was already reported
+  // Returns false, and reports nothing, if a detour still reaches the peer or if the loss was already reported.
+  bool ReportLost(NodeId peer, Link* link);
   void UpdateDetours();
   // Passes the queued reports to the handler. No thread is inside this method once AwaitStop has returned.
   void DeliverReports();
@@ -199,7 +206,9 @@ class PeerDialer {
   }
 
   HubContext& context_;
-  net::Names* const names_;  // never call it with mutex_ held: its callbacks take mutex_ under the Names lock
+  // The DNS resolver. Never call it with mutex_ held, because that could deadlock: the resolver holds its own lock
+  // while it runs the dialer's callbacks, and those callbacks take mutex_.
+  net::Names* const names_;
   const bool has_fallback_;
   MakeStream make_stream_;
   std::thread thread_;

@@ -72,8 +72,9 @@ std::shared_ptr<PeerHub> PeerDoor::HubFor(const Hello& hello) const {
     const TransportIdentity& who = hub->identity();
     int fit = 0;
     if (who.cluster_id == hello.who.cluster_id) {
-      // One port may serve two members of the same cluster. Prefer the member that the hello (the stream's first
-      // message) names as its target. If the hello names no target, prefer the member that didn't send the hello.
+      // One port may serve two nodes of the same cluster. Prefer the node that the hello (the stream's first message)
+      // names as its target. If the hello names no target, the sender may be one of these two nodes, so prefer a node
+      // other than the sender.
       const bool meant = hello.intended > kNoNode ? who.self.id == hello.intended : who.self.id != hello.who.self.id;
       fit = meant ? 2 : 1;
     }

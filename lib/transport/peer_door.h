@@ -1,6 +1,7 @@
-// Routes a port's inbound peer streams. Many quorums may share a port. A stream's first message, the hello, names the
-// cluster and usually the destination node. PeerDoor owns the stream until the hello arrives, and then passes the
-// stream to that node's transport (PeerHub). A stream that sends nothing is closed after a timeout (F-X03).
+// Routes a port's inbound peer streams. A peer stream carries the Raft messages between two nodes. Many quorums may
+// share a port. A stream's first message, the hello, names the cluster and usually the destination node. PeerDoor owns
+// the stream until the hello arrives, and then passes the stream to that node's transport (PeerHub). A stream that
+// sends nothing is closed after a timeout (F-X03).
 //
 // Thread-safe.
 #ifndef QUORATE_LIB_TRANSPORT_PEER_DOOR_H_
@@ -35,7 +36,8 @@ class PeerDoor {
 
   // -- For the streams --
   // Returns the running hub that best matches the hello. If all running hubs belong to other clusters, returns one of
-  // them, which then refuses the stream and reports that the cluster ids differ. Returns null if no hub is running.
+  // those hubs anyway. That hub then refuses the stream, and tells the peer that the cluster ids differ. Returns null
+  // if no hub is running.
   [[nodiscard]] std::shared_ptr<PeerHub> HubFor(const Hello& hello) const;
   // Passes ownership of the stream to the caller. Returns null if PeerDoor doesn't own the stream.
   std::shared_ptr<InboundStream> Release(InboundStream* stream);

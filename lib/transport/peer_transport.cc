@@ -1,6 +1,9 @@
-// The Transport that applications see. It delegates to a PeerHub. This class also owns the StreamOpeners, because an
-// opener must not be destroyed on its own thread. If the hub owned them, that could happen: a stream that runs on an
-// opener's thread may drop the last reference to the hub.
+// PeerTransport is the Transport that applications see. It delegates all work to a PeerHub, which sends and receives
+// the Raft messages.
+//
+// PeerTransport also owns the StreamOpeners, which create the outbound streams. An opener may have a thread on which
+// its streams run, and the opener must not be destroyed on that thread. A stream may drop the last reference to the
+// hub. So if the hub owned the openers, an opener could be destroyed on its own thread.
 #include <memory>
 #include <utility>
 

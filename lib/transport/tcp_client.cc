@@ -97,7 +97,7 @@ bool TcpClient::OnAccept(absl::string_view body) {
   const std::optional<AcceptBody> accept = DecodeAccept(body);
   if (!accept.has_value() || accept->version != kTcpProtocolVersion || !std::exchange(opening_, false)) return false;
   if (const std::unique_ptr<security::SaslClient> login = std::move(login_); login != nullptr) {
-    // With SCRAM, the last token proves that the server knows the user.
+    // With SCRAM, the server's last token proves that the server has the user's credential.
     const absl::StatusOr<std::string> last = login->Step(accept->token);
     if (!last.ok() || !login->done()) {
       Fail(Cause::kRejected, last.ok() ? "the server ended the login early" : last.status().message());

@@ -15,6 +15,8 @@
 //   kResponse  server  u64 id, the payload
 //   kError     server  u64 id, a status
 //
+// A hello identifies the node that sends it. A peer message is a Raft message.
+//
 // Until the first kAccept, the client may send only kOpen and kLogin. The string views in a decoded body point into the
 // decoder's input.
 //

@@ -38,7 +38,8 @@ class TcpListenerImpl final : public TcpListener {
   absl::Status Start() override {
     const MutexLock lock(mutex_);
     if (std::exchange(started_, true)) {
-      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "the listener was started or stopped before");
+      return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                       "the listener was already started or stopped before; it can start only once");
     }
     return loop_->Start();
   }
@@ -65,7 +66,8 @@ class TcpListenerImpl final : public TcpListener {
 
 absl::StatusOr<std::unique_ptr<TcpListener>> TcpListener::Create(TcpListenerOptions options) {
   if (!options.serve_tcp) {
-    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, "a listener without gRPC needs serve_tcp");
+    return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied,
+                     "serve_tcp must be true for a listener without gRPC");
   }
   auto listener = std::make_unique<TcpListenerImpl>(options);
   if (absl::Status bound = listener->Bind(options); !bound.ok()) return bound;

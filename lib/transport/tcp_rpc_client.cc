@@ -103,8 +103,8 @@ class TcpRpcClient::Channel final : private TcpClient::User {
   }
 
   void Add(Request request) {
-    // Refuse the call if the connection has too many unsent bytes. The limit in Admit isn't enough, because it counts
-    // only calls in flight. A request can still wait to be sent after its call has timed out.
+    // Refuse the call if the connection has too many unsent bytes. The limit in Admit isn't enough. Admit stops
+    // counting a call when the call times out, but the call's request may still be in the connection's send queue.
     if (ready_ && client_->stream().unsent_bytes() > kClientBytesMax) {
       return owner_.Finish(std::move(request), MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                                                          absl::StrCat(address_, " doesn't read its requests")));
@@ -221,14 +221,15 @@ absl::Status TcpRpcClient::Admit(Request* request) {
   const MutexLock lock(mutex_);
   ++calls_;
   if (bytes > limits::kRpcMessageBytesMax || request->method.size() > kMethodBytesMax) {
-    return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
-                     absl::StrCat("the request has ", bytes, " bytes, and its method name has ", request->method.size(),
-                                  "; at most ", limits::kRpcMessageBytesMax, " and ", kMethodBytesMax, " are allowed"));
+    return MakeError(
+        Reason::kTooLarge, Outcome::kNotApplied,
+        absl::StrCat("the request has ", bytes, " bytes, and its method name has ", request->method.size(),
+                     "; at most ", limits::kRpcMessageBytesMax, " and ", kMethodBytesMax, " bytes are allowed"));
   }
   if (calls_ > kClientCallsMax || bytes_ + bytes > kClientBytesMax) {
     return MakeError(Reason::kOverloaded, Outcome::kNotApplied,
                      absl::StrCat(calls_ - 1, " calls with ", bytes_, " bytes are in flight (limits: ", kClientCallsMax,
-                                  " and ", kClientBytesMax, ")"));
+                                  " calls and ", kClientBytesMax, " bytes)"));
   }
   bytes_ += request->bytes = bytes;
   return absl::OkStatus();

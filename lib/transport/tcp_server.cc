@@ -118,7 +118,8 @@ absl::Status TcpServer::Session::OnOpen(absl::string_view body) {
   if (!open.has_value()) return UnexpectedFrame();
   if (!server_.requires_login()) {
     if (accepted_.load()) return UnexpectedFrame();
-    if (!open->mechanism.empty()) return RefuseLogin("", LoginFailed("this listener has no SASL"));
+    if (!open->mechanism.empty())
+      return RefuseLogin("", LoginFailed("the client tried a SASL login, but this listener has no SASL"));
     return Accept("", absl::InfiniteDuration());
   }
   if (open->mechanism.empty()) return RefuseLogin("", LoginFailed("this listener requires a SASL login"));
@@ -182,7 +183,8 @@ void TcpServer::Session::Tick(Instant now) {
   const bool accepted = accepted_.load();
   const bool is_held_up = lane_.in_handler.load(std::memory_order_relaxed) ||
                           (purpose_ == TcpPurpose::kCalls && !server_.calls_->budget()->HasRoom());
-  if (now.nanos() >= deadline_.load()) return stream().Close(absl::DeadlineExceededError("no login in time"));
+  if (now.nanos() >= deadline_.load())
+    return stream().Close(absl::DeadlineExceededError("the client didn't log in, or renew its login, in time"));
   if (!accepted) return;
   const uint64_t received = stream().received_bytes();
   const uint64_t unsent = stream().unsent_bytes();
@@ -190,7 +192,7 @@ void TcpServer::Session::Tick(Instant now) {
   const bool has_sent = unsent < std::exchange(unsent_bytes_, unsent);
   silent_ticks_ = has_received || has_sent || is_held_up ? 0 : silent_ticks_ + 1;
   if (silent_ticks_ >= kSilentTicksUntilClose)
-    return stream().Close(absl::DeadlineExceededError("the client is silent"));
+    return stream().Close(absl::DeadlineExceededError("the client has sent nothing for too long, not even a ping"));
   // The server can't read the client's ping while a slow handler is running or a large frame is still arriving. Send a
   // pong anyway, so that the client doesn't consider this node dead.
   const bool got_frame = got_frame_.exchange(false, std::memory_order_relaxed);
