@@ -99,8 +99,9 @@ struct Api {
   int16_t max_version;
   int16_t flexible_since;  // the first version that uses compact lengths and tagged fields (KIP-482)
   // The oldest version that the broker really serves. ApiVersions advertises the versions from min_version on, but a
-  // request older than served_since closes the connection. The two numbers differ only for Produce. No current client
-  // sends Produce v0, but librdkafka 2.0 compresses its batches only if the broker advertises v0.
+  // request older than served_since closes the connection. The two numbers differ only for Produce. The broker
+  // advertises Produce v0 without serving it, because librdkafka 2.0 compresses its batches only if v0 is advertised.
+  // No current client sends v0.
   int16_t served_since = min_version;
 
   [[nodiscard]] constexpr bool Serves(int16_t version) const {

@@ -5,7 +5,7 @@
 // would cause problems for consumers until the log deleted it.
 //
 //   Batch batch;
-//   BatchError error = TakeProducedBatch(records, api_version, &batch);       // before the topic is looked at
+// BatchError error = TakeProducedBatch(records, api_version, &batch);       // before the topic is looked up
 //   AcceptedBatch accepted;
 //   if (error.ok()) error = CheckBatch(batch, rules, now_ms, &accepted);      // only on the partition's leader
 //

@@ -292,7 +292,7 @@ absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16
   const char* const failed = ReadFields(message, version, api.IsFlexible(version), &in);
   if (in.ok()) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      absl::StrCat(api.name, " version ", version, ": ", failed, " is null, too long or ends early"));
+      absl::StrCat(api.name, " version ", version, ": ", failed, " is null, too long or truncated"));
 }
 
 }  // namespace quorate::wire

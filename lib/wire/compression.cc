@@ -55,7 +55,8 @@ constexpr int kGzipWindow = 15 + 16;  // 15 selects zlib's largest window; addin
 
 absl::StatusOr<std::string> GzipDecompress(absl::string_view compressed, size_t max) {
   z_stream stream{};
-  if (inflateInit2(&stream, kGzipWindow) != Z_OK) return absl::ResourceExhaustedError("zlib has no memory");
+  if (inflateInit2(&stream, kGzipWindow) != Z_OK)
+    return absl::ResourceExhaustedError("there is no memory for gzip decompression");
   const std::unique_ptr<z_stream, decltype(&inflateEnd)> ended(&stream, &inflateEnd);
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(compressed.data()));
   stream.avail_in = static_cast<uInt>(compressed.size());
@@ -138,7 +139,7 @@ std::string SnappyCompress(absl::string_view bytes) {
 absl::StatusOr<std::string> Lz4Decompress(absl::string_view compressed, size_t max) {
   LZ4F_dctx* context = nullptr;
   if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION))) {
-    return absl::ResourceExhaustedError("lz4 has no memory");
+    return absl::ResourceExhaustedError("there is no memory for lz4 decompression");
   }
   const std::unique_ptr<LZ4F_dctx, decltype(&LZ4F_freeDecompressionContext)> freed(context,
                                                                                    &LZ4F_freeDecompressionContext);
@@ -174,7 +175,7 @@ constexpr uint8_t kLz4BlockChecksums = 0x10;
 constexpr uint8_t kLz4IndependentBlocks = 0x20;
 
 // Kafka's Java client stops reading at the first empty block. The client would miss any data after that block. So LZ4
-// data counts as portable only if it ends with its first empty block.
+// data is portable, which means readable by all clients, only if it ends with its first empty block.
 bool IsPortableLz4(absl::string_view compressed) {
   if (!HasPortableLz4Prefix(compressed)) return false;
   const auto flags = static_cast<uint8_t>(compressed[kLz4PrefixBytes - 1]);
@@ -197,7 +198,7 @@ bool IsPortableSnappy(absl::string_view compressed) {
 
 absl::StatusOr<std::string> ZstdDecompress(absl::string_view compressed, size_t max) {
   const std::unique_ptr<ZSTD_DStream, decltype(&ZSTD_freeDStream)> stream(ZSTD_createDStream(), &ZSTD_freeDStream);
-  if (stream == nullptr) return absl::ResourceExhaustedError("zstd has no memory");
+  if (stream == nullptr) return absl::ResourceExhaustedError("there is no memory for zstd decompression");
   ZSTD_inBuffer in{compressed.data(), compressed.size(), 0};
   Output out(compressed.size(), max);
   while (true) {
