@@ -35,8 +35,9 @@ absl::StatusOr<Traffic> ProduceAndConsume(const Destination& topic, const Load& 
   return consumed.ok() ? std::move(traffic) : consumed;
 }
 
-// The JVM discards compiled code when a branch is taken for the first time, so the warm-up must take the same branches
-// as the measurements. Each round therefore also creates topics, rolls segments and deletes topics.
+// The JVM compiles only the branches that have run so far. When another branch runs for the first time, the JVM
+// discards the compiled method and compiles it again. The warm-up must therefore take the same branches as the
+// measurements. So each round also creates topics, rolls segments and deletes topics.
 absl::Status WarmUpRound(System& system, absl::Duration step, bool tls) {
   struct Phase {
     bool synced;

@@ -197,9 +197,9 @@ class LargeCluster {
     return written;
   }
 
-  // Checks `width` out of every `stride` topics, and waits until all their replicas are in sync. The check begins with
-  // the second-newest topic, which is the last to get back in sync. The newest topic gets back in sync earlier, because
-  // LoseBroker has written records to it.
+  // Samples `width` out of every `stride` topics, and waits until all replicas of the sampled topics are in sync. The
+  // sample begins with the topic that is the last to get back in sync, which is the second-newest. The newest topic is
+  // faster only because LoseBroker has written records to it.
   absl::Status WaitUntilInSync(int stride, int width) const {
     const auto admin = Admin({1, 2, 3});
     if (!admin.ok()) return admin.status();
