@@ -136,7 +136,8 @@ TEST_CASE("A fetch session is reopened after the leader evicts it or a request i
     CHECK_FALSE(session.is_open());
     const FetchSessionClient::NumberedRequest anew = session.Next(kLimits);
     CHECK(Show(*anew.request) == "9/0: +1.0@5 +1.1@6 +2.0@7");  // this also closes the old session
-    // Data in a response to the old session still counts, but an error is ignored.
+    // The response to the lost request may still arrive. The follower can use the records in that response, but
+    // ignores an error about the old session.
     CHECK(session.PositionIn({kOrders, 0}, asked) == At(5));
     CHECK(session.OnResponse(asked, wire::kFetchSessionIdNotFound, 0) == Verdict::kOvertaken);
     CHECK(session.is_opening());

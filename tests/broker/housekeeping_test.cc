@@ -324,7 +324,7 @@ TEST_CASE("a follower whose disk fills with a compacted topic compacts it and ca
   files.SetQuotaBytes(files.TotalBytes() + 3 * kReserve);
   table.Wait(absl::Seconds(1));
   table.broker.CreateTopic(kTopicName, 1, {NodeId(2), NodeId(1)});
-  table.broker.ReadNow(kTopicName, 0);  // wakes the dormant partition
+  table.broker.ReadNow(kTopicName, 0);  // a broker opens a partition only at its first use
   table.Wait(absl::Minutes(5));
   REQUIRE(leader.fetched > 0);
   REQUIRE(leader.fetched < kRecords);
@@ -514,8 +514,9 @@ TEST_CASE("no acknowledged record is lost if a replica moves back while its old 
   table.broker.has_quorum = false;
   table.broker.Start();
   table.broker.has_quorum = true;
-  // Before the log becomes a stray, its batches move from the write-ahead log into a segment. During that write, the
-  // hook assigns the replica to this broker again and produces a record.
+  // The broker is about to set its unassigned log aside as a stray. First it moves the log's batches from the
+  // write-ahead log into a segment. During that write, the hook assigns the replica to this broker again and produces a
+  // record.
   Later<wire::ProduceResponse> early;
   table.broker.machine.files.SetHook([&](const testing::FileCallInfo& call) {
     if (early == nullptr && absl::EndsWith(call.path, ".log")) {

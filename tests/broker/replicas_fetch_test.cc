@@ -151,7 +151,8 @@ TEST_CASE("a leader sends a consumer to the in-sync follower in its rack", "[rep
     request.rack_id = rack;
     const auto response = broker.Fetch(request);
     broker.machine.Run();
-    // A response that names a preferred read replica arrives at once. Otherwise the fetch is still waiting for records.
+    // If the leader prefers another read replica, it responds at once. If there is no response yet, the leader has kept
+    // the fetch and is waiting for records.
     return response->has_value() ? response->value().responses.at(0).partitions.at(0).preferred_read_replica : -1;
   };
   CHECK(preferred("east") == -1);  // the follower hasn't fetched yet, so its offsets are unknown

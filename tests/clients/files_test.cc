@@ -297,7 +297,7 @@ TEST_CASE("An export gives Kafka the aborted and the open transactions, and the 
   if (!Have("Kafka's tools", {"/bin/sh", "-c", "java -version && ls " JAVA_LIBRARIES "/kafka-tools-[0-9]*.jar"}))
     return;
   // The test deleted the record at offset 0. The broker may have copied that record from the journal into a segment
-  // before it was killed. The first segment then begins at offset 0, and otherwise at offset 1.
+  // before the test killed the broker. If so, the first segment begins at offset 0. If not, it begins at offset 1.
   const bool has_deleted = std::filesystem::exists(directory + "/00000000000000000000.log");
   const std::string first = absl::StrCat(directory, "/0000000000000000000", has_deleted ? 0 : 1);
   CHECK_THAT(Dump({first + ".log", first + ".txnindex", directory + "/00000000000000000010.snapshot"}, {}),

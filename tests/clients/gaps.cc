@@ -11,8 +11,9 @@
 namespace quorate::testing {
 namespace {
 
-// The longest normal time between two responses to the client. A gap in the responses can therefore begin this long
-// before the fault that causes it. Report adds this time to a gap's start, and then finds the latest earlier fault.
+// The longest normal time between two responses to the client. A gap is measured from the last response, so it can
+// begin this long before the fault that causes it. Gaps::Report therefore adds this time to the gap's start, and blames
+// the last fault before the resulting time.
 constexpr absl::Duration kBetweenAnswers = absl::Milliseconds(50);
 
 std::string Summary(std::vector<absl::Duration> times) {

@@ -171,8 +171,9 @@ TEST_CASE("console-consumer measures --timeout-ms from its last record", "[clust
   const auto consumer = shell.Start("console-consumer --topic mail --partition 0 --offset earliest --timeout-ms 1000",
                                     shell.path("read"));
   std::string expected;
-  // Each record restarts the consumer's timeout. The latest restart is at or after `reset_after`, so the consumer must
-  // run until `reset_after` + kTimeout. If a busy machine delays the test past that time, the test returns early.
+  // Each record resets the consumer's timeout. The latest reset is at or after `reset_after`, so the consumer must keep
+  // running until `reset_after` + kTimeout. A busy machine may delay the test past that time. The consumer may then
+  // have exited rightly, so the test ends without checking further.
   for (absl::Time reset_after = began; reset_after < began + 2 * kTimeout;) {
     const absl::Time sent = absl::Now();
     shell.Text("console-producer --topic mail", "x\n");

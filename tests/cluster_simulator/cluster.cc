@@ -39,7 +39,7 @@ bool Cluster::Await(absl::FunctionRef<bool()> condition, absl::Duration limit) {
   while (!condition()) {
     if (report_.failed() || scheduler_.Now() >= end) return false;
     // RunFor returns false if too many tasks ran. An extreme setting, such as an interval of 1 ms, can cause that
-    // without any bug. EndExtremeSettings removes the extreme settings. Report a busy loop only if there were none.
+    // without any bug. So report a busy loop only if EndExtremeSettings finds no extreme setting to remove.
     if (!scheduler_.RunFor(std::min(kStep, end - scheduler_.Now())) && !EndExtremeSettings() && !catches_up()) {
       report_.Violate("busy-loop", "too many tasks run in one second");
       return false;

@@ -48,8 +48,9 @@ class Disk::WatchedFile final : public File {
     return written;
   }
   absl::Status Sync() override {
-    // The journal (write-ahead log) preallocates its files with zeros, but ZeroFill below doesn't write those zeros. A
-    // journal file that ends exactly at a block boundary would therefore look truncated. Append one zero byte to it.
+    // The journal (write-ahead log) preallocates its files with zeros. To save time, ZeroFill below doesn't write those
+    // zeros, so a simulated file ends where its data ends. If that end is exactly at a block boundary, the file looks
+    // truncated to the journal. Append one zero byte to prevent that.
     if (const uint64_t size = file_->Size().value_or(UINT64_MAX); size < allocated_ && size % 4096 == 0) {
       file_->ZeroFill(size, 1).IgnoreError();
     }

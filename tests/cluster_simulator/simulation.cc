@@ -209,9 +209,9 @@ class Simulation {
     image_before_fault_ = cluster_.At(fault.node).node()->image();
     events_.Apply(fault);
     WriteEverywhere();
-    // Skip the failover check if followers can't reach their leader and replica.lag.time.max.ms is short. The leader
-    // then removes those followers from the ISR, as in Kafka, before they can trigger a failover
-    // (docs/internals/failure-detection.md).
+    // Followers that can't reach their leader normally trigger a failover (docs/internals/failure-detection.md). But if
+    // replica.lag.time.max.ms is short, the leader removes those followers from the ISR first, as in Kafka. No failover
+    // happens in that case, so skip the failover check.
     const bool has_short_lag = cluster_.plan().options.broker.replica_lag_time_max <= absl::Seconds(5);
     if (!has_short_lag || fault.kind != EventKind::kRejectingLinks) {
       const partition::SilenceBounds bounds = node::SilenceBoundsOf(cluster_.plan().options);
@@ -387,7 +387,9 @@ class Simulation {
   Events events_;
   Report& report_;
   MetadataImagePtr image_before_fault_;  // the faulty node's metadata just before the lasting fault
-  int faulty_node_ = 0;                  // the id of the faulty node; while it is 0, Require restarts halted nodes
+  // The id of the node that has the lasting fault, or that ReadEveryReplica shut down last. 0 means no node. Require()
+  // restarts halted nodes only while this field is 0.
+  int faulty_node_ = 0;
 };
 
 }  // namespace

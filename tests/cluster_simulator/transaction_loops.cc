@@ -186,8 +186,8 @@ class TransactionLoops::Process {
     const int16_t version = loop_.bumps_epochs ? 12 : 11;
     if (OneIn(8)) SendLate<wire::ProduceResponse>(output, request, version, batch);
     if (OneIn(10)) {
-      // Abort while the batch is in flight. Under the protocol before KIP-890, that batch could become part of the next
-      // transaction. The producer must get a new epoch to prevent that.
+      // Abort while the batch is in flight. Under the protocol before KIP-890, the batch could arrive late and become
+      // part of the next transaction. A producer on that protocol therefore gets a new epoch, which fences the batch.
       commits_ = false;
       needs_new_epoch_ = !loop_.bumps_epochs;
       step_ = Step::kEnd;

@@ -44,10 +44,10 @@ class TransactionLoops {
     bool bumps_epochs = false;
     int16_t newest_epoch = -1;  // the newest producer epoch that InitProducerId has returned
     Process* newest = nullptr;
-    // The final checks use these fields.
-    bool in_flight = false;
-    std::string state = "unknown";
-    std::optional<int64_t> committed_offset = std::nullopt;
+    // The final checks use the fields below.
+    bool in_flight = false;                                  // a check's request awaits its response
+    std::string state = "unknown";                           // the transaction's state, as its coordinator reported it
+    std::optional<int64_t> committed_offset = std::nullopt;  // the group's offset, once a check has fetched it
   };
 
   void SendPlainRecord(NamedPartition output);

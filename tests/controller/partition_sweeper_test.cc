@@ -114,7 +114,8 @@ TEST_CASE("if a broker returns during its fencing, the partitions that it led st
   }
   CHECK(large.image().LeaderCount(NodeId(1)) == 0);
   large.cluster.PartitionSweeper();
-  // Broker 1 still has every acknowledged record. So a partition keeps its leader epoch if broker 1 was a follower.
+  // The partitions that broker 1 led have a new leader epoch. The partitions that it only followed keep their leader
+  // epoch, because broker 1 has returned with every acknowledged record.
   large.CheckEach([](const PartitionInfo& p) { return p.leader_epoch == (p.replicas[0] == NodeId(1) ? 1 : 0); });
 }
 

@@ -133,8 +133,9 @@ TEST_CASE("Brokers that died together are fenced together, although their last h
   CHECK(TickOnce(cluster).empty());
   const Instant deadline = cluster.controller().NextDeadline();
   CHECK(deadline > cluster.now());
-  // Until that deadline, the controller rejects broker 1's registration with DUPLICATE_BROKER_REGISTRATION. Accepting
-  // it would fence broker 1 before brokers 2 and 3, and so drop broker 1 from the ISR.
+  // The controller waits until `deadline` to fence all three brokers together, which keeps them all in the ISR. Until
+  // then it rejects broker 1's registration with DUPLICATE_BROKER_REGISTRATION. Accepting the registration would fence
+  // broker 1 before brokers 2 and 3, and so drop broker 1 from the ISR.
   CHECK(KafkaErrorOf(cluster.controller().RegisterBroker(Back(1), cluster.ctx()).status()) == 101);
   cluster.Pass(deadline - cluster.now());
   CHECK(TickOnce(cluster) == Nodes({1, 2, 3}));

@@ -86,7 +86,7 @@ TEST_CASE("the initial rebalance delay lets a group's first members join the sam
   CHECK(one.Joined().members.size() == 2);
   CHECK(two.Joined().members.empty());
 
-  // New members extend the delay, but never beyond the rebalance timeout.
+  // New members extend the initial rebalance delay, but never beyond the rebalance timeout.
   std::vector<std::unique_ptr<Member>> crowd;
   for (int i = 0; i < 12; ++i) {
     crowd.push_back(std::make_unique<Member>(&desk, JoinFields{.group = "crowd", .rebalance_ms = 10'000}));

@@ -98,7 +98,8 @@ TEST_CASE("A voter's last fetch time is compared with the leader's clock, not th
   CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 doesn't fetch"));
   quorum.observers = {replica(2, 22, now)};
   CHECK(absl::StartsWith(FindProblems(facts).at(0).message, "voter 2 runs on a new directory"));
-  // The problem is reported even if the voter's old directory fetched a moment ago.
+  // Node 2 now fetches as an observer, with a new directory id. The voter counts as lost even if the node still fetched
+  // with its old directory id a moment ago.
   quorum.voters[1] = replica(2, 2, now - absl::Milliseconds(300));
   CHECK(KindsOf(facts) == Kinds{"voter_lost"});
 }

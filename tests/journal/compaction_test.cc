@@ -455,7 +455,7 @@ TEST_CASE("No kind of append takes the space that compaction needs", "[journal]"
   if (GENERATE(false, true)) log.machine.journal->AllowReserve(Key(0));
   log.machine.files.SetQuotaBytes(log.machine.files.TotalBytes() + kReserve * 3 / 2);
   log.machine.RunFor(absl::Seconds(1));
-  // A follower appends without CheckAppend, and tries again after each refusal.
+  // Append as a follower does: don't check for free space first (CheckAppend), and try again after each refusal.
   for (int refusals = 0; refusals < 3;) {
     wire::BatchBuilder builder({.base_offset = log.end, .leader_epoch = 1});
     builder.Add({.timestamp = kNow, .key = "key", .value = std::string(10'000, 'v')});

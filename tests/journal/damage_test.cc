@@ -71,7 +71,8 @@ TEST_CASE("A corrupt batch in the journal is detected at startup", "[journal]") 
   REQUIRE(machine.Start() == absl::OkStatus());
   CheckOnlyThird(&machine, log, place);
   CHECK(machine.Open(Key(1)).value().damage.empty());
-  // The journal keeps the stored broker epoch, so the undamaged partition still counts as complete.
+  // LastBrokerEpoch() returns nullopt if the directory may have lost data without knowing which. Here the damaged
+  // offsets are known, so it returns the stored epoch. The undamaged partition therefore still counts as complete.
   CHECK(machine.journal->LastBrokerEpoch() == 7);
   // The journal copies the corrupt batch unchanged into a segment, and reads of it still fail.
   machine.Settle();
@@ -170,7 +171,7 @@ TEST_CASE("Damage to a batch's unchecksummed header bytes loses at most one appe
       CHECK(machine.ReadAll(Key(0), 8).value() == next);
     } else {
       // The damaged frame is the last one, so it looks like a torn write. But it may have been acknowledged, so
-      // recovery keeps it. Reads then return the original batches.
+      // recovery keeps the frame and corrects the damaged byte. Reads then return the original batches.
       CHECK(machine.ReadAll(Key(0), 0).value() == all);
     }
     machine.Stop();

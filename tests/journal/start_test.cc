@@ -220,7 +220,9 @@ TEST_CASE("The files that readers need stay open", "[journal]") {
   }
   CHECK(std::count_if(handles.begin(), handles.end(), [](const auto& handle) { return !handle.expired(); }) == 3);
   CHECK_FALSE(handles[0].expired());
-  CHECK(open.Find({Key(0), Offset(0), kNearLane}, 1) == nullptr);  // a lookup with a new generation evicts the entry
+  // The last argument is the log's generation. A different generation means that the open files are outdated, so Find
+  // closes them.
+  CHECK(open.Find({Key(0), Offset(0), kNearLane}, 1) == nullptr);
   CHECK(handles[0].expired());
 }
 

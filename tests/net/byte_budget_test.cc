@@ -45,7 +45,7 @@ TEST_CASE("Only one reader at a time may exceed the byte budget to finish a part
   CHECK(woken == 1);
   CHECK(budget.EnterOrWait(&b, true, [] {}));
   CHECK_FALSE(budget.EnterOrWait(&a, true, [&woken] { ++woken; }));
-  // Reader `b` leaves without finishing its frame. That also wakes the waiting reader.
+  // Reader `b` leaves without finishing its frame. It thereby gives up its right to exceed the budget, which wakes `a`.
   budget.Leave(&b);
   CHECK(woken == 2);
 }

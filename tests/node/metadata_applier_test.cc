@@ -86,8 +86,8 @@ TEST_CASE("Other events keep running while a commit of thousands of records is a
     answer = std::move(proposed);
     had_result = node.slot.Load()->partition_count() == kManyPartitions;
   });
-  // Post an event after each of the node's tasks. Some of these events must run after the commit and before the new
-  // image is published.
+  // Post an event after each of the node's tasks. `turns` counts the events that run while committed records are still
+  // being applied. It would stay 0 if applying the records blocked the executor.
   int turns = 0;
   while (!answer.ok() && node.executor.RunOne()) {
     node.engine->RunOnStrand([&] {

@@ -35,9 +35,11 @@ def install_this_release(nodes: Nodes, node: int) -> None:
 def restart(nodes: Nodes, load: Load, node: int, gracefully: bool, is_last: bool = False) -> None:
     (nodes.stop if gracefully else nodes.kill)(node)
     load.wait_for(RATE // 2)
-    # A node of release 0.2 makes a transactional producer wait instead of refusing it. So the refusal can be checked
-    # only now, while the last old node is down. The check needs a real 0.2 program. A simulated old node
-    # (quorate.version.max) keeps the feature level down only while that node is the active controller.
+    # Upgraded nodes must refuse a transactional producer until all nodes are upgraded. A node of release 0.2 makes the
+    # producer wait instead. So the refusal can be checked only now, while the last old node is down.
+    #
+    # The check needs a real 0.2 program. Without one, the test simulates old nodes with quorate.version.max. Such a
+    # node keeps the feature level low only while it is the active controller, and so not while it is down.
     if is_last and len(sys.argv) > 2:
         require_refusal(nodes)
     nodes.start(node)

@@ -94,8 +94,9 @@ void WorldBrokers::CheckLag(int id) {
   Do(id, [&](Replica& replica, Effects* out) { replica.OnTime(stage_.now(), out); });
 }
 
-// A broker has at most one ISR proposal in flight. If the response is lost, the broker may propose again at
-// `proposing_until`. The earlier proposal has reached the controller by then.
+// A broker has at most one ISR proposal in flight. If the response is lost, the broker waits until `proposing_until`
+// before it proposes again. The wait is twice the longest delay, so the earlier proposal has reached the controller by
+// then.
 void WorldBrokers::ProposeIsr(int id) {
   if (stage_.now() < stage_.node(id).proposing_until) return;
   std::optional<IsrProposal> proposal;

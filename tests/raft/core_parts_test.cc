@@ -104,8 +104,9 @@ TEST_CASE("leader watch: a leader that is marked silent keeps the mark until tha
 }
 
 // Leader 2 is silent for 400 ms, so leader 3 replaces it. Node 2 then sends a message with the incarnation id `speaks`.
-// An unchanged id means that node 2 was paused, and a new id means that it restarted. Returns the follower's
-// failure-detection timeout after leader 3 has sent regular heartbeats.
+// An unchanged id means that node 2 was only paused, so the follower should raise its failure-detection timeout. A new
+// id means that node 2 restarted, so the timeout should stay short. Returns the timeout after leader 3 has sent regular
+// heartbeats.
 absl::Duration PatienceAfterPause(const IncarnationId& speaks) {
   Watch watch;
   Instant now = kStart;

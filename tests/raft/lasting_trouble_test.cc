@@ -94,7 +94,7 @@ TEST_CASE("a peer's connection stays open if only its listener name changes") {
   one.Request(3, BeginEpochRequest{Epoch(4), {unnamed}});
   REQUIRE(one.core->leader().id == NodeId(3));
   CHECK(one.peers.empty());
-  // A different port makes it a different address.
+  // An endpoint with a different port is a new address, so the core asks for a new connection.
   unnamed.port = 1;
   one.Request(3, BeginEpochRequest{Epoch(5), {unnamed}});
   CHECK(one.peers.size() == 1);

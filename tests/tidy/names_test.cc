@@ -93,8 +93,8 @@ bool Includes(const SourceFile& file, const SourceFile& header) {
 
 // Whether the two declarations can't share a translation unit.
 bool Collide(const Seen& one, const Seen& other) {
-  // A local function hides a header's functions of that name. That is safe only if its file already includes the
-  // header.
+  // A function in an unnamed namespace can hide a header's functions of the same name. The pair is safe only if the
+  // source file includes that header itself. The file then sees both declarations with or without a unity build.
   if (IsHeader(*one.file) != IsHeader(*other.file)) {
     return IsHeader(*one.file) ? !Includes(*other.file, *one.file) : !Includes(*one.file, *other.file);
   }
