@@ -30,9 +30,9 @@
 // fail, while other voters are still blank.
 //
 // Exception 1: a replica became a founding member in epoch E. It may vote for a candidate whose last record is from
-// epoch E or later. The vote is safe, for these reasons:
-// - The replica cast its vote in epoch E with its present disk. So any records that it lost with an earlier disk are
-//   from epochs before E.
+// epoch E or later. The reasoning has three steps:
+// - The replica cast its vote in epoch E with its present disk. So it assumes that any records lost with an earlier
+//   disk are from epochs before E.
 // - The candidate's last record was written by a leader of epoch E or later. In Raft, a leader has all records that
 //   were committed in earlier epochs.
 // - The candidate's log matches that leader's log up to the last record, so the candidate has those records too.

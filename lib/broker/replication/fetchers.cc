@@ -181,9 +181,6 @@ class LeaderRangeLookup : public std::enable_shared_from_this<LeaderRangeLookup>
   Hooks hooks_;
 };
 
-using partition::Effects;
-using partition::Replica;
-
 void LeaderRangeLookup::Begin(Hooks hooks) {
   hooks_ = std::move(hooks);
   SendListOffsets(wire::kLatestTimestamp);

@@ -2,7 +2,7 @@
 // KAFKA_NODE_ID and KAFKA_CFG_NODE_ID both set node.id. In a variable's name, "_" stands for '.', "__" for '_', and
 // "___" for '-'.
 //
-// The functions keep no state and have no side effects.
+// The functions keep no state.
 #ifndef QUORATE_CLI_SERVER_CONTAINER_ENVIRONMENT_H_
 #define QUORATE_CLI_SERVER_CONTAINER_ENVIRONMENT_H_
 

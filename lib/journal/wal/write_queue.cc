@@ -143,7 +143,8 @@ void WriteQueue::StartEpoch(PartitionKey key, Epoch epoch, Journal::Done done) {
   ChangeCall call{key, std::nullopt, std::move(done), failure_};
   const Tail::Partition* partition = FindPartition(key);
   if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
-  if (call.refusal.ok() && partition->changing > 0) call.refusal = InvalidError("the partition is being truncated");
+  if (call.refusal.ok() && partition->changing > 0)
+    call.refusal = InvalidError("the partition is being truncated or imported");
   if (call.refusal.ok()) {
     call.change = Change{};
     call.change->type = Change::Type::kStartEpoch;
