@@ -115,7 +115,7 @@ absl::Status TopicsState::AddTopic(const TopicId& id, absl::string_view name) {
 
 absl::Status TopicsState::RemoveTopic(const TopicId& id) {
   std::optional<Slot> slot = FindTopicSlot(id);
-  if (!slot) return Contradiction(absl::StrCat("topic ", id.ToString(), " is deleted, but doesn't exist"));
+  if (!slot) return Contradiction(absl::StrCat("topic ", id.ToString(), " is deleted and doesn't exist"));
   const TopicState topic = topics[*slot];
   for (int32_t first = 0; first < topic.partition_count;) {
     const auto next = std::find_if(topic.more.begin(), topic.more.end(),
@@ -139,9 +139,8 @@ absl::Status TopicsState::RemoveTopic(const TopicId& id) {
   return absl::OkStatus();
 }
 
-// Allocates a slot (an index into `partitions`) for the topic's next partition. The function prefers the slot right
-// after the topic's last partition, so that the topic's slots stay consecutive. If that slot is in use, it takes the
-// lowest free slot. That slot starts a new extent, which is a run of consecutive slots.
+// Takes the slot right after the topic's last one if that is free, so that the topic stays contiguous. Otherwise takes
+// the lowest free one, which starts a new extent.
 absl::StatusOr<Slot> TopicsState::TakePartitionSlot(TopicState& topic) {
   const Slot end = static_cast<Slot>(partitions.size());
   Slot slot = free_partitions.empty() ? end : free_partitions.First();
@@ -171,8 +170,7 @@ absl::StatusOr<Slot> TopicsState::TakePartitionSlot(TopicState& topic) {
 absl::Status TopicsState::AddPartition(Slot topic, const PartitionId& id, const PartitionInfo& info) {
   if (id.partition != topics[topic].partition_count) {
     return Contradiction(absl::StrCat("partition ", id.partition, " of topic ", id.topic.ToString(),
-                                      " is created out of order: partition ", topics[topic].partition_count,
-                                      " must come next"));
+                                      " is created where partition ", topics[topic].partition_count, " would be next"));
   }
   absl::StatusOr<PartitionState> packed = PartitionState::Pack(topic, id.partition, info);
   if (!packed.ok()) return packed.status();
@@ -189,7 +187,7 @@ absl::Status TopicsState::ChangePartition(const PartitionId& id, const Partition
   std::optional<Slot> topic_slot = FindTopicSlot(id.topic);
   if (!topic_slot || id.partition < 0 || id.partition >= topics[*topic_slot].partition_count) {
     return Contradiction(
-        absl::StrCat("partition ", id.partition, " of topic ", id.topic.ToString(), " is changed, but doesn't exist"));
+        absl::StrCat("partition ", id.partition, " of topic ", id.topic.ToString(), " is changed and doesn't exist"));
   }
   absl::StatusOr<PartitionState> packed = PartitionState::Pack(*topic_slot, id.partition, info);
   if (!packed.ok()) return packed.status();
@@ -207,8 +205,8 @@ absl::Status TopicsState::ChangePartition(const PartitionId& id, const Partition
   return absl::OkStatus();
 }
 
-// `holdings` counts each broker's ISR memberships and leaderships. This function updates those counts only for the
-// replicas whose ISR membership or leadership changes. A change usually affects just one or two replicas.
+// Updates the per-broker counts in `holdings` only for replicas that join or leave the ISR, or that gain or lose the
+// leadership. A change usually affects just one or two replicas.
 void TopicsState::ReplacePartition(Slot slot, const PartitionState& now) {
   PartitionState& place = partitions.Mutable(slot);
   const PartitionState old = std::exchange(place, now);

@@ -5,14 +5,14 @@
 // quorate doesn't use gRPC's own listener. In gRPC 1.51, that listener stops accepting permanently once accept() has
 // run out of descriptors (a bug like CVE-2023-4785). This loop backs off and recovers. It also keeps one spare
 // descriptor, so that it can refuse a client when descriptors run out, instead of leaving the client to hang. Finally,
-// the loop limits connections per address, sends HTTP/1 clients an error page, and lets several protocols share a port.
+// the loop limits connections per address, responds to HTTP/1 on the wrong port, and lets several protocols share a
+// port.
 //
-// A connection is silent until it sends its first bytes. One thread polls the listening socket, a wake-up eventfd, and
-// all silent connections. A silent connection therefore costs a descriptor, but never a thread (F-X03). On a port that
-// serves Kafka, a silent connection counts as a Kafka client, and has a Kafka client's idle timeout. The loop accepts a
-// new connection even when the limit on Kafka clients is reached, because the connection might come from another node
-// or a quorate tool. The loop closes such an extra connection unless its first bytes arrive within a short time.
-//
+// One thread polls the listening socket, a wake-up eventfd, and the connections that have sent nothing yet. A silent
+// connection therefore costs a descriptor, but never a thread (F-X03). On a port that serves Kafka, a silent connection
+// counts as a Kafka client, and has a Kafka client's idle timeout. The loop accepts a new connection even when the
+// limit on Kafka clients is reached, because the caller might be another node or a quorate tool. The loop closes such a
+// connection unless its first bytes arrive within a short time.
 // TLS handshakes run on the loop's thread too. A flood of handshakes therefore takes at most one core, and never
 // occupies a thread that serves records. After a handler has taken a connection, the loop no longer reads from it, and
 // only counts it against the connection limits (ConnectionRegistry).
@@ -54,32 +54,26 @@ class TlsContext;
 
 // ---- Connection registry --------------------------------------------------------------------------------------------
 //
-// Counts the accepted connections that are still open, in total and per address (F-X06).
+// Which accepted connections still live, in total and per address (F-X06).
 //
-// After the accept loop has handed a connection to a protocol handler, the handler closes the descriptor without
-// notifying the loop. The registry must therefore detect closed connections itself. It stores each connection's
-// descriptor together with the socket's inode number. Two open sockets never have the same inode number. So if fstat
-// fails for the descriptor, or returns a different inode number, the connection has been closed.
+// A descriptor that was handed to gRPC is closed by gRPC, without a word to us. Watching a duplicate of it would
+// take a second descriptor per connection, just when descriptors are short, and a duplicate keeps the socket open
+// after its owner closed it. So each connection is remembered as (descriptor, inode of the socket): the kernel
+// never gives two living sockets the same inode, hence fstat tells whether that descriptor still is that socket.
+// The accept loop looks when it matters: before a cap refuses somebody, and from time to time for the gauge. A
+// sweep over 1,000 connections takes about 0.2 ms and there is no cost per message.
 //
-// A sweep runs this check on all connections. The accept loop sweeps before it refuses a connection because of a limit.
-// It also sweeps once a second, to update its count of open connections. A sweep over 1,000 connections takes about 0.2
-// ms, and there is no cost per message.
-//
-// The registry doesn't watch a duplicate of each descriptor, for two reasons. A duplicate would cost a second
-// descriptor per connection. It would also keep the socket open after the handler has closed its own descriptor.
-//
-// Only the accept loop's thread may use the registry.
+// One thread (the accept loop's).
 class ConnectionRegistry {
  public:
   ConnectionRegistry(int total_max, int per_address_max) : total_max_(total_max), per_address_max_(per_address_max) {}
 
-  // Returns true if the limits allow one more connection from `address`. If a limit is reached, calls Sweep and checks
-  // again.
+  // Whether one more from `address` fits; sweeps first when it seems not to.
   bool HasRoom(const std::string& address);
   void Add(int fd, const std::string& address);
-  // Stops counting `fd`. Call it before closing a descriptor that wasn't handed to a protocol handler.
+  // The caller is about to close `fd` itself.
   void Remove(int fd);
-  // Stops counting the connections that protocol handlers have closed.
+  // Forgets what others have closed.
   void Sweep();
 
   [[nodiscard]] int size() const { return static_cast<int>(connections_.size()); }

@@ -32,9 +32,9 @@ std::string EncodeCreateTopics(const controller::CreateTopicsRequest& request) {
     to->set_name(topic.name);
     to->set_partitions(topic.partitions);
     to->set_replication_factor(topic.replication_factor);
-    // Sort the assignments, because release 0.1 accepts them only in partition order. After sorting, each partition
-    // number of a valid request equals its position in the list. So the number needn't be sent. If a number differs
-    // from its position, the request is invalid. Send the number in that case, so that the server sees the error.
+    // Sort the assignments, because release 0.1 accepts them only in partition order. In a valid request, each
+    // partition number then equals its position in the list, and needn't be sent. A number that differs from its
+    // position is sent, so that the server can refuse the request.
     std::vector<controller::CreateTopicsRequest::Assignment> partitions = topic.assignments;
     std::stable_sort(partitions.begin(), partitions.end(),
                      [](const auto& a, const auto& b) { return a.partition < b.partition; });
@@ -230,7 +230,7 @@ absl::Status CheckName(const std::string& name, absl::string_view what) {
 absl::Status CheckTopicCount(int count) {
   constexpr int kMax = static_cast<int>(limits::kRecordsPerOperationMax);
   if (count <= kMax) return absl::OkStatus();
-  return Invalid(absl::StrCat("one request may name at most ", kMax, " topics, not ", count));
+  return Invalid(absl::StrCat("one request names at most ", kMax, " topics, not ", count));
 }
 
 }  // namespace quorate::requests

@@ -35,8 +35,7 @@ absl::StatusOr<BrokerEndpoint> EndpointFromWire(const v1::BrokerListener& listen
                                 "' has a name, host or port that is too large"));
   }
   if (listener.security_protocol() < 0 || listener.security_protocol() > 3) {
-    return Invalid(absl::StrCat("the security protocol ", listener.security_protocol(),
-                                " is unknown; use 0 (PLAINTEXT), 1 (SSL), 2 (SASL_PLAINTEXT) or 3 (SASL_SSL)"));
+    return Invalid(absl::StrCat("the security protocol ", listener.security_protocol(), " doesn't exist (0 to 3)"));
   }
   BrokerEndpoint endpoint;
   endpoint.address = Endpoint{listener.name(), listener.host(), static_cast<uint16_t>(listener.port())};
@@ -97,8 +96,8 @@ absl::StatusOr<controller::BrokerRegistrationRequest> DecodeRegistration(absl::s
       in.features_size() > static_cast<int>(limits::kFeaturesMax) ||
       in.log_dirs_size() > static_cast<int>(limits::kLogDirsMax) || in.rack().size() > limits::kRackNameBytesMax) {
     return Invalid(absl::StrCat("a broker has at most ", limits::kEndpointsMax, " listeners, ", limits::kFeaturesMax,
-                                " features, ", limits::kLogDirsMax, " directories and a rack name of ",
-                                limits::kRackNameBytesMax, " bytes"));
+                                " features, ", limits::kLogDirsMax, " directories and ", limits::kRackNameBytesMax,
+                                " bytes of rack"));
   }
   controller::BrokerRegistrationRequest request;
   request.broker = NodeId(in.broker_id());
@@ -214,8 +213,8 @@ absl::StatusOr<controller::AlterPartitionRequest> DecodeIsrChanges(absl::string_
       return Invalid("each partition needs topic_id, partition, leader_epoch and partition_epoch");
     }
     if (partition.leader_recovery_state() < 0 || partition.leader_recovery_state() > 1) {
-      return Invalid(absl::StrCat("leader_recovery_state ", partition.leader_recovery_state(),
-                                  " is unknown; use 0 (RECOVERED) or 1 (RECOVERING)"));
+      return Invalid(
+          absl::StrCat("leader_recovery_state ", partition.leader_recovery_state(), " doesn't exist (0, 1)"));
     }
     controller::AlterPartitionRequest::Partition to;
     to.id = {TopicId(UuidFromWire(partition.topic_id())), partition.partition()};
