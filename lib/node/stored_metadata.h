@@ -2,7 +2,7 @@
 //
 // Reads the metadata of a stopped node: the newest snapshot on its disk, and the log after it. The last records of that
 // log may be uncommitted, and the caller must tolerate that.
-// Calls block.
+// The functions block.
 #ifndef QUORATE_NODE_STORED_METADATA_H_
 #define QUORATE_NODE_STORED_METADATA_H_
 

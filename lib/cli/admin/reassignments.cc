@@ -117,8 +117,8 @@ bool HasCordon(const ResourceDescription& broker) {
 absl::StatusOr<ClusterPlacement> ReadPlacement(AdminClient& admin, Cordons cordons) {
   ClusterPlacement placement;
   if (absl::Status read = ReadBrokers(admin, cordons, &placement); !read.ok()) return OfRead(read);
-  // Read the reassignments before the topics. Then, even if a reassignment completes between the two calls, the first
-  // response still lists the added and removed replicas.
+  // Read the reassignments before the topics, because a reassignment may complete between the two calls. In the other
+  // order, its old and new replicas would all be listed, and the old ones would seem to be permanent.
   absl::StatusOr<std::vector<ReassignmentDescription>> ongoing = admin.ListReassignments();
   if (!ongoing.ok()) return OfRead(ongoing.status());
   const absl::StatusOr<std::vector<TopicDescription>> topics = admin.DescribeTopics(std::nullopt);
