@@ -9,7 +9,7 @@
 // responded most recently, and each retry asks the next server in the list. The client caches no metadata, so a retry
 // notices when a leader has moved.
 //
-// Thread-safe. Calls block.
+// Thread-safe. The methods block.
 #ifndef QUORATE_CLIENT_CLUSTER_CLIENT_H_
 #define QUORATE_CLIENT_CLUSTER_CLIENT_H_
 

@@ -12,7 +12,7 @@
 //   absl::StatusOr<CopiedLog> copy = CopyLog(job);
 //   if (copy.ok()) journal->Import(key, *copy, done);
 //
-// Calls block. Any thread may make them, but only one copy at a time may run per data directory.
+// The functions block. Any thread may call them, but only one copy at a time may run per data directory.
 #ifndef QUORATE_JOURNAL_IMPORT_LOG_COPY_H_
 #define QUORATE_JOURNAL_IMPORT_LOG_COPY_H_
 
@@ -77,7 +77,7 @@ inline constexpr Epoch kImportEpoch{0};
 // the node crashes before the Change is written, the partition stays empty, and a sweep after the restart deletes the
 // segments.
 //
-// Calls block. They run on the thread `quorate-settle`, which also does the sweeps.
+// The methods block. They run on the thread `quorate-settle`, which also does the sweeps.
 absl::StatusOr<Change> PlaceCopy(FileSystem* files, const std::string& path, SharedCatalog* catalog,
                                  const PartitionKey& key, const CopiedLog& log);
 
