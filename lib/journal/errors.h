@@ -14,6 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "journal/journal.h"
 #include "quorate/status.h"
 #include "quorate/types.h"
 
@@ -23,6 +24,11 @@ namespace quorate::journal {
 inline absl::Status CorruptionError(absl::string_view path, uint64_t offset, absl::string_view problem) {
   return MakeError(Reason::kCorruption, Outcome::kNotApplied,
                    absl::StrCat(path, " is damaged at byte ", offset, ": ", problem));
+}
+
+// For damage that has no byte position, such as a missing file.
+inline absl::Status CorruptionError(absl::string_view path, absl::string_view problem) {
+  return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(path, " is damaged: ", problem));
 }
 
 inline absl::Status UnknownFrameError(absl::string_view path, uint64_t offset) {
@@ -47,6 +53,10 @@ inline Offset DamagedOffsetOf(const absl::Status& error) {
 
 inline absl::Status InvalidError(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
+}
+
+inline absl::Status UnknownPartitionError(const PartitionKey& key) {
+  return InvalidError(absl::StrCat("the journal has no partition ", key.topic.ToString(), "-", key.partition));
 }
 
 // Turns a "not found" error into OK. Use it when deleting a file, which may already have been deleted before a crash.

@@ -286,6 +286,34 @@ TEST_CASE("A missing journal is never replaced by an empty journal", "[journal]"
   CHECK(ReasonOf(machine.Start()) == Reason::kCorruption);
 }
 
+TEST_CASE("The error for missing journal files names no byte position", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  REQUIRE(machine.Create(Key(0)) == absl::OkStatus());
+  machine.Stop();
+  const std::string lost = GENERATE("quorate-catalog.", "quorate-journal.");
+  const std::vector<std::string> names = machine.files.List(kPath).value();
+  for (const std::string& name : names) {
+    if (name.starts_with(lost)) REQUIRE(machine.files.Remove(JoinPath(kPath, name)).ok());
+  }
+  const absl::Status refusal = machine.Start();
+  CHECK(ReasonOf(refusal) == Reason::kCorruption);
+  CHECK_THAT(std::string(refusal.message()), !Catch::Matchers::Contains("at byte"));
+}
+
+TEST_CASE("The error for an unknown partition names the partition's number", "[journal]") {
+  Machine machine;
+  REQUIRE(machine.Start() == absl::OkStatus());
+  const PartitionKey key = Key(7);
+  const absl::Status retained =
+      machine.Ask<Offset>([&](auto done) { machine.journal->Retain(key, {}, std::move(done)); }).status();
+  for (const absl::Status& refusal : {machine.Append(key, MakeBatch(0, 1, 1, 100)), machine.Read(key, 0, 100).status(),
+                                      machine.Open(key).status(), machine.Truncate(key, 0).status(), retained}) {
+    CHECK_THAT(std::string(refusal.message()),
+               Catch::Matchers::EndsWith(absl::StrCat(key.topic.ToString(), "-", key.partition)));
+  }
+}
+
 TEST_CASE("A missing journal is detected even if the catalogs remain", "[journal]") {
   Machine machine;
   machine.options.flush = GENERATE(FlushMode::kJournal, FlushMode::kNone);

@@ -124,7 +124,7 @@ absl::Status CompactionPass::OpenNext() {
       OpenSegmentFile(job_.files, job_.directory, bounds.segment, kLogSuffix, &path_);
   if (IsMissingFile(file.status())) {
     damaged_ = {bounds.segment.base, bounds.end};
-    return CorruptionError(path_, 0, "the file is gone");
+    return CorruptionError(path_, "the file is gone");
   }
   if (!file.ok()) return file.status();
   file_ = *std::move(file);

@@ -111,7 +111,7 @@ LogReader::LogReader(const JournalOptions& options, JournalSegments* segments, c
 absl::StatusOr<LogReader::Source> LogReader::FindSource(const PartitionKey& key, Offset from, size_t max_bytes) const {
   return catalog_->With([&](const Catalog& catalog) -> absl::StatusOr<Source> {
     const PartitionLog* log = catalog.Find(key);
-    if (log == nullptr) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
+    if (log == nullptr) return UnknownPartitionError(key);
     if (from < log->start || from > log->end) {
       return InvalidError(absl::StrCat("offset ", from.value(), " isn't between the log start offset ",
                                        log->start.value(), " and the log end offset ", log->end.value()));
@@ -253,7 +253,7 @@ absl::StatusOr<std::string> LogReader::ReadToSettle(const Run& run, std::string*
   }
   if (!bytes.ok()) return bytes.status();
   if (!bytes->has_value())
-    return CorruptionError(directory_, run.position, "the journal file with this position is gone");
+    return CorruptionError(directory_, absl::StrCat("the journal file with position ", run.position, " is gone"));
   frame.resize(FrameHeader::kBytes + CountedBytes(run, **bytes));
   frame.erase(0, FrameHeader::kBytes);
   return frame;
@@ -465,7 +465,7 @@ absl::StatusOr<Change> LogReader::FindTruncation(const PartitionKey& key, Offset
         if (damaged != nullptr) offset = std::min(offset, damaged->begin);
         return std::pair(log->start, log->end);
       });
-  if (!bounds.has_value()) return InvalidError("there is no such partition");
+  if (!bounds.has_value()) return UnknownPartitionError(key);
   truncation.offset = std::min(offset, bounds->second);
   if (offset <= bounds->first || offset >= bounds->second) return truncation;
   // Batch boundaries inside a damaged range are unknown, so the whole range is truncated.
@@ -521,7 +521,7 @@ absl::StatusOr<std::string> LogReader::ReadSnapshot(const PartitionKey& key, con
     }
     const bool whole = bytes.size() == length &&
                        ReadLittleEndian<uint32_t>(bytes.data()) == Crc32c(absl::string_view(bytes).substr(4));
-    if (!whole) return CorruptionError(path, 0, "its checksum is wrong");
+    if (!whole) return CorruptionError(path, "its checksum is wrong");
     return bytes.substr(sizeof(uint32_t));
   }
   const std::optional<JournalSegment> segment = segments_->Find(snapshot.position);
@@ -549,7 +549,7 @@ absl::StatusOr<PartitionState> LogReader::ReadState(const PartitionKey& key) con
     if (found == nullptr) return std::nullopt;
     return *found;
   });
-  if (!log.has_value()) return InvalidError(absl::StrCat("there is no partition ", key.topic.ToString()));
+  if (!log.has_value()) return UnknownPartitionError(key);
   PartitionState state{log->start, log->high_watermark, log->end,    log->epochs, kNoOffset,
                        {},         log->damage,         log->damaged};
   // If a producer snapshot is lost, fall back to an older snapshot. But if the read error is transient, fail the call,

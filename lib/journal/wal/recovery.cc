@@ -200,7 +200,7 @@ absl::Status Recovery::LoadCatalog() {
     catalog_positions_.pop_back();
   }
   if (out_.catalogs.empty()) {
-    if (damage.ok()) damage = CorruptionError(options_.path, 0, "it has lost its catalogs (the quorate-catalog files)");
+    if (damage.ok()) damage = CorruptionError(options_.path, "it has lost its catalogs (the quorate-catalog files)");
     return MakeError(Reason::kCorruption, Outcome::kNotApplied, absl::StrCat(damage.message(), kRemedy));
   }
   // Keep the previous catalog as a fallback, in case the newest catalog gets damaged. The journal then also keeps the
@@ -303,8 +303,7 @@ absl::Status Recovery::ReplayAll() {
     // that position, a segment is missing.
     if (old_[i].header.has_value() && old_[i].header->cancels_from > std::max(reached, replay_from_)) {
       return CorruptionError(
-          options_.path, 0,
-          absl::StrCat("the journal file with the data after position ", reached, " is gone", kRemedy));
+          options_.path, absl::StrCat("the journal file with the data after position ", reached, " is gone", kRemedy));
     }
     if (absl::Status status = ReplaySegment(old_[i], limits[i]); !status.ok()) return status;
     reached = limits[i];

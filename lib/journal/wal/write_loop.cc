@@ -404,7 +404,7 @@ void WriteLoop::Complete(Call* call) {
                         },
                         [&](RetainCall& retain) {
                           const bool known = retain.high_watermark != kNoOffset;
-                          std::move(retain.done)(offset_of(known ? absl::OkStatus() : InvalidError("no such partition"),
+                          std::move(retain.done)(offset_of(known ? absl::OkStatus() : UnknownPartitionError(retain.key),
                                                            retain.high_watermark));
                         },
                         [&](OpenCall& open) { CompleteOpen(&open); }, [](WatermarksCall&) {}},

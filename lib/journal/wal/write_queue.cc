@@ -15,10 +15,6 @@ namespace {
 constexpr uint64_t kCallBytes = 256;     // a call's overhead besides its batches
 constexpr uint64_t kQueueOverdraft = 4;  // appends are refused once the queue exceeds this many times queue_bytes
 
-absl::Status UnknownPartition(const PartitionKey& key) {
-  return InvalidError(absl::StrCat("the journal has no partition ", key.topic.ToString(), "-", key.partition));
-}
-
 }  // namespace
 
 std::optional<PartitionKey> RemovedBy(const Call& call) {
@@ -98,7 +94,7 @@ absl::Status WriteQueue::CheckAppends(const std::vector<PartitionAppend>& append
   for (size_t i = 0; i < appends.size(); ++i) {
     const PartitionKey& key = appends[i].key;
     Tail::Partition* partition = FindPartition(key);
-    if (partition == nullptr) return UnknownPartition(key);
+    if (partition == nullptr) return UnknownPartitionError(key);
     if (summaries[i].bytes > kFrameBodyBytesMax) {
       return MakeError(Reason::kTooLarge, Outcome::kNotApplied,
                        absl::StrCat("one append to a partition must not exceed ", kFrameBodyBytesMax, " bytes"));
@@ -142,7 +138,7 @@ void WriteQueue::StartEpoch(PartitionKey key, Epoch epoch, Journal::Done done) {
   const MutexLock lock(mutex_);
   ChangeCall call{key, std::nullopt, std::move(done), failure_};
   const Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartitionError(key);
   if (call.refusal.ok() && partition->changing > 0)
     call.refusal = InvalidError("the partition is being truncated or imported");
   if (call.refusal.ok()) {
@@ -158,7 +154,7 @@ void WriteQueue::AdvanceLogStart(PartitionKey key, Offset start, Journal::Done d
   const MutexLock lock(mutex_);
   ChangeCall call{key, std::nullopt, std::move(done), failure_};
   Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartitionError(key);
   if (call.refusal.ok() && start > partition->end) {
     call.refusal = InvalidError(absl::StrCat("the log start offset can't be ", start.value(),
                                              " when the partition ends at ", partition->end.value()));
@@ -177,7 +173,7 @@ void WriteQueue::Truncate(PartitionKey key, Offset offset, Journal::OffsetDone d
   const MutexLock lock(mutex_);
   TruncateCall call{key, offset, std::move(done), failure_};
   Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartitionError(key);
   if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("the offset must not be negative");
   if (call.refusal.ok()) ++partition->changing;
   PushLocked(std::move(call));
@@ -187,7 +183,7 @@ void WriteQueue::Reset(PartitionKey key, Offset offset, Journal::Done done) {
   const MutexLock lock(mutex_);
   ChangeCall call{key, std::nullopt, std::move(done), failure_};
   Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartitionError(key);
   if (call.refusal.ok() && offset.value() < 0) call.refusal = InvalidError("the offset must not be negative");
   if (call.refusal.ok()) {
     tail_.Truncate(partition, Offset(0));
@@ -203,7 +199,7 @@ void WriteQueue::SaveProducerSnapshot(PartitionKey key, Offset offset, std::stri
   const MutexLock lock(mutex_);
   SnapshotCall call{key, offset, std::move(snapshot), std::move(done), failure_};
   const Tail::Partition* partition = FindPartition(key);
-  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartition(key);
+  if (call.refusal.ok() && partition == nullptr) call.refusal = UnknownPartitionError(key);
   if (call.refusal.ok() && call.snapshot.size() > kProducerSnapshotBytesMax) {
     call.refusal = MakeError(Reason::kTooLarge, Outcome::kNotApplied,
                              absl::StrCat("a producer snapshot must not exceed ", kProducerSnapshotBytesMax, " bytes"));
@@ -256,7 +252,7 @@ absl::Status WriteQueue::BeginImport(const PartitionKey& key) {
   const MutexLock lock(mutex_);
   if (!failure_.ok()) return failure_;
   Tail::Partition* partition = FindPartition(key);
-  if (partition == nullptr) return UnknownPartition(key);
+  if (partition == nullptr) return UnknownPartitionError(key);
   if (partition->end > Offset(0) || partition->changing > 0) {
     return InvalidError("can't import the log: the partition has records, or had records earlier");
   }
