@@ -67,7 +67,8 @@ struct ExportedPartition {
   Offset start;
   Offset end;
   uint64_t aborted_transactions = 0;
-  uint64_t open_transactions = 0;  // these transactions stay open in Kafka until an operator aborts them
+  uint64_t open_transactions = 0;          // these transactions stay open in Kafka until an operator aborts them
+  std::vector<std::string> warnings = {};  // reasons why the export may lack acknowledged records
 };
 
 // Copies this node's replica to a stopped Kafka broker, and writes Kafka's indexes of aborted transactions. The call

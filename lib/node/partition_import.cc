@@ -49,6 +49,10 @@ absl::Status Bad(absl::string_view message) {
   return MakeError(Reason::kInvalidArgument, Outcome::kNotApplied, message);
 }
 
+std::string JoinIds(const ReplicaList& brokers) {
+  return absl::StrJoin(brokers, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
+}
+
 template <typename Call>
 absl::Status Wait(Call call) {
   const auto response = std::make_shared<std::promise<absl::Status>>();
@@ -302,6 +306,7 @@ class Transfer {
   absl::Status CopyAndImport();
   absl::Status CheckRoom() const;
   void AddWarnings(const journal::CopiedLog& copy);
+  void WarnIfOutOfSync(ExportedPartition* result) const;
 
   NodeOptions options_;
   PartitionImport import_;
@@ -310,6 +315,7 @@ class Transfer {
   std::string name_;           // the partition's name, such as "orders-3"
   std::unique_ptr<DataDirectory> directory_;
   journal::PartitionKey key_;
+  PartitionInfo partition_;  // from the metadata that the node had when it stopped
   node::RecordsDirectory records_;
   std::string target_;  // the directory in log.dirs that gets the partition
   ImportedPartition result_;
@@ -350,10 +356,9 @@ absl::Status Transfer::FindPartition() {
     return Bad(absl::StrCat("the topic ", import_.topic, " has only the partitions 0 to ", topic->partition_count - 1));
   }
   if (!partition->HasReplica(options_.id)) {
-    const std::string brokers =
-        absl::StrJoin(partition->replicas, ", ", [](std::string* out, NodeId id) { absl::StrAppend(out, id.value()); });
-    return Bad(absl::StrCat(name_, " is on other brokers (", brokers, "): run the command there"));
+    return Bad(absl::StrCat(name_, " is on other brokers (", JoinIds(partition->replicas), "): run the command there"));
   }
+  partition_ = *partition;
   key_ = {topic->id.value(), import_.partition};
   const ConfigMap& configs = (*image)->TopicConfigs(topic->id);
   const auto policy = configs.find("cleanup.policy");
@@ -484,6 +489,17 @@ void Transfer::AddWarnings(const journal::CopiedLog& copy) {
   }
 }
 
+// An out-of-sync replica may be the last copy, so the export warns about it instead of refusing it.
+void Transfer::WarnIfOutOfSync(ExportedPartition* result) const {
+  const bool is_eligible = std::ranges::find(partition_.elr, options_.id) != partition_.elr.end();
+  if (partition_.InIsr(options_.id) || is_eligible) return;
+  const ReplicaList& complete = partition_.isr.empty() ? partition_.elr : partition_.isr;
+  std::string warning = absl::StrCat("this replica of ", name_,
+                                     " wasn't in the ISR when the node stopped, so it may lack the latest records");
+  if (!complete.empty()) absl::StrAppend(&warning, ". These brokers had all committed records: ", JoinIds(complete));
+  result->warnings.push_back(std::move(warning));
+}
+
 absl::Status Transfer::CloseRecords() {
   journal::Journal* journal = records_.journal.get();
   // Store the last broker epoch in the journal again. At its next start, the broker sends that epoch to the controller,
@@ -520,7 +536,10 @@ absl::StatusOr<ExportedPartition> Transfer::Export() {
       return MakeError(Reason::kCorruption, Outcome::kNotApplied,
                        absl::StrCat(name_, " is damaged here: export another replica, or repair this replica first"));
     }
-    return WriteKafkaPartition(journal::JoinPath(directory.path, name_), *known, import_);
+    absl::StatusOr<ExportedPartition> result =
+        WriteKafkaPartition(journal::JoinPath(directory.path, name_), *known, import_);
+    if (result.ok()) WarnIfOutOfSync(&*result);
+    return result;
   }
   return Bad(absl::StrCat(name_, " has no records here, so there is nothing to export"));
 }

@@ -326,5 +326,33 @@ TEST_CASE("An export of a partition whose records are all deleted gives Kafka it
   CHECK_FALSE(std::filesystem::exists(directory + "/00000000000000000000.log"));
 }
 
+TEST_CASE("An export warns only if its replica has left the ISR", "[clients]") {
+  Cluster cluster(3, 1);
+  for (const int id : {1, 2, 3}) cluster.Start(id);
+  REQUIRE(cluster.WaitUntilInService({1, 2, 3}));
+  REQUIRE(cluster.Create("orders", {1}, 3).ok());
+  REQUIRE(cluster.WaitUntilKnown("orders", {1, 2, 3}));
+  // Node 1 stops last, so it stays the partition's only complete replica.
+  for (const int id : {3, 2, 1}) REQUIRE(cluster.Stop(id).has_value());
+  const auto export_from = [&](int id) {
+    const auto run = [&](const char* command, const std::string& directory) {
+      const CommandOutput output = RunCommand({Program(), "storage", command, directory, "-c", cluster.config(id),
+                                               "--topic", "orders", "--partition", "0"});
+      INFO(output.text);
+      REQUIRE(output.exit_code == 0);
+      return output.text;
+    };
+    const std::string kafka = cluster.path(absl::StrCat("kafka", id));
+    for (const char* name : {"/old-0", "/orders-0"}) std::filesystem::create_directories(kafka + name);
+    std::ofstream(kafka + "/old-0/00000000000000002000.log") << "";
+    std::ofstream(kafka + "/orders-0/partition.metadata") << "theirs";
+    run("import-partition", kafka + "/old-0");
+    return run("export-partition", kafka + "/orders-0");
+  };
+  using Catch::Matchers::Contains;
+  CHECK_THAT(export_from(3), Contains("wasn't in the ISR") && Contains("These brokers had all committed records: "));
+  CHECK_THAT(export_from(1), !Contains("warning"));
+}
+
 }  // namespace
 }  // namespace quorate::testing

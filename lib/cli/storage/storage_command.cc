@@ -378,6 +378,7 @@ int RunStorageExport(const ImportArgs& args, const Context& context) {
   if (!done.ok()) return Fail(context, done.status());
   *context.out << "Exported " << args.topic << "-" << args.partition << ": offsets " << done->start.value() << " to "
                << done->end.value() << ". Aborted transactions: " << done->aborted_transactions << ".\n";
+  for (const std::string& warning : done->warnings) Warn(context, warning);
   if (done->open_transactions == 0) return kExitOk;
   Warn(context, absl::StrCat("open transactions: ", done->open_transactions,
                              ". In Kafka they block read_committed consumers until you abort the transactions with "
