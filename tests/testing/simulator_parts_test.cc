@@ -302,5 +302,12 @@ TEST_CASE("the first record after which two states differ is shown, with what ea
       "  node 1 has \"b 1\"\n");
 }
 
+TEST_CASE("a state that was too large to keep isn't reported as empty", "[simulator]") {
+  StateTable states;
+  CHECK(states.Note(Offset(5), nullptr, "node 1", {"same", std::string(size_t{64} << 20, 'x')}));
+  CHECK_FALSE(states.Note(Offset(5), nullptr, "node 2", {"same"}));
+  CHECK_THAT(states.difference(), Catch::Matchers::Contains("node 2 differs from node 1. The records can't be shown"));
+}
+
 }  // namespace
 }  // namespace quorate::testing::simulator

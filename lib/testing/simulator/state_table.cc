@@ -62,7 +62,13 @@ bool StateTable::Note(Offset end, const CommittedRecord* last, const std::string
                                    ", just after a node loaded a snapshot. In the two states\n")
                     : absl::StrCat("The first record after which two states differ is that at offset ",
                                    last->offset.value(), ", ", Shown(last->data), ". In their snapshots after it\n");
-  std::vector<std::string> before = known->second.state;
+  const std::optional<std::vector<std::string>>& kept = known->second.state;
+  if (!kept.has_value()) {
+    absl::StrAppend(&difference_, "  ", whose, " differs from ", known->second.whose,
+                    ". The records can't be shown, because the states are too large to keep\n");
+    return false;
+  }
+  std::vector<std::string> before = *kept;
   std::sort(before.begin(), before.end());
   std::sort(state.begin(), state.end());
   if (before == state) {

@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,7 +43,7 @@ class StateTable {
   struct Known {
     uint64_t digest = 0;
     std::string whose;
-    std::vector<std::string> state;  // left empty if storing it would exceed kKeptBytesMax
+    std::optional<std::vector<std::string>> state;  // absent if storing it would exceed kKeptBytesMax
   };
   std::map<Offset, Known> known_;  // the first state that was reported for each end offset
   size_t seen_bytes_ = 0;
