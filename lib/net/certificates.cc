@@ -139,8 +139,9 @@ absl::StatusOr<TlsCertificate> MakeCertificateAuthority(const CertificateRequest
 
 absl::StatusOr<TlsCertificate> IssueCertificate(const TlsCertificate& authority, const CertificateRequest& request) {
   const absl::StatusOr<net::KeyAndChain> signer = net::LoadKeyAndChain(TlsOptionsOf(authority, {}));
-  if (!signer.ok() || signer->key == nullptr)
-    return net::CantIssue("the certificate authority needs a valid certificate and the matching private key");
+  if (!signer.ok())
+    return net::CantIssue(absl::StrCat("the certificate authority is invalid: ", signer.status().message()));
+  if (signer->key == nullptr) return net::CantIssue("the certificate authority has no private key");
   return net::MakeCertificate(&*signer, request);
 }
 

@@ -113,8 +113,11 @@ void RpcReplicaChannel::Call(NodeId broker, absl::StatusOr<std::string> payload,
     }
   }
   if (to == nullptr) {
-    return std::move(done)(MakeError(Reason::kUnreachable, Outcome::kNotApplied,
-                                     absl::StrCat("broker ", broker.value(), " has no listener ", listener_)));
+    const std::string problem = info == nullptr
+                                    ? " isn't registered"
+                                    : absl::StrCat(" has no listener", listener_.empty() ? "" : " ", listener_);
+    return std::move(done)(
+        MakeError(Reason::kUnreachable, Outcome::kNotApplied, absl::StrCat("broker ", broker.value(), problem)));
   }
   if (!payload.ok()) return std::move(done)(payload.status());
   RelockableLock lock(mutex_);

@@ -291,6 +291,11 @@ absl::Status DecodeInto(Value message, ApiKey key, absl::string_view body, int16
   Reader in(body, std::move(owner));
   const char* const failed = ReadFields(message, version, api.IsFlexible(version), &in);
   if (in.ok()) return absl::OkStatus();
+  if (in.is_over_memory_limit()) {
+    return absl::InvalidArgumentError(absl::StrCat(api.name, " version ", version, ": ", failed,
+                                                   " has too many elements. A message of this size may take at most ",
+                                                   ArrayMemoryMax(body.size()), " bytes for its decoded arrays"));
+  }
   return absl::InvalidArgumentError(
       absl::StrCat(api.name, " version ", version, ": ", failed, " is null, too long or truncated"));
 }

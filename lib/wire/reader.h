@@ -51,13 +51,15 @@ class Reader {
 
   // Charges an array of `bytes` against this message's memory limit. Returns false if the limit is exceeded.
   [[nodiscard]] bool TakeMemory(size_t bytes) {
-    ok_ = ok_ && bytes <= memory_;
+    if (ok_) is_over_memory_limit_ = bytes > memory_;
+    ok_ = ok_ && !is_over_memory_limit_;
     if (ok_) memory_ -= bytes;
     return ok_;
   }
 
   void Fail() { ok_ = false; }
   [[nodiscard]] bool ok() const { return ok_; }
+  [[nodiscard]] bool is_over_memory_limit() const { return is_over_memory_limit_; }
   [[nodiscard]] absl::string_view rest() const { return rest_; }
   [[nodiscard]] const std::shared_ptr<const void>& owner() const { return owner_; }
 
@@ -66,6 +68,7 @@ class Reader {
   size_t memory_;
   std::shared_ptr<const void> owner_;
   bool ok_ = true;
+  bool is_over_memory_limit_ = false;
 };
 
 }  // namespace quorate::wire

@@ -253,6 +253,16 @@ TEST_CASE("A client checks the server's authority, its name, and the common prot
   CHECK_THAT(port.Visit(TlsOptions{.trust_store_file = "/no/such/file"}), Contains("can't be read"));
 }
 
+TEST_CASE("An authority that can't issue a certificate is refused with the cause", "[net]") {
+  const auto refusal = [](const TlsCertificate& authority) {
+    return std::string(IssueCertificate(authority, {"broker", {"127.0.0.1"}}).status().message());
+  };
+  TlsCertificate mixed = MakeCertificateAuthority({.subject = "one"}).value();
+  mixed.key_pem = MakeCertificateAuthority({.subject = "another"}).value().key_pem;
+  CHECK_THAT(refusal(mixed), Contains("the certificate authority is invalid: ") && Contains("key"));
+  CHECK_THAT(refusal({}), Contains("has no private key"));
+}
+
 TEST_CASE("The error for a refused certificate chain names the server's own certificate", "[net]") {
   const TlsCertificate expired = MakeCertificateAuthority({.subject = "old", .lifetime = -absl::Hours(1)}).value();
   TlsOptions options = TlsOptionsOf(IssueCertificate(expired, {"broker", {"127.0.0.1"}}).value(), expired);
