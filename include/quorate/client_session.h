@@ -8,7 +8,9 @@
 //   // Propose it, on whichever node leads, until the outcome is known.
 //
 // A retried proposal doesn't reach the state machine again. The retry gets the offset and the results of the first
-// attempt. The retry may reach a different member, so the state machine must compute the same results on every member.
+// attempt. Each member remembers the results that its own state machine computed, and the retry may reach any member.
+// The state machine must therefore compute the same results on every member.
+//
 // A remote client can set ProposalClientOptions::exactly_once, and ProposalClient then manages the session and the
 // retries.
 //
@@ -45,7 +47,8 @@ struct ProposalId {
   friend bool operator==(const ProposalId&, const ProposalId&) = default;
 };
 
-// These limits are fixed as part of the log's format, because all members must expire the same sessions.
+// These limits decide when sessions expire, and all members must expire the same sessions. The limits are therefore
+// part of the log's format, and can't be configured.
 namespace limits {
 inline constexpr uint32_t kSessionsMax = 1u << 18;
 // In a ProposalId, `sequence - settled_below` must be less than this limit, or the proposal fails with kOverloaded.

@@ -118,9 +118,9 @@ struct ConsumerOptions {
   size_t buffer_bytes = 50u << 20;    // fetch.max.bytes: the total that is prefetched for Poll
   std::string group_id = {};          // group.id: the group that Commit and Committed use
   absl::Duration commit_timeout = absl::Minutes(1);  // default.api.timeout.ms, for Commit and Committed
-  // The remaining options apply to Subscribe only. With auto_commit (enable.auto.commit), the consumer commits the
-  // positions that earlier Polls have reached. It does so periodically, and before partitions are revoked. Handle all
-  // records of a Poll before polling again, or turn auto_commit off.
+  // The remaining options apply to Subscribe only. With auto_commit (enable.auto.commit), the consumer commits its
+  // positions periodically, and before partitions are revoked. Such a commit covers all records that earlier Polls have
+  // returned. Therefore handle all records of a Poll before polling again, or turn auto_commit off.
   bool auto_commit = true;
   absl::Duration auto_commit_interval = absl::Seconds(5);  // auto.commit.interval.ms
   absl::Duration session_timeout = absl::Seconds(45);      // session.timeout.ms
@@ -172,9 +172,8 @@ class Consumer {
 
   // Replaces the set of partitions that Poll reads. A partition that was already assigned also seeks to `from`.
   // Assign and Seek convert End() and Time() to offsets immediately, so that Poll doesn't miss records that are
-  // produced after the call. To get the offsets, both methods wait up to two seconds for the partition leaders. They
-  // don't wait if they are called from a node's callback, or on an executor that the application has supplied to the
-  // node.
+  // produced after the call. To get the offsets, both methods wait up to two seconds for the partition leaders. The
+  // wait is skipped inside a node's callback, and on an executor that the application has supplied to the node.
   virtual absl::Status Assign(std::vector<TopicPartition> partitions, ReadFrom from) = 0;
   // Changes the position of an assigned partition and discards its prefetched records.
   virtual absl::Status Seek(const TopicPartition& partition, ReadFrom from) = 0;
@@ -208,8 +207,8 @@ class Consumer {
   virtual absl::Status Unsubscribe() { return Unimplemented(); }
   // The partitions that Poll reads, including paused ones, in ascending order.
   [[nodiscard]] virtual std::vector<TopicPartition> Assignment() const { return {}; }
-  // Returns the generation and member id that this consumer had when Poll last returned records. Put the result into
-  // TransactionOffsets (producer.h).
+  // Returns the generation and member id that this consumer had when Poll last returned records. To commit offsets in a
+  // transaction, put the result into TransactionOffsets::member (producer.h).
   [[nodiscard]] virtual GroupMembership CurrentMembership() const { return {}; }
 
   // Poll returns no records of a paused partition until Resume, Assign or a rebalance. The partition keeps its

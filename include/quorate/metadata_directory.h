@@ -16,11 +16,14 @@
 
 namespace quorate {
 
-// Normally returns options.metadata_dir(). The function changes nothing and takes no lock. Two cases are special.
-// * metadata.log.dir isn't set, and the first entry of log.dirs has never held the metadata log. If another entry holds
-//   the log, the function returns that entry. If several entries hold a log, the function fails.
-// * metadata.log.dir is set and has no log, but an entry of log.dirs has a log. If this node is the only voter, the
-//   function fails, because the node would otherwise start a new, empty cluster.
+// Normally returns options.metadata_dir(), which is metadata.log.dir or, by default, the first entry of log.dirs. The
+// function changes nothing and takes no lock.
+//
+// That directory may have no metadata log, while another directory in log.dirs has one. The result then depends on
+// metadata.log.dir:
+// * If it isn't set, the function returns the directory that has the log. It fails if several directories have a log.
+// * If it is set, the function still returns metadata.log.dir, and the node fetches the log from the voters. But the
+//   function fails if this node is the only voter, because the node would start a new, empty cluster.
 absl::StatusOr<std::string> FindMetadataDirectory(const NodeOptions& options, FileSystem* files);
 
 // Reads the metadata of a stopped node. The result includes records that may not be committed. Fails with kInUse if the

@@ -9,10 +9,10 @@
 //   import.topic = "orders";
 //   absl::StatusOr<ImportedPartition> done = ImportPartition(options, import);
 //
-// The topic must exist in the cluster. This node must have run since the topic was created, and must have an empty
-// replica of the partition. The import copies and checks every batch, and doesn't change the source directory. After a
-// crash the partition has either all of the records or none. The records keep their offsets and timestamps. Records
-// that are appended later get this cluster's leader epochs.
+// First create the topic in the quorate cluster, and run this node until it knows the topic. The node must have an
+// empty replica of the partition. The import copies and checks every batch, and doesn't change the source directory.
+// After a crash the partition has either all of the records or none. The records keep their offsets and timestamps.
+// Records that are appended later get this cluster's leader epochs.
 //
 // Import the partition on every replica's node before you start any of those nodes. Otherwise an empty replica might
 // become the leader, and the other replicas would truncate their logs to match it.

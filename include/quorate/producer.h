@@ -79,9 +79,9 @@ struct TransactionOffsets {
   std::string group_id = {};
   std::vector<std::pair<TopicPartition, Offset>> positions = {};  // the next offset to read
   // The result of Consumer::CurrentMembership, taken after the Poll that returned the input records. If the group has
-  // rebalanced since then, the transaction is aborted. If you leave this field unset, only the transactional id can
-  // fence an outdated producer. In that case, give the same transactional id to all producers that process the same
-  // input partition.
+  // rebalanced since then, the transaction is aborted. If you leave this field unset, that check is skipped, and an
+  // outdated producer is fenced only when a newer producer uses the same transactional id. In that case, give the same
+  // transactional id to all producers that process the same input partition.
   GroupMembership member = {};
 };
 
@@ -115,8 +115,9 @@ class Producer {
   virtual ~Producer() = default;
 
   // Copies the record. `done` may be null. A later record may be stored even if this one is refused with kOverloaded.
-  // Send normally doesn't block. But if a callback is slow, the callbacks of refused records can queue up behind it.
-  // While thousands of them are queued, Send blocks for up to a millisecond each time that it refuses a record.
+  //
+  // Send blocks in only one case. Each refused record queues a callback, and this queue grows while the apply thread is
+  // busy. Once thousands of callbacks are queued, each further refusal blocks the caller for up to a millisecond.
   virtual void Send(const ProducerRecord& record, Done done) = 0;
 
   // Blocks until the callbacks of all earlier records have run, and returns OK even if some records failed. Returns

@@ -36,10 +36,10 @@ namespace quorate {
 
 struct QuorumMemberOptions {
   FileStorageOptions storage = {};
-  // The identity with which Open formats an unformatted directory. Without this identity, Open fails with
-  // kNotFormatted. Set the field only for experiments. If a member lost its disk, Open would give the empty disk the
-  // old identity. The member would count as the same voter, although it has forgotten its votes and its log. The quorum
-  // could then lose committed records.
+  // If the directory is unformatted, Open formats it with this identity, or fails with kNotFormatted if the field is
+  // unset. Set the field only for experiments, because it is unsafe after a member loses its disk. Open would give the
+  // empty disk the old identity. The member would count as the same voter, although it has forgotten its votes and its
+  // log. The quorum could then lose committed records.
   std::optional<DirectoryIdentity> format_if_empty = {};
   // Members talk to each other over TCP, and fall back to gRPC for members of an earlier release. Without
   // `listener.serve_tcp`, they use only gRPC.

@@ -7,8 +7,8 @@
 //   auto epoch = FormNewQuorum({.path = "/var/lib/counter"});             // on the one with the highest log_end
 //   auto kept = RejoinQuorum({.path = "/var/lib/counter"}, *epoch);       // on each of the others
 //
-// The new quorum has one voter, and grows through AddVoter or auto_join. If the new quorum contacts a member that still
-// has the old log, that member halts. That member keeps its files, and can join only after RejoinQuorum.
+// The new quorum has one voter, and grows through AddVoter or auto_join. A member that still has the old log halts when
+// the new quorum contacts it, but keeps its files. Call RejoinQuorum on its directory to let it join.
 //
 // Link quorate::quorum. The functions block, and need executors with real threads. Each function fails with kInUse
 // while a node is running on the directory. Each function also repairs a torn write at the end of the log, as a

@@ -40,16 +40,16 @@ namespace quorate {
 
 struct TestClusterOptions {
   int nodes = 1;  // ids 1 to `nodes`; each node is both controller and broker
-  // Runs before each start of a node. It may change any option except the node's identity and listeners. By default, a
-  // topic has one partition. Its replication factor is the number of nodes, but at most three. Consumer groups have no
-  // initial rebalance delay.
+  // Runs before each start of a node. It may change any option except the node's identity and listeners. The options
+  // start with these defaults: a topic has one partition, the replication factor is min(nodes, 3), and consumer groups
+  // have no initial rebalance delay.
   std::function<void(NodeOptions&)> configure = {};
   std::shared_ptr<LogSink> log_sink = {};            // shared by all nodes; null means no logging
   absl::Duration start_timeout = absl::Seconds(30);  // the time limit of each call that waits
   // The port on which node 1 serves clients. The other nodes use the next higher ports. 0 picks free ports.
   uint16_t first_port = 0;
-  // The nodes keep their data in this directory and sync their files. A later cluster with the same number of nodes can
-  // reuse the directory. With an empty string, the cluster uses a temporary directory.
+  // If set, the nodes keep their data in this directory and sync their files. A later cluster with the same number of
+  // nodes can reuse the directory. If empty, the cluster uses a temporary directory.
   std::string directory = {};
   // The security protocol of all listeners. With any protocol but PLAINTEXT, the cluster enforces ACLs. It also creates
   // certificates and the super user "admin", and stores them in `directory`. See client_security() and
@@ -104,9 +104,8 @@ class TestCluster {
   // Returns when all running nodes know the topic and the leaders of its partitions.
   virtual absl::Status CreateTopic(NewTopic topic) = 0;
 
-  // Simulates a crash of the node's process. Connections break, and the node hands over no leadership. The node's
-  // written data is kept. The node's ports close first, so the other nodes notice at once. No-op while the node is
-  // down.
+  // Simulates a crash of the node's process. The node's ports close and its connections break, so the other nodes
+  // notice at once. The node hands over no leadership. Its written data is kept. No-op while the node is down.
   virtual void Kill(int id) = 0;
   // Restarts the node with its old ports and data. Returns when the running nodes are unfenced. If the running nodes
   // aren't a majority yet, the call returns at once, so that you can restart a killed cluster one node at a time.
@@ -132,15 +131,15 @@ class TestCluster {
   // exception: its disk can be wiped, and the cluster then restarts empty.
   virtual absl::Status WipeDisk(int /*id*/) { return Unimplemented(); }
   // Cuts a running node off from the other nodes and from clients, until you call Reconnect or the node stops. The
-  // node's ports stay open, but each connection breaks at its next request. The other nodes therefore notice only after
-  // their failure-detection timeout.
+  // node's ports stay open, but each connection breaks at its next request. Because the ports still accept connections,
+  // the other nodes consider the node alive until their failure-detection timeout expires.
   virtual absl::Status Isolate(int /*id*/) { return Unimplemented(); }
   virtual absl::Status Reconnect(int /*id*/) { return Unimplemented(); }
 
-  // Fails the next requests of an API. Failures that earlier calls have queued happen first. FailRequests and
+  // Makes the next requests of an API fail. Failures queued by earlier calls happen first. FailRequests and
   // DelayResponses affect only Kafka clients, not replication or the in-process Producer and Consumer.
   virtual absl::Status FailRequests(const RequestFailure& /*failure*/) { return Unimplemented(); }
-  // The number of requests that are still to fail.
+  // The number of failures that FailRequests has queued and that haven't happened yet.
   [[nodiscard]] virtual int PendingFailures() { return 0; }
   virtual void ClearFailures() {}
   // Delays a running node's responses until this method is called again or the node stops. ApiVersions responses aren't

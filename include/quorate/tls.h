@@ -34,7 +34,7 @@ namespace quorate {
 enum class TlsClientAuth : uint8_t { kNone, kRequested, kRequired };
 
 struct TlsOptions {
-  // ---- This side's key and certificate chain, which a listener needs. Set a key store, PEM files or PEM text. ----
+  // ---- Your own key and certificate chain. A listener must have them. Set a key store, PEM files or PEM text. ----
   // ssl.keystore.location, ssl.keystore.password: a PEM, PKCS12 or JKS file. The format is detected from the content.
   std::string key_store_file = {};
   std::string key_store_password = {};

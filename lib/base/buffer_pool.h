@@ -1,7 +1,7 @@
 // File: base/buffer_pool.h
 //
-// Keeps large buffers for reuse. When a large buffer is freed, the allocator returns its pages to the system.
-// Allocating a new buffer therefore costs a page fault for every 4 KiB. A reused buffer still has its old contents.
+// Keeps large buffers for reuse, to avoid page faults. The allocator returns a freed large buffer to the system, so
+// each new one costs a page fault for every 4 KiB. The pool doesn't clear a buffer before reusing it.
 //
 // Thread-safe. Buffers may outlive their pool.
 #ifndef QUORATE_BASE_BUFFER_POOL_H_
@@ -32,7 +32,7 @@ class BufferPool : public std::enable_shared_from_this<BufferPool<Buffer>> {
   }
 
   // Returns a buffer whose capacity is at least `bytes`, and at most an eighth more. The spare capacity must stay
-  // small, because a caller counts only the bytes in use against its memory limit.
+  // small, because callers' memory limits count only the bytes in use, not the capacity.
   std::shared_ptr<Buffer> Take(size_t bytes) {
     const bool is_pooled = bytes >= kPooledBytesMin && bytes <= idle_bytes_max_;
     if (!is_pooled) {

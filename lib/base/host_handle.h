@@ -12,9 +12,9 @@
 //   HostHandle<Engine> engine(std::make_unique<Engine>(…));
 //   engine->Run();   // counted until it returns
 //
-// `T::IsCalling()` must return whether the current thread is inside a callback. If the application destroys the handle
-// inside a callback, the handle first calls `T::Abandon()`, which waits for the callbacks on other threads. The handle
-// then destroys the object on another thread.
+// T must have two methods. `IsCalling()` returns whether the current thread is inside a callback. `Abandon()` waits for
+// the callbacks that are running on other threads. If the handle is destroyed inside a callback, it calls Abandon()
+// before it passes the object to another thread for destruction.
 //
 // As thread-safe as T.
 #ifndef QUORATE_BASE_HOST_HANDLE_H_
@@ -33,7 +33,7 @@ namespace quorate {
 //
 // Destroys an object on a new thread. Use it if the object's destructor would wait for the calling thread, and so
 // deadlock. That case arises when an application drops the last reference to a node inside one of that node's
-// callbacks. The process waits for the new thread before it exits.
+// callbacks. At exit, the process waits up to ten seconds for the new thread.
 //
 // Thread-safe.
 

@@ -68,8 +68,8 @@ int StartWriteOut(int file, uint64_t offset, uint64_t length) {
 // Uses syncfs only where it is reliable. There are three conditions:
 // * The file system is ext4 or XFS, where syncfs flushes the device's cache.
 // * The kernel is Linux 5.8 or newer, where syncfs reports write errors.
-// * sync_file_range is available. The caller uses it to check each file for errors, because syncfs can miss an
-//   earlier failed write-back even on Linux 5.8 or newer.
+// * sync_file_range is available. Even on a new kernel, syncfs can miss the error of an earlier write-back, so the
+//   caller also checks each file for errors with sync_file_range.
 int SyncFileSystem(int directory) {
   const bool is_reliable = IsOnExt4OrXfs(directory) && IsLinuxAtLeast(5, 8) &&
                            (::sync_file_range(directory, 0, 0, 0) == 0 || !IsUnsupportedCall(errno));

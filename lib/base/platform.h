@@ -16,7 +16,8 @@
 
 namespace quorate::platform {
 
-// Calls sync_file_range. The fallback fails with ENOSYS. That is harmless, because the next sync writes the data.
+// Starts writing a range of the file to disk early, with sync_file_range. The fallback fails with ENOSYS. That is
+// harmless, because the next sync writes the data anyway.
 int StartWriteOut(int file, uint64_t offset, uint64_t length);
 // Calls syncfs, but only on file systems and kernels where syncfs is reliable: it must flush the device's cache and
 // report write errors. Elsewhere the function fails with ENOSYS, and the caller must sync each file.

@@ -1,6 +1,6 @@
 // File: base/random_uuid.h
 //
-// Makes the ids of clusters, directories and client sessions.
+// Makes random ids for clusters and directories.
 #ifndef QUORATE_BASE_RANDOM_UUID_H_
 #define QUORATE_BASE_RANDOM_UUID_H_
 

@@ -38,12 +38,12 @@ void ResponseBudget::Charge::MoveTo(std::shared_ptr<ResponseBudget> budget) {
   Set(bytes);
 }
 
-// A grant is the size to which one response may grow. Only three quarters of the budget are available for grants. A
-// response gets a third of the available bytes that other responses don't use.
+// A grant is the size to which one response may grow. For example, take a budget of 100 MiB, of which other responses
+// use 15 MiB. Only three quarters of the budget can be granted, so 75 - 15 = 60 MiB are available. The response gets a
+// third of that, 20 MiB.
 //
-// The last quarter of the budget is a reserve, because a response can exceed that third in two ways. First, a grant is
-// never smaller than kResponseGrantMin bytes. Second, a response always includes its first batch, however large that
-// batch is.
+// The last quarter of the budget is a reserve, because responses use memory even when nothing is available. A grant is
+// never smaller than kResponseGrantMin bytes, and a response always includes its first batch, however large it is.
 uint64_t ResponseBudget::Grant(uint64_t held) const {
   const uint64_t grantable = bytes_max_ / 4 * 3;
   const uint64_t others = used() - held;

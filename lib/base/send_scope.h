@@ -3,9 +3,9 @@
 // Controls the sends of a thread that completes many requests in a row. While a SendScope exists, a connection may
 // defer its sends until the scope ends. The connection then sends all its responses with one system call.
 //
-// A scope can also limit how much its thread sends. The connections' own I/O threads then send the rest in parallel.
-// For example, one thread writes the journal, which is the write-ahead log that partitions share. That thread uses a
-// limit, because the writes of all those partitions wait while it sends responses.
+// A scope can also limit how much its thread sends. Responses beyond the limit are left to the connections' own I/O
+// threads. For example, a single thread writes the journal, the write-ahead log that partitions share, and then sends
+// the responses to those writes. While it sends, all new writes have to wait. That thread therefore sets a limit.
 //
 // A scope belongs to the thread that created it. Scopes may nest. The outermost scope sets the limit, and runs the
 // deferred sends.
